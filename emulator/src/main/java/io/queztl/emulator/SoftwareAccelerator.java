@@ -7,10 +7,12 @@ import io.queztl.emulator.cpu.CpuidTable;
 import io.queztl.emulator.cpu.Shared;
 import io.queztl.emulator.decode.InstructionTable;
 import io.queztl.emulator.instrumentation.Sight;
+import io.queztl.emulator.interpret.JvmCompilers;
 import io.queztl.emulator.machinecode.HostCode;
 import io.queztl.emulator.ops.Reset;
 import io.queztl.machine.cpu.Accelerator;
 import io.queztl.machine.cpu.CpuModel;
+import io.queztl.machine.cpu.Feature;
 import io.queztl.machine.cpu.Vcpu;
 import io.queztl.machine.cpu.VmCpus;
 import io.queztl.machine.cpu.VmParameters;
@@ -31,6 +33,8 @@ public final class SoftwareAccelerator implements Accelerator {
         /** Every entry of every region. */
         ALL
     }
+
+    private static final String WITH_SVM = ",+svm";
 
     private final ExecutionMode mode;
     private final Check check;
@@ -63,9 +67,10 @@ public final class SoftwareAccelerator implements Accelerator {
     /**
      * Does on a thread of its own what the first VM needs done once, such as reading the
      * instruction table; calling it as soon as a VM is likely to be wanted saves a fifth of a
-     * second.
+     * second. Another accelerator that takes the VM calls {@link #leave}.
      */
     public static void prepare() {
+        JvmCompilers.begin();
         Thread.ofPlatform()
                 .daemon()
                 .name("queztl-prepare")
@@ -73,6 +78,11 @@ public final class SoftwareAccelerator implements Accelerator {
                     InstructionTable.get();
                     HostCode.prepare();
                 });
+    }
+
+    /** Another accelerator runs the guest, and the JVM works as if this one were not there. */
+    public static void leave() {
+        JvmCompilers.all();
     }
 
     /** One line of what was compared so far, or null if nothing is. */
@@ -117,6 +127,14 @@ public final class SoftwareAccelerator implements Accelerator {
     @Override
     public List<CpuModel> cpuModels() {
         return CpuidTable.models();
+    }
+
+    /** Also one of {@code NAME,+svm}: with it the guest can run KVM. */
+    @Override
+    public CpuModel cpuModel(String name) {
+        return name.endsWith(WITH_SVM)
+                ? cpuModel(name.substring(0, name.length() - WITH_SVM.length())).with(Feature.SVM)
+                : Accelerator.super.cpuModel(name);
     }
 
     @Override

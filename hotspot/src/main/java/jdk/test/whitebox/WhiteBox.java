@@ -34,6 +34,9 @@ public final class WhiteBox {
     /** The value of a switch of the JVM that is a size, or null if it has none of that name. */
     public native Long getSizeTVMFlag(String name);
 
+    /** Sets a switch of the JVM that is a number. */
+    public native void setIntxVMFlag(String name, long value);
+
     /** Sets a switch of the JVM that is a number from 0 on. */
     public native void setUintxVMFlag(String name, long value);
 

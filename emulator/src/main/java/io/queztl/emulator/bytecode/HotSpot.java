@@ -16,11 +16,14 @@ public final class HotSpot {
     /** C1 without profiling: for good, if nobody orders otherwise. */
     public static final int SIMPLE = 1;
 
+    /** C1, which counts calls and loops, so that others can follow. */
+    public static final int COUNTING = 2;
+
     /** C1, with profiling, which C2 follows if the method is still hot. */
     public static final int PROFILING = 3;
 
     /** C2. */
-    static final int FULL = 4;
+    public static final int FULL = 4;
 
     private static final @Nullable MethodHandle COMPILE =
             bind(
@@ -30,6 +33,8 @@ public final class HotSpot {
             bind(
                     "getMethodCompilationLevel0",
                     MethodType.methodType(int.class, Executable.class, boolean.class));
+    private static final @Nullable MethodHandle LIMIT =
+            bind("setIntxVMFlag", MethodType.methodType(void.class, String.class, long.class));
 
     /**
      * True if generated code may use the JVM's own class for access to memory: each call of the one
@@ -93,6 +98,20 @@ public final class HotSpot {
         try {
             if (COMPILE != null) {
                 boolean ignored = (boolean) COMPILE.invokeExact(method, level, -1);
+            }
+        } catch (Throwable e) {
+            throw new IllegalStateException("HotSpot's compiler", e);
+        }
+    }
+
+    /**
+     * Has nothing compiled above a level from now on. The JVM looks at this switch whenever it
+     * decides on a method.
+     */
+    public static void limit(int level) {
+        try {
+            if (LIMIT != null) {
+                LIMIT.invokeExact("TieredStopAtLevel", (long) level);
             }
         } catch (Throwable e) {
             throw new IllegalStateException("HotSpot's compiler", e);

@@ -9,6 +9,7 @@ import io.queztl.emulator.fpu.FloatStatus;
 import io.queztl.emulator.instrumentation.Counters;
 import io.queztl.emulator.instrumentation.UserMode;
 import io.queztl.emulator.mmu.Mmu;
+import io.queztl.emulator.svm.GuestMode;
 import io.queztl.machine.bus.Bus;
 import io.queztl.machine.cpu.CpuModel;
 import io.queztl.machine.cpu.EventInFlight;
@@ -169,6 +170,9 @@ public final class Cpu {
     /** CR2, the last page-fault address. */
     public long cr2;
 
+    /** CR2 before the last page fault. */
+    public long cr2Before;
+
     /** CR3. */
     public long cr3;
 
@@ -254,6 +258,16 @@ public final class Cpu {
 
     /** Where translated code that ended with {@link Region#JUMPED} goes on. */
     public @Nullable RegionEntry next;
+
+    // ---- SVM
+    /** What is known of the guest's guest that runs, or null. */
+    public @Nullable GuestMode guest;
+
+    /** Where addresses of the guest's guest led when it was left, or null. */
+    public GuestMode.@Nullable Space innerSpace;
+
+    /** The global interrupt flag: without it no interrupt of any kind is taken. */
+    public boolean gif = true;
 
     // ---- events
     /** ATTENTION bits; set by any thread through {@link #attend}. */
@@ -427,7 +441,7 @@ public final class Cpu {
         if ((systemFlags & (Flags.TF | Flags.RF)) != 0) {
             attend(ATTENTION_DEBUG);
         }
-        if ((systemFlags & ~old & Flags.IF) != 0 && interrupts.pending()) {
+        if ((systemFlags & ~old & Flags.IF) != 0 && interruptWaits()) {
             // What comes later asks for attention itself.
             attend(ATTENTION_INTERRUPT);
         }
@@ -448,6 +462,21 @@ public final class Cpu {
     /** RIP of the instruction after {@code end} bytes from the start of the running block. */
     public long nextRip(int end) {
         return r[BLOCK_RIP] + end & ripMask;
+    }
+
+    /** Whether an interrupt would be taken if RFLAGS.IF were set. */
+    public boolean interruptWaits() {
+        GuestMode g = guest;
+        return g == null ? interrupts.pending() : g.waits(this);
+    }
+
+    /** Whether an interrupt can be taken now. */
+    public boolean acceptsInterrupt() {
+        GuestMode g = guest;
+        return gif
+                && (g == null
+                        ? (systemFlags & Flags.IF) != 0 && interrupts.pending()
+                        : g.accepts(this));
     }
 
     /** I/O privilege level, 0–3. */
@@ -556,6 +585,7 @@ public final class Cpu {
 
     /** #PF; sets CR2. */
     public GuestException pf(long linear, int errorCode) {
+        cr2Before = cr2;
         cr2 = linear;
         return fault(14, errorCode);
     }

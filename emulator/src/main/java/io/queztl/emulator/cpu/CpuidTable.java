@@ -26,6 +26,9 @@ public final class CpuidTable {
     /** Features that cost a software TLB time, and give a guest nothing. */
     private static final Set<Feature> USELESS = EnumSet.of(Feature.PCID, Feature.LA57);
 
+    /** Features that only guests have which ask for them. */
+    private static final Set<Feature> ASKED = EnumSet.of(Feature.SVM);
+
     private final List<CpuidLeaf> leaves;
     private final Map<Long, CpuidLeaf> bySubleaf = new HashMap<>();
     private final Set<Feature> features = EnumSet.noneOf(Feature.class);
@@ -56,6 +59,7 @@ public final class CpuidTable {
     public static List<CpuModel> models() {
         Set<Feature> offered = implemented();
         offered.removeAll(USELESS);
+        offered.removeAll(ASKED);
         return CpuModel.of(offered);
     }
 

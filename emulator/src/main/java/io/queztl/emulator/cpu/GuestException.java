@@ -8,7 +8,10 @@ package io.queztl.emulator.cpu;
 public final class GuestException extends RuntimeException {
     private static final long serialVersionUID = 1L;
 
-    /** Exception vector, 0–31. */
+    /** The vector of what is no fault: a guest's guest leaves to its hypervisor. */
+    public static final int EXIT = 256;
+
+    /** Exception vector, 0–31, or {@link #EXIT}. */
     public int vector;
 
     /** The error code, or {@link #NO_ERROR_CODE}. */

@@ -4,6 +4,7 @@ import io.queztl.emulator.ops.DebugRegisters;
 import io.queztl.emulator.ops.MsrAccess;
 import io.queztl.emulator.ops.StateCheck;
 import io.queztl.emulator.ops.TimeStamp;
+import io.queztl.emulator.svm.GuestMode;
 import io.queztl.machine.cpu.ControlRegisters;
 import io.queztl.machine.cpu.CpuState;
 import io.queztl.machine.cpu.DebugState;
@@ -32,6 +33,11 @@ public final class StateCodec {
 
     /** A copy of the architectural state. */
     public static CpuState save(Cpu c) {
+        GuestMode g = c.guest;
+        if (g != null) {
+            // In HLT, which its hypervisor lets it have.
+            g.leaveNow(c);
+        }
         TreeMap<Integer, Long> msrs = new TreeMap<>();
         MsrAccess.save(c, msrs);
         return new CpuState(
@@ -96,6 +102,7 @@ public final class StateCodec {
         CpuidTable cpuid = new CpuidTable(s.cpuid());
         StateCheck.check(cpuid, s);
         c.cpuid = cpuid;
+        GuestMode.forget(c);
         System.arraycopy(s.general().toArray(), 0, c.r, 0, GeneralRegisters.COUNT);
         c.rip = s.rip();
         restoreSegments(c, s.segments());

@@ -118,6 +118,10 @@ public final class CodeCache {
         this.hotBytecode = new HotBytecode(this, shared);
         HostCode code = shared.hostCode;
         this.hotMachineCode = code == null ? null : new HotMachineCode(this, shared, code);
+        if (code == null) {
+            // Hot code becomes bytecode, which C2 is for.
+            JvmCompilers.all();
+        }
     }
 
     /** Has guest memory tell of what makes decoded code stale. */

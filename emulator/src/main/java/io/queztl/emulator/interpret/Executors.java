@@ -11,6 +11,7 @@ import io.queztl.emulator.ops.MmxState;
 import io.queztl.emulator.ops.Operands;
 import io.queztl.emulator.ops.Semantics;
 import io.queztl.emulator.ops.Semantics.Exec;
+import io.queztl.emulator.svm.Intercepts;
 import io.queztl.machine.cpu.Feature;
 import java.util.List;
 import java.util.Set;
@@ -70,6 +71,9 @@ final class Executors {
             e = make(i);
             if (row.kind == Row.Kind.INSN && row.protectedOnly) {
                 e = inProtectedMode(e);
+            }
+            if (row.kind == Row.Kind.INSN) {
+                e = Intercepts.with(row, e);
             }
             row.executors[form] = e;
         }

@@ -44,7 +44,7 @@ final class HotMachineCode {
         this.codeCache = codeCache;
         this.shared = shared;
         this.code = code;
-        LoopCompiler.start();
+        JvmCompilers.start();
     }
 
     /** Executions after which {@link #hot} is to be called. */

@@ -14,6 +14,7 @@ import io.queztl.emulator.ops.DebugRegisters;
 import io.queztl.emulator.ops.Delivery;
 import io.queztl.emulator.ops.Reset;
 import io.queztl.emulator.ops.Restored;
+import io.queztl.emulator.svm.GuestMode;
 import io.queztl.machine.cpu.VcpuExit;
 import io.queztl.machine.cpu.Watchpoint;
 import java.util.List;
@@ -30,6 +31,10 @@ import org.jspecify.annotations.Nullable;
  */
 public final class Interpreter {
     private static final int CACHE = 1 << 15;
+
+    /** Instructions after which a hypervisor that lets no interrupt in is not waited for. */
+    private static final int PATIENCE = 100_000;
+
     private static final VcpuExit KICKED = new VcpuExit.Kicked();
     private static final VcpuExit HALTED = new VcpuExit.Halted();
     private static final VcpuExit DEBUG = new VcpuExit.Debug();
@@ -39,6 +44,7 @@ public final class Interpreter {
     private final CodeCache codeCache;
     private final @Nullable Block[] cache = new Block[CACHE];
     private final int threshold;
+    private int patience = PATIENCE;
     private final byte[] buffer = new byte[4096 + 16];
 
     /** Breakpoints of the debugger. */
@@ -263,7 +269,12 @@ public final class Interpreter {
                 return false;
             }
             RegionEntry entry = b.entry;
-            if (entry != null && !watch && !c.passing && enter(b, entry, start)) {
+            // Regions call semantics, without a look at who wants to know of them.
+            if (entry != null
+                    && !watch
+                    && !c.passing
+                    && c.guest == null
+                    && enter(b, entry, start)) {
                 b = find();
                 generation = c.mem.fetchGeneration;
                 continue;
@@ -334,7 +345,7 @@ public final class Interpreter {
         }
         LockStep l = lockStep;
         int result =
-                l != null && l.due(entry.region())
+                l != null && c.guest == null && l.due(entry.region())
                         ? l.run(code(b, entry, cpu), c.rip)
                         : run(b, entry, cpu);
         if (result == Region.FAULTED) {
@@ -484,8 +495,7 @@ public final class Interpreter {
         if (c.waitForSipi) {
             return false;
         }
-        return (a & Cpu.ATTENTION_NMI) != 0 && !c.nmiBlocked
-                || (c.systemFlags & Flags.IF) != 0 && c.interrupts.pending();
+        return (a & Cpu.ATTENTION_NMI) != 0 && !c.nmiBlocked && c.gif || c.acceptsInterrupt();
     }
 
     /** Between two instructions: has the next write to each page noted, if somebody wants that. */
@@ -518,7 +528,7 @@ public final class Interpreter {
             c.mem.flushAll();
         }
         noteWrites();
-        LoopCompiler.look(c);
+        JvmCompilers.look(c);
         if ((a & Cpu.ATTENTION_SAMPLE) != 0) {
             c.unattend(Cpu.ATTENTION_SAMPLE);
             c.sampler.run();
@@ -527,6 +537,9 @@ public final class Interpreter {
             c.unattend(Cpu.ATTENTION_CODE);
         }
         if ((a & Cpu.ATTENTION_KICK) != 0) {
+            if (!isOutOfGuests()) {
+                return step();
+            }
             c.unattend(Cpu.ATTENTION_KICK);
             return KICKED;
         }
@@ -549,17 +562,15 @@ public final class Interpreter {
             return step();
         }
         if (!c.interruptShadow) {
-            if ((a & Cpu.ATTENTION_NMI) != 0 && !c.nmiBlocked) {
-                c.unattend(Cpu.ATTENTION_NMI);
-                Delivery.nmi(c);
+            if ((a & Cpu.ATTENTION_NMI) != 0 && !c.nmiBlocked && c.gif) {
+                if (c.guest == null || !c.guest.leaves(c, GuestMode.NMI)) {
+                    c.unattend(Cpu.ATTENTION_NMI);
+                    Delivery.nmi(c);
+                }
             }
             c.unattend(Cpu.ATTENTION_INTERRUPT);
-            if ((c.systemFlags & Flags.IF) != 0 && c.interrupts.pending()) {
-                int vector = c.interrupts.acknowledge();
-                if (vector >= 0) {
-                    c.halted = false;
-                    Delivery.interrupt(c, vector);
-                }
+            if (c.acceptsInterrupt()) {
+                interrupt();
                 c.attend(Cpu.ATTENTION_INTERRUPT);
             }
         }
@@ -571,6 +582,35 @@ public final class Interpreter {
             return step();
         }
         return null;
+    }
+
+    /** Takes an interrupt that can be taken. */
+    private void interrupt() {
+        GuestMode g = c.guest;
+        if (g != null && g.interrupt(c)) {
+            return;
+        }
+        int vector = c.interrupts.acknowledge();
+        if (vector >= 0) {
+            c.halted = false;
+            Delivery.interrupt(c, vector);
+        }
+    }
+
+    /**
+     * Whether the vCPU is where a state describes all of it: it runs no guest of its guest, and the
+     * hypervisor there takes interrupts again. If not, it comes closer to that.
+     */
+    private boolean isOutOfGuests() {
+        GuestMode g = c.guest;
+        if (g != null) {
+            g.leaveNow(c);
+        }
+        if (c.gif || c.halted || --patience < 0) {
+            patience = PATIENCE;
+            return true;
+        }
+        return false;
     }
 
     /** Runs one instruction with everything that is looked at only around single instructions. */

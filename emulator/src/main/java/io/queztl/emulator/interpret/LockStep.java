@@ -365,7 +365,7 @@ public final class LockStep {
         return known && !(i.row.semantics.equals("ControlRegisters.movToControl") && i.reg == 8);
     }
 
-    /** False for what reaches devices, the clock, random numbers or the APIC. */
+    /** False for what reaches devices, the clock, random numbers, the APIC or another guest. */
     private static boolean once(String semantics) {
         return switch (semantics) {
             case "ControlRegisters.hlt",
@@ -377,7 +377,8 @@ public final class LockStep {
             default ->
                     !semantics.startsWith("InOut.")
                             && !semantics.startsWith("MsrAccess.")
-                            && !semantics.startsWith("Random.");
+                            && !semantics.startsWith("Random.")
+                            && !semantics.startsWith("Virtualization.");
         };
     }
 

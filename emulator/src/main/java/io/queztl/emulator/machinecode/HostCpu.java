@@ -305,7 +305,7 @@ public final class HostCpu {
         if (c.iopl() >= c.cpl) {
             interrupts |= Frame.MAY_CLEAR;
         }
-        if ((system & Flags.IF) != 0 || !c.interrupts.pending()) {
+        if ((system & Flags.IF) != 0 || !c.interruptWaits()) {
             interrupts |= Frame.MAY_SET;
         }
         if (hasGates(f)) {

@@ -6,6 +6,7 @@ import io.queztl.emulator.cpu.GuestException;
 import io.queztl.emulator.instrumentation.UserMode;
 import io.queztl.emulator.machinecode.Frame;
 import io.queztl.emulator.ops.DebugRegisters;
+import io.queztl.emulator.svm.GuestMode;
 import io.queztl.machine.memory.SecondStage;
 import java.lang.foreign.MemorySegment;
 import java.lang.foreign.ValueLayout;
@@ -32,13 +33,6 @@ public final class Mmu {
     /** Mask of a page's address. */
     public static final long PAGE = ~0xfffL;
 
-    private static final int USER = 0;
-    private static final int SUPERVISOR_SMAP = 1;
-    private static final int SUPERVISOR = 2;
-
-    /** User mode with alignment checks: its TLBs stay empty, so that every access is looked at. */
-    private static final int USER_ALIGNED = 3;
-
     private static final long CR0_AM = 1 << 18;
 
     private static final VarHandle LONGS =
@@ -61,15 +55,13 @@ public final class Mmu {
     /** No offset that was cut by it leads out of guest RAM and what is reserved behind it. */
     final long mask;
 
-    // By context; that of alignment checks stays empty.
-    private final Tlb[] reads = new Tlb[4];
-    private final Tlb[] writes = new Tlb[4];
+    private final Translations own;
 
-    /** By context, what machine code of the host knows; none for alignment checks. */
-    private final @Nullable Frame[] frames = new Frame[4];
+    /** Those of the guests that a hypervisor in the guest has, if there is one. */
+    private volatile @Nullable Translations inner;
 
-    /** Of user mode, of the others. */
-    private final Tlb[] fetches = new Tlb[2];
+    /** One of the two: that of the world which runs. */
+    private Translations now;
 
     /** The TLB of reads in the present context: (tag, addend) pairs. */
     public long[] readTlb;
@@ -77,7 +69,7 @@ public final class Mmu {
     /** The TLB of writes in the present context. */
     public long[] writeTlb;
 
-    int context = SUPERVISOR;
+    int context = Translations.SUPERVISOR;
 
     /** The TLB of instruction fetches at the current privilege: (tag, addend) pairs. */
     public long[] fetchTlb;
@@ -87,6 +79,11 @@ public final class Mmu {
 
     /** Where stores are written down before they are made, or null. */
     public @Nullable Journal journal;
+
+    /** Leads on from what the guest of a hypervisor takes for physical addresses, or null. */
+    @Nullable NestedPages nested;
+
+    private @Nullable NestedPages lastNested;
 
     /** Set when the last #GP(0) came from a non-canonical address: #SS(0) for stack accesses. */
     public boolean nonCanonical;
@@ -101,52 +98,87 @@ public final class Mmu {
         this.ram = c.shared.memory.ram();
         this.host = ram.address();
         this.mask = c.shared.memory.offsetMask();
-        if (c.shared.hostCode != null) {
-            System.arraycopy(Frame.ofVcpu(), 0, frames, 0, USER_ALIGNED);
-        }
-        for (int k = 0; k < USER_ALIGNED; k++) {
-            Frame f = frames[k];
-            long at = f == null ? 0 : f.address();
-            reads[k] = new Tlb(f == null ? 0 : at + Frame.READ_TLB, host, Tlb.Copied.ALL);
-            writes[k] = new Tlb(f == null ? 0 : at + Frame.WRITE_TLB, host, Tlb.Copied.ALL);
-            if (k != SUPERVISOR) {
-                Tlb.Copied pages = k == USER ? Tlb.Copied.LOWER : Tlb.Copied.GLOBAL_UPPER;
-                fetches[k] = new Tlb(f == null ? 0 : at + Frame.FETCH_TLB, 0, pages);
-            }
-        }
-        fetchTlb = fetches[1].pairs;
-        reads[USER_ALIGNED] = new Tlb();
-        writes[USER_ALIGNED] = reads[USER_ALIGNED];
-        readTlb = reads[SUPERVISOR].pairs;
-        writeTlb = writes[SUPERVISOR].pairs;
+        own = new Translations(c.shared.hostCode != null, host);
+        now = own;
+        fetchTlb = own.fetches[1].pairs;
+        readTlb = own.reads[context].pairs;
+        writeTlb = own.writes[context].pairs;
     }
 
     /** What machine code of the host needs in the present context, or null if it cannot run. */
     public @Nullable Frame frame() {
-        return frames[context];
+        GuestMode guest = c.guest;
+        return guest == null || guest.allowsMachineCode() ? now.frames[context] : null;
+    }
+
+    /**
+     * The pages that a hypervisor has for its guest.
+     *
+     * @param keeps whether what was found there before is still right
+     */
+    public NestedPages nestedPages(NestedPages.Tables tables, boolean keeps) {
+        NestedPages before = lastNested;
+        if (before == null || !keeps || !before.tables().equals(tables)) {
+            before = new NestedPages(c, tables);
+            lastNested = before;
+        }
+        return before;
+    }
+
+    /**
+     * A guest of the guest's runs from now on. Who calls picks the context.
+     *
+     * @param pages its pages, or null if they are ours
+     * @param fresh whether what was found of such a guest before counts no longer
+     */
+    public void enterGuest(@Nullable NestedPages pages, boolean fresh) {
+        Translations there = inner;
+        if (there == null) {
+            there = new Translations(c.shared.hostCode != null, host);
+            inner = there;
+        } else if (fresh) {
+            there.flush();
+        }
+        now = there;
+        nested = pages;
+    }
+
+    /** The guest itself runs again. */
+    public void leaveGuest() {
+        now = own;
+        nested = null;
+    }
+
+    /** Whether guest-physical addresses are not ours. */
+    public boolean isNested() {
+        return nested != null;
+    }
+
+    private void eachWorld(Consumer<Translations> action) {
+        action.accept(own);
+        Translations there = inner;
+        if (there != null) {
+            action.accept(there);
+        }
     }
 
     /** Forgets all machine code of the host. */
     public void forgetHostCode() {
-        for (Frame f : frames) {
-            if (f != null) {
-                f.forgetJumps();
-                f.forgetCode();
-            }
-        }
+        eachWorld(Translations::forgetHostCode);
     }
 
     /** Makes machine code of the host leave soon; any thread. */
     public void attend() {
-        Frame f = frames[USER]; // the others have the same word
-        if (f != null) {
-            f.attend();
+        own.attend();
+        Translations there = inner;
+        if (there != null) {
+            there.attend();
         }
     }
 
     /** Whether the page that was fetched from last at an address is global. */
     public boolean isGlobal(long linear) {
-        return fetches[c.cpl == 3 ? 0 : 1].isGlobal(linear);
+        return now.fetches[c.cpl == 3 ? 0 : 1].isGlobal(linear);
     }
 
     // ---- contexts and flushing
@@ -155,84 +187,52 @@ public final class Mmu {
     public void updateContext() {
         boolean smap = (c.cr4 & 1 << 21) != 0 && (c.systemFlags & Flags.AC) == 0;
         boolean aligned = (c.systemFlags & Flags.AC) != 0 && (c.cr0 & CR0_AM) != 0;
-        int next = c.cpl == 3 ? aligned ? USER_ALIGNED : USER : smap ? SUPERVISOR_SMAP : SUPERVISOR;
+        int next =
+                c.cpl == 3
+                        ? aligned ? Translations.USER_ALIGNED : Translations.USER
+                        : smap ? Translations.SUPERVISOR_SMAP : Translations.SUPERVISOR;
         fetchGeneration++;
         context = next;
-        readTlb = reads[next].pairs;
-        writeTlb = writes[next].pairs;
-        fetchTlb = fetches[c.cpl == 3 ? 0 : 1].pairs;
+        readTlb = now.reads[next].pairs;
+        writeTlb = now.writes[next].pairs;
+        fetchTlb = now.fetches[c.cpl == 3 ? 0 : 1].pairs;
     }
 
-    /** Drops all translations, global ones too. */
+    /** Drops all translations, global ones too, and those of guests of the guest. */
     public void flushAll() {
-        fetchGeneration++;
-        each(Tlb::flush);
-        forgetJumps();
-    }
-
-    /** Makes machine code of the host look up anew where code is. */
-    public void forgetJumps() {
-        for (Frame f : frames) {
-            if (f != null) {
-                f.forgetJumps();
-            }
-        }
+        changes();
+        eachWorld(Translations::flush);
     }
 
     /** Drops all translations that are not global (MOV to CR3). */
     public void flushNonGlobal() {
-        fetchGeneration++;
-        each(Tlb::flushNonGlobal);
-        for (Frame f : frames) {
-            if (f != null) {
-                f.forgetLocalJumps();
-            }
-        }
+        changes();
+        now.flushNonGlobal();
     }
 
-    /**
-     * Drops the translation of one page (INVLPG). A large page is cached as many 4 KiB pieces, all
-     * of which go.
-     */
+    /** Drops the translation of one page (INVLPG). */
     public void flushPage(long linear) {
-        fetchGeneration++;
-        boolean large = fetches[0].mayBeLarge(linear) || fetches[1].mayBeLarge(linear);
-        each(t -> t.flushPage(linear));
-        for (Frame f : frames) {
-            if (f != null && large) {
-                f.forgetJumps();
-            } else if (f != null) {
-                f.forgetJumps(linear & PAGE);
-            }
-        }
+        changes();
+        now.flushPage(linear);
     }
 
-    private void each(Consumer<Tlb> action) {
+    private void changes() {
+        fetchGeneration++;
         if (c.depth > 0) {
             // Translated callers must not go on before somebody has looked what is there now.
             c.attend(Cpu.ATTENTION_CODE);
         }
-        for (int k = 0; k < USER_ALIGNED; k++) {
-            action.accept(reads[k]);
-            action.accept(writes[k]);
-        }
-        action.accept(fetches[0]);
-        action.accept(fetches[1]);
     }
 
     /** Drops write translations, so that the first write to each page is noted again. */
     public void flushWrites() {
-        for (Tlb t : writes) {
-            t.flush();
-        }
+        eachWorld(Translations::flushWrites);
     }
 
     /** Drops write translations that lead to one guest-physical page. */
     public void flushWrites(long physicalPage) {
         long page = stage.ramPage(physicalPage);
-        for (Tlb t : writes) {
-            t.flushTarget(page);
-        }
+        eachWorld(t -> t.flushWrites(page));
     }
 
     // ---- loads
@@ -385,13 +385,13 @@ public final class Mmu {
     // ---- supervisor accesses of the CPU itself
 
     private int systemContext() {
-        return (c.cr4 & 1 << 21) != 0 ? SUPERVISOR_SMAP : SUPERVISOR;
+        return (c.cr4 & 1 << 21) != 0 ? Translations.SUPERVISOR_SMAP : Translations.SUPERVISOR;
     }
 
     /** Reads as the CPU itself does (descriptor tables, TSS), whatever the CPL. */
     public long loadSystem(long va, int size) {
         int k = systemContext();
-        long[] t = reads[k].pairs;
+        long[] t = now.reads[k].pairs;
         int x = slot(va);
         return t[x] == (va + size - 1 & PAGE)
                 ? ramLoad(va + t[x + 1], size)
@@ -401,7 +401,7 @@ public final class Mmu {
     /** Writes as the CPU itself does, whatever the CPL. */
     public void storeSystem(long va, int size, long value) {
         int k = systemContext();
-        long[] t = writes[k].pairs;
+        long[] t = now.writes[k].pairs;
         int x = slot(va);
         if (t[x] == (va + size - 1 & PAGE)) {
             ramStore(va + t[x + 1], size, value);
@@ -419,7 +419,7 @@ public final class Mmu {
     public int changeSystem8(long va, int set, int clear) {
         int k = systemContext();
         check(va, 1, PageWalker.WRITE, k);
-        long[] t = writes[k].pairs;
+        long[] t = now.writes[k].pairs;
         int x = slot(va);
         if (smp && t[x] == (va & PAGE)) {
             long offset = va + t[x + 1];
@@ -438,6 +438,14 @@ public final class Mmu {
         } finally {
             c.shared.exclusive.end(c);
         }
+    }
+
+    /** An entry of page tables, as the guest knows where it is; -1 if there is no memory. */
+    public long tableEntry(long physical) {
+        NestedPages pages = nested;
+        long address =
+                pages == null ? physical : pages.translate(physical, PageWalker.READ, true, false);
+        return c.shared.memory.isRam(address, 8) ? c.shared.memory.read64(address) : -1;
     }
 
     /** Loads the page-directory-pointer entries of PAE paging, which the CPU keeps from then on. */
@@ -463,7 +471,7 @@ public final class Mmu {
     }
 
     void check(long va, int size, int access, int k) {
-        long[] t = (access == PageWalker.WRITE ? writes : reads)[k].pairs;
+        long[] t = (access == PageWalker.WRITE ? now.writes : now.reads)[k].pairs;
         long last = va + size - 1;
         if (t[slot(va)] == (last & PAGE)) {
             return;
@@ -498,7 +506,7 @@ public final class Mmu {
      * @return the guest-physical address, or -1
      */
     public long writeToCode(long va) {
-        if (journal != null || context == USER_ALIGNED || DebugRegisters.enabled(c)) {
+        if (journal != null || context == Translations.USER_ALIGNED || DebugRegisters.enabled(c)) {
             return -1;
         }
         long physical = fill(va, PageWalker.WRITE, context);
@@ -620,12 +628,16 @@ public final class Mmu {
         c.counters.fills[access]++;
         touches(va);
         long physical =
-                walker.walk(va, access, k == USER || k == USER_ALIGNED, k == SUPERVISOR_SMAP);
+                walker.walk(
+                        va,
+                        access,
+                        k == Translations.USER || k == Translations.USER_ALIGNED,
+                        k == Translations.SUPERVISOR_SMAP);
         long page = stage.ramPage(physical);
         if (page >= 0 && access == PageWalker.WRITE && stage.dirtyLogging()) {
             stage.set(physical, SecondStage.TOUCHED);
         }
-        if (page < 0 || k == USER_ALIGNED) {
+        if (page < 0 || k == Translations.USER_ALIGNED) {
             return physical;
         }
         if (DebugRegisters.enabled(c) && DebugRegisters.watchesPage(c, va)) {
@@ -634,10 +646,10 @@ public final class Mmu {
         long tag = va & PAGE;
         if (access == PageWalker.WRITE) {
             if (!stage.writeIsSlow(physical) && journal == null) {
-                writes[k].set(slot(va), tag, page - tag, walker.global, walker.pageShift);
+                now.writes[k].set(slot(va), tag, page - tag, walker.global, walker.pageShift);
             }
         } else {
-            reads[k].set(slot(va), tag, page - tag, walker.global, walker.pageShift);
+            now.reads[k].set(slot(va), tag, page - tag, walker.global, walker.pageShift);
         }
         return physical;
     }
@@ -656,7 +668,7 @@ public final class Mmu {
     }
 
     long loadSlow(long va, int size, int k) {
-        if (k == USER_ALIGNED) {
+        if (k == Translations.USER_ALIGNED) {
             checkAlignment(va, size);
         }
         if (((va ^ va + size - 1) & PAGE) != 0) {
@@ -680,7 +692,7 @@ public final class Mmu {
     }
 
     boolean storeSlow(long va, int size, long value, int k) {
-        if (k == USER_ALIGNED) {
+        if (k == Translations.USER_ALIGNED) {
             checkAlignment(va, size);
         }
         if (((va ^ va + size - 1) & PAGE) != 0) {
@@ -745,7 +757,7 @@ public final class Mmu {
      */
     public long fetch(long linear) {
         int k = c.cpl == 3 ? 0 : 1;
-        long[] t = fetches[k].pairs;
+        long[] t = now.fetches[k].pairs;
         int x = slot(linear);
         if (t[x] == (linear & PAGE)) {
             return linear + t[x + 1];
@@ -755,7 +767,7 @@ public final class Mmu {
         touches(linear);
         long physical = walker.walk(linear, PageWalker.FETCH, k == 0, false);
         long tag = linear & PAGE;
-        fetches[k].set(x, tag, (physical & PAGE) - tag, walker.global, walker.pageShift);
+        now.fetches[k].set(x, tag, (physical & PAGE) - tag, walker.global, walker.pageShift);
         return physical;
     }
 }

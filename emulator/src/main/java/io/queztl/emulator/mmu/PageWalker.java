@@ -75,6 +75,14 @@ final class PageWalker {
      * @return the physical address
      */
     long walk(long linear, int access, boolean user, boolean smap) {
+        long physical = walkOwn(linear, access, user, smap);
+        NestedPages nested = c.mem.nested;
+        return nested == null || physical == -1
+                ? physical
+                : nested.translate(physical, access, false, probing);
+    }
+
+    private long walkOwn(long linear, int access, boolean user, boolean smap) {
         global = false;
         pageShift = 12;
         if ((c.cr0 & 1L << 31) == 0) {
@@ -107,7 +115,8 @@ final class PageWalker {
 
     void latchPdptes(long cr3) {
         for (int k = 0; k < 4; k++) {
-            c.pdptes[k] = load64((cr3 & 0xffff_ffe0L) + k * 8L);
+            long address = nested((cr3 & 0xffff_ffe0L) + k * 8L);
+            c.pdptes[k] = address == -1 ? 0 : load64(address);
         }
         c.pdptesLatched = true;
     }
@@ -130,6 +139,10 @@ final class PageWalker {
         for (int level = levels; ; level--) {
             int shift = 12 + 9 * (level - 1);
             long address = table + (linear >>> shift & 511) * 8;
+            address = nested(address);
+            if (address == -1) {
+                return -1;
+            }
             long entry = load64(address);
             while (true) {
                 if ((entry & P) == 0) {
@@ -180,6 +193,10 @@ final class PageWalker {
         int rights = W | U;
         boolean large = (c.cr4 & 1 << 4) != 0;
         for (int level = 2; ; level--) {
+            address = nested(address);
+            if (address == -1) {
+                return -1;
+            }
             int entry = load32(address);
             boolean leaf;
             while (true) {
@@ -273,6 +290,22 @@ final class PageWalker {
             error |= ERROR_FETCH;
         }
         throw c.pf(linear, error);
+    }
+
+    /** Where an entry of the page tables is that the guest knows by this address. */
+    private long nested(long physical) {
+        NestedPages nested = c.mem.nested;
+        return nested == null ? physical : nested.translate(physical, WRITE, true, probing);
+    }
+
+    /** An entry of nested page tables. */
+    long entry(long physical) {
+        return load64(physical);
+    }
+
+    /** Compare-and-exchange of one; returns what was there. */
+    long swapEntry(long physical, long old, long wanted) {
+        return swap64(physical, old, wanted);
     }
 
     private long load64(long physical) {

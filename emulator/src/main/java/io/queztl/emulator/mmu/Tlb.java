@@ -202,12 +202,17 @@ final class Tlb {
 
     /** Drops those that lead to a page of RAM, by its offset. */
     void flushTarget(long page) {
-        if (globals.count + others.count == 0) {
-            return;
-        }
-        for (int x = 0; x < 2 * ENTRIES; x += 2) {
-            if (pairs[x] + pairs[x + 1] == page) {
-                drop(x >> 1);
+        flushTarget(globals, page);
+        flushTarget(others, page);
+    }
+
+    private void flushTarget(Filled f, long page) {
+        boolean listed = f.count <= LISTED;
+        int length = listed ? f.count : ENTRIES;
+        for (int n = 0; n < length; n++) {
+            int e = listed ? f.entries[n] : n;
+            if (pairs[2 * e] + pairs[2 * e + 1] == page) {
+                drop(e);
             }
         }
     }

@@ -3,6 +3,7 @@ package io.queztl.emulator.ops;
 import io.queztl.emulator.cpu.Cpu;
 import io.queztl.emulator.cpu.Flags;
 import io.queztl.emulator.decode.Insn;
+import io.queztl.emulator.svm.GuestMode;
 import io.queztl.machine.cpu.CpuModel;
 import io.queztl.machine.cpu.Feature;
 import io.queztl.machine.cpu.XsaveLayout;
@@ -50,7 +51,10 @@ public final class ControlRegisters {
             case 2 -> value = c.cr2;
             case 3 -> value = c.cr3;
             case 4 -> value = c.cr4;
-            case 8 -> value = c.interrupts.taskPriority() & 15;
+            case 8 -> {
+                int own = c.guest == null ? -1 : c.guest.taskPriority();
+                value = own >= 0 ? own : c.interrupts.taskPriority() & 15;
+            }
             default -> throw c.ud();
         }
         requireSupervisor(c);
@@ -70,18 +74,34 @@ public final class ControlRegisters {
             case 3 -> writeCr3(c, value);
             case 4 -> writeCr4(c, value);
             default -> {
-                if ((value & ~15L) != 0) {
+                if (refuses(c, 8, value)) {
                     throw c.gp(0);
                 }
-                c.interrupts.taskPriority((int) value);
+                GuestMode g = c.guest;
+                if (g != null && g.taskPriority() >= 0) {
+                    g.taskPriority((int) value);
+                } else {
+                    c.interrupts.taskPriority((int) value);
+                }
                 c.attend(Cpu.ATTENTION_INTERRUPT);
             }
         }
     }
 
+    /**
+     * Whether no CPU in this mode takes a value, so that MOV faults whoever wants to know of it.
+     */
+    public static boolean refuses(Cpu c, int register, long value) {
+        return switch (register) {
+            case 0 -> value >>> 32 != 0 || (value & (PG | PE)) == PG || (value & (NW | CD)) == NW;
+            case 4 -> (value & ~cr4Writable(c.cpuid.features())) != 0;
+            default -> register == 8 && (value & ~15L) != 0;
+        };
+    }
+
     /** Writes CR0 with the checks of MOV; #GP(0) for what is not allowed. */
     static void writeCr0(Cpu c, long value) {
-        if (value >>> 32 != 0 || (value & (PG | PE)) == PG || (value & (NW | CD)) == NW) {
+        if (refuses(c, 0, value)) {
             throw c.gp(0);
         }
         value = value & CR0_WRITABLE | ET;
@@ -146,7 +166,7 @@ public final class ControlRegisters {
         long reserved = ~0L << CpuModel.PHYSICAL_BITS | 0x1e6;
         for (int k = 0; k < 4; k++) {
             long address = (cr3 & 0xffff_ffe0L) + k * 8L;
-            long entry = c.shared.memory.isRam(address, 8) ? c.shared.memory.read64(address) : -1;
+            long entry = c.mem.tableEntry(address);
             if ((entry & 1) != 0 && (entry & reserved) != 0) {
                 throw c.gp(0);
             }
@@ -174,7 +194,7 @@ public final class ControlRegisters {
 
     /** Writes CR4 with the checks of MOV. */
     static void writeCr4(Cpu c, long value) {
-        if ((value & ~cr4Writable(c.cpuid.features())) != 0) {
+        if (refuses(c, 4, value)) {
             throw c.gp(0);
         }
         long changed = value ^ c.cr4;
@@ -351,7 +371,7 @@ public final class ControlRegisters {
         if ((c.cr0 & PE) == 0 || c.iopl() >= c.cpl) {
             if ((c.systemFlags & Flags.IF) == 0) {
                 c.interruptShadow = true;
-                if (c.attention == 0 && !c.interrupts.pending()) {
+                if (c.attention == 0 && !c.interruptWaits()) {
                     // What comes later asks for attention itself, and finds the shadow.
                     c.systemFlags |= Flags.IF;
                 } else {

@@ -4,6 +4,7 @@ import io.queztl.emulator.cpu.Cpu;
 import io.queztl.emulator.cpu.Flags;
 import io.queztl.emulator.cpu.GuestException;
 import io.queztl.emulator.instrumentation.Events;
+import io.queztl.emulator.svm.GuestMode;
 
 /**
  * Delivery of interrupts and exceptions through the IVT or IDT in every mode (SDM volume 3, chapter
@@ -69,6 +70,10 @@ public final class Delivery {
      * @throws TripleFault if #DF cannot be delivered
      */
     public static void exception(Cpu c, int vector, int errorCode) {
+        GuestMode g = c.guest;
+        if (g != null && g.leaves(c, vector, errorCode, 0)) {
+            return;
+        }
         c.counters.fault(vector);
         Events.fault(c.index, vector, c.rip, errorCode, c.cr2);
         deliverNested(c, vector, errorCode, Source.EXCEPTION);
@@ -87,8 +92,17 @@ public final class Delivery {
         deliverNested(c, NMI, GuestException.NO_ERROR_CODE, Source.EXTERNAL);
     }
 
+    /** Delivers what a hypervisor has its guest begin with. */
+    public static void injected(Cpu c, int vector, int errorCode, Source source) {
+        deliverNested(c, vector, errorCode, source);
+    }
+
     /** Delivers #DB as a trap; DR6 is set already. */
     static void debugTrap(Cpu c) {
+        GuestMode g = c.guest;
+        if (g != null && g.leaves(c, 1, GuestException.NO_ERROR_CODE, 0)) {
+            return;
+        }
         c.counters.fault(1);
         deliverNested(c, 1, GuestException.NO_ERROR_CODE, Source.DEBUG_TRAP);
     }
@@ -101,12 +115,20 @@ public final class Delivery {
             } catch (GuestException e) {
                 int next = e.vector;
                 int code = e.errorCode;
+                GuestMode g = c.guest;
+                long event = g == null ? 0 : GuestMode.event(vector, errorCode, source);
+                if (g != null && g.leaves(c, next, code, event)) {
+                    return;
+                }
                 if ((WITH_EXT >> next & 1) != 0 && next < 32) {
                     code |= 1;
                 }
                 boolean exception = source == Source.EXCEPTION;
                 source = Source.EXCEPTION;
                 if (exception && vector == DOUBLE_FAULT) {
+                    if (g != null && g.leaves(c, GuestMode.SHUTDOWN)) {
+                        return;
+                    }
                     throw TripleFault.INSTANCE;
                 }
                 boolean first = exception && (CONTRIBUTORY >> vector & 1) != 0 && vector < 32;
@@ -115,6 +137,9 @@ public final class Delivery {
                 if (first && second || page && (second || next == PAGE_FAULT)) {
                     vector = DOUBLE_FAULT;
                     errorCode = 0;
+                    if (g != null && g.leaves(c, DOUBLE_FAULT, 0, event)) {
+                        return;
+                    }
                 } else {
                     vector = next;
                     errorCode = code;

@@ -3,6 +3,7 @@ package io.queztl.emulator.ops;
 import io.queztl.emulator.cpu.Cpu;
 import io.queztl.emulator.cpu.Flags;
 import io.queztl.emulator.decode.Insn;
+import io.queztl.emulator.svm.Intercepts;
 
 /** Port input and output, and their string forms. */
 public final class InOut {
@@ -16,56 +17,58 @@ public final class InOut {
         return (int) c.r[Cpu.RDX] & 0xffff;
     }
 
-    private static void in(Cpu c, int port, int size) {
+    private static void in(Cpu c, Insn i, int port, int size) {
         IoPermission.check(c, port, size);
+        Intercepts.port(c, i, port, size, Intercepts.INPUT);
         c.counters.ports++;
         c.reg(Cpu.RAX, size, c.ports.read(port, size));
     }
 
-    private static void out(Cpu c, int port, int size) {
+    private static void out(Cpu c, Insn i, int port, int size) {
         IoPermission.check(c, port, size);
+        Intercepts.port(c, i, port, size, 0);
         c.counters.ports++;
         c.ports.write(port, size, c.reg(Cpu.RAX, size));
     }
 
     /** IN AL, imm8. */
     public static void inByteImmediate(Cpu c, Insn i) {
-        in(c, (int) i.immediate & 0xff, 1);
+        in(c, i, (int) i.immediate & 0xff, 1);
     }
 
     /** IN AX or EAX, imm8. */
     public static void inImmediate(Cpu c, Insn i) {
-        in(c, (int) i.immediate & 0xff, size(i));
+        in(c, i, (int) i.immediate & 0xff, size(i));
     }
 
     /** OUT imm8, AL. */
     public static void outByteImmediate(Cpu c, Insn i) {
-        out(c, (int) i.immediate & 0xff, 1);
+        out(c, i, (int) i.immediate & 0xff, 1);
     }
 
     /** OUT imm8, AX or EAX. */
     public static void outImmediate(Cpu c, Insn i) {
-        out(c, (int) i.immediate & 0xff, size(i));
+        out(c, i, (int) i.immediate & 0xff, size(i));
     }
 
     /** IN AL, DX. */
     public static void inByte(Cpu c, Insn i) {
-        in(c, port(c), 1);
+        in(c, i, port(c), 1);
     }
 
     /** IN AX or EAX, DX. */
     public static void in(Cpu c, Insn i) {
-        in(c, port(c), size(i));
+        in(c, i, port(c), size(i));
     }
 
     /** OUT DX, AL. */
     public static void outByte(Cpu c, Insn i) {
-        out(c, port(c), 1);
+        out(c, i, port(c), 1);
     }
 
     /** OUT DX, AX or EAX. */
     public static void out(Cpu c, Insn i) {
-        out(c, port(c), size(i));
+        out(c, i, port(c), size(i));
     }
 
     // ---- strings
@@ -74,6 +77,7 @@ public final class InOut {
     private static void ins(Cpu c, Insn i, int size) {
         int port = port(c);
         IoPermission.check(c, port, size);
+        Intercepts.port(c, i, port, size, Intercepts.INPUT | Intercepts.STRING);
         long offset = Moves.truncate(c.r[Cpu.RDI], i.addressSize);
         long linear = Moves.linear(c, Cpu.ES, offset, size, true);
         c.mem.checkWrite(linear, size);
@@ -86,6 +90,7 @@ public final class InOut {
     private static void outs(Cpu c, Insn i, int size) {
         int port = port(c);
         IoPermission.check(c, port, size);
+        Intercepts.port(c, i, port, size, Intercepts.STRING);
         long offset = Moves.truncate(c.r[Cpu.RSI], i.addressSize);
         long value = c.mem.load(Moves.linear(c, i.segment, offset, size, false), size);
         c.counters.ports++;
@@ -97,6 +102,8 @@ public final class InOut {
         int addressSize = i.addressSize;
         // Even a count of 0 needs the permission.
         IoPermission.check(c, port(c), size);
+        int how = Intercepts.STRING | Intercepts.REPEATED | (input ? Intercepts.INPUT : 0);
+        Intercepts.port(c, i, port(c), size, how);
         long count = c.r[Cpu.RCX] & Flags.mask(addressSize);
         while (count != 0) {
             if (input) {

@@ -15,11 +15,13 @@ public final class MsrAccess {
     private static final int TSC = 0x10, APIC_BASE = 0x1b, TSC_ADJUST = 0x3b;
     private static final int MTRR_CAP = 0xfe, MTRR_DEFAULT_TYPE = 0x2ff, PAT = 0x277;
     private static final int SYSENTER_CS = 0x174, SYSENTER_ESP = 0x175, SYSENTER_EIP = 0x176;
+    private static final int DEBUG_CONTROL = 0x1d9;
     private static final int MISC_ENABLE = 0x1a0, PATCH_LEVEL = 0x8b, TSC_DEADLINE = 0x6e0;
     private static final int EFER = 0xc000_0080, STAR = 0xc000_0081, LSTAR = 0xc000_0082;
     private static final int CSTAR = 0xc000_0083, FMASK = 0xc000_0084;
     private static final int FS_BASE = 0xc000_0100, GS_BASE = 0xc000_0101;
     private static final int KERNEL_GS_BASE = 0xc000_0102, TSC_AUX = 0xc000_0103;
+    private static final int VM_HSAVE_PA = 0xc001_0117;
     private static final int HWCR = 0xc001_0015, DE_CFG = 0xc001_1029;
     private static final int MCG_CAP = 0x179, MCG_STATUS = 0x17a, MCG_CTL = 0x17b;
 
@@ -35,7 +37,7 @@ public final class MsrAccess {
     /** IA32_EFER: SCE, LME, LMA, NXE, AUTOIBRS. */
     private static final long EFER_SCE = 1, EFER_LME = 1 << 8, EFER_LMA = 1 << 10;
 
-    private static final long EFER_NXE = 1 << 11, EFER_AUTOIBRS = 1 << 21;
+    private static final long EFER_NXE = 1 << 11, EFER_SVME = 1 << 12, EFER_AUTOIBRS = 1 << 21;
 
     /** Eight variable ranges, fixed ranges, write-combining. */
     private static final long MTRR_CAPABILITIES = 0x508;
@@ -128,6 +130,7 @@ public final class MsrAccess {
             case PATCH_LEVEL -> MICROCODE_LEVEL;
             case MTRR_CAP -> MTRR_CAPABILITIES;
             case MCG_CAP -> MCG_CAPABILITIES;
+            case DEBUG_CONTROL -> 0;
             case SYSENTER_CS -> c.msrs.sysenterCs;
             case SYSENTER_ESP -> c.msrs.sysenterEsp;
             case SYSENTER_EIP -> c.msrs.sysenterEip;
@@ -146,7 +149,7 @@ public final class MsrAccess {
                 if (countsNothing(msr)) {
                     yield 0;
                 }
-                if (!isMtrr(msr) && !STORAGE.containsKey(msr)) {
+                if (!isMtrr(msr) && !STORAGE.containsKey(msr) && !isOfHypervisor(c, msr)) {
                     throw c.gp(0);
                 }
                 yield c.msrs.others.getOrDefault(msr, 0L);
@@ -168,6 +171,11 @@ public final class MsrAccess {
 
     private static boolean isLocalApic(int msr) {
         return msr >= 0x800 && msr <= 0x8ff || msr == TSC_DEADLINE;
+    }
+
+    /** Where a hypervisor has room for its state, which is kept elsewhere here. */
+    private static boolean isOfHypervisor(Cpu c, int msr) {
+        return msr == VM_HSAVE_PA && c.has(Feature.SVM);
     }
 
     /** Returns false for #GP(0). */
@@ -202,6 +210,9 @@ public final class MsrAccess {
                 return ok;
             }
             case PATCH_LEVEL -> {}
+            case DEBUG_CONTROL -> {
+                return value == 0; // there are no branch records, nor traps of branches
+            }
             case 0xc001_0020 -> {} // microcode loader
             // 32 bits wide: AMD's CPUs have no SYSENTER in long mode.
             case SYSENTER_CS -> c.msrs.sysenterCs = value & 0xffff_ffffL;
@@ -254,6 +265,13 @@ public final class MsrAccess {
             }
             case KvmClock.WALL_CLOCK -> {
                 return KvmClock.wallClock(c, value);
+            }
+            case VM_HSAVE_PA -> {
+                boolean page = (value & 4095) == 0 && value >>> CpuModel.PHYSICAL_BITS == 0;
+                if (!page || !isOfHypervisor(c, msr)) {
+                    return false;
+                }
+                c.msrs.others.put(msr, value);
             }
             default -> {
                 if (countsNothing(msr)) {
@@ -309,6 +327,7 @@ public final class MsrAccess {
                 | EFER_LME
                 | EFER_LMA
                 | EFER_AUTOIBRS
+                | (features.contains(Feature.SVM) ? EFER_SVME : 0)
                 | (features.contains(Feature.NX) ? EFER_NXE : 0);
     }
 
@@ -371,6 +390,7 @@ public final class MsrAccess {
                     int msr = e.getKey();
                     if (isMtrr(msr)
                             || STORAGE.containsKey(msr)
+                            || isOfHypervisor(c, msr)
                             || msr == KvmClock.SYSTEM_TIME
                             || msr == KvmClock.WALL_CLOCK) {
                         c.msrs.others.put(msr, value);

@@ -3,6 +3,7 @@ package io.queztl.emulator.ops;
 import io.queztl.emulator.cpu.Cpu;
 import io.queztl.emulator.cpu.Flags;
 import io.queztl.emulator.cpu.Msrs;
+import io.queztl.emulator.svm.GuestMode;
 import io.queztl.machine.cpu.EventInFlight;
 import java.util.Arrays;
 
@@ -85,6 +86,7 @@ public final class Reset {
         c.debugShadow = false;
         c.pendingDebug = 0;
         c.inFlight = EventInFlight.NONE;
+        GuestMode.forget(c);
         c.updateMode();
         c.mem.flushAll();
     }

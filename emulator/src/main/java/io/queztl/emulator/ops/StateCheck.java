@@ -1,5 +1,6 @@
 package io.queztl.emulator.ops;
 
+import io.queztl.emulator.cpu.Cpu;
 import io.queztl.emulator.cpu.CpuidTable;
 import io.queztl.emulator.cpu.Flags;
 import io.queztl.machine.cpu.CpuModel;
@@ -92,6 +93,15 @@ public final class StateCheck {
             case 0x8000_0008 -> register == Register.EBX;
             default -> false;
         };
+    }
+
+    /** Whether the guest of a hypervisor can have these control registers. */
+    public static boolean isPossible(Cpu c, long cr0, long cr3, long cr4, long efer) {
+        return !ControlRegisters.refuses(c, 0, cr0)
+                && !ControlRegisters.refuses(c, 4, cr4)
+                && cr3 >>> CpuModel.PHYSICAL_BITS == 0
+                && ((efer & LMA) == 0 || (cr4 & PAE) != 0)
+                && (efer & ~MsrAccess.eferWritable(c.cpuid.features())) == 0;
     }
 
     private static void control(Set<Feature> features, CpuState s) {

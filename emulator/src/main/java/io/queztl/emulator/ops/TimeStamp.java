@@ -3,6 +3,7 @@ package io.queztl.emulator.ops;
 import io.queztl.emulator.cpu.Cpu;
 import io.queztl.emulator.cpu.Msrs;
 import io.queztl.emulator.decode.Insn;
+import io.queztl.emulator.svm.GuestMode;
 import io.queztl.machine.cpu.TimeStampCounter;
 import io.queztl.machine.time.Clock;
 
@@ -22,7 +23,8 @@ public final class TimeStamp {
 
     /** The counter now. */
     public static long read(Cpu c) {
-        return at(c, c.clock.nanos());
+        GuestMode g = c.guest;
+        return at(c, c.clock.nanos()) + (g == null ? 0 : g.tscOffset);
     }
 
     /**
@@ -31,8 +33,12 @@ public final class TimeStamp {
      */
     public static long fromHostClock(Cpu c) {
         long behind = c.clock.behindHost();
-        boolean simple = c.msrs.tscHertz == SECOND && (c.cr4 & TSD) == 0;
-        return simple && behind != Clock.UNKNOWN ? c.msrs.tscOffset - behind : Clock.UNKNOWN;
+        GuestMode g = c.guest;
+        boolean simple =
+                c.msrs.tscHertz == SECOND && (c.cr4 & TSD) == 0 && (g == null || g.readsTime());
+        return simple && behind != Clock.UNKNOWN
+                ? c.msrs.tscOffset - behind + (g == null ? 0 : g.tscOffset)
+                : Clock.UNKNOWN;
     }
 
     /** The counter when the VM's clock shows {@code nanos}. */

@@ -260,6 +260,9 @@ final class Campaign implements AutoCloseable {
     private void note(Form f, String difference, MemorySegment m, long s) {
         int fault = IntelDifferences.fault(m, s);
         String reason = intel ? IntelDifferences.reason(f, soft, fault, m, s) : null;
+        if (f.row.looksAtDescriptors() && f.lock) {
+            reason = "newer CPUs of AMD's take LOCK with VERW, all others refuse it";
+        }
         if (!f.mode.flat() && fault >= 0 && soft.fault >= 0) {
             reason = "which fault comes first where segments have limits and page faults are near";
         }

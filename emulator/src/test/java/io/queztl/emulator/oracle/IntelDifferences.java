@@ -74,9 +74,6 @@ final class IntelDifferences {
         if (f.row.savesState() && faults && fault != NONE) {
             return "which part of a state area is looked at first";
         }
-        if (f.row.looksAtDescriptors() && f.lock) {
-            return "VERW takes no LOCK";
-        }
         if (f.legacy
                 && method.startsWith("push")
                 && SEGMENTS.contains(method.substring("push".length()))) {

@@ -6,6 +6,7 @@ import java.util.ArrayList;
 import java.util.Collections;
 import java.util.EnumSet;
 import java.util.List;
+import java.util.Locale;
 import java.util.Set;
 
 /**
@@ -99,6 +100,12 @@ public record CpuModel(String name, Set<Feature> features) {
             there.removeAll(missing);
             models.add(new CpuModel(name, there));
         }
+    }
+
+    /** The same model with one more feature, as {@code NAME,+feature}. */
+    public CpuModel with(Feature feature) {
+        String more = feature.name().toLowerCase(Locale.ROOT);
+        return new CpuModel(name + ",+" + more, with(features, feature));
     }
 
     /** True if the model has the feature. */

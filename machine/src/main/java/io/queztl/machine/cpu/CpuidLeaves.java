@@ -35,6 +35,9 @@ final class CpuidLeaves {
     /** What the timers of local APICs count, whoever has them. */
     private static final int APIC_KILOHERTZ = 1_000_000;
 
+    /** By which SVM tells guests apart. */
+    private static final int GUEST_IDS = 64;
+
     private static final int LINE_BYTES = 64;
     private static final int BRAND_BYTES = 48;
 
@@ -189,6 +192,10 @@ final class CpuidLeaves {
                 features(0x8000_0008, EBX) | 1 << 9 | 1 << 26 | 1 << 29 | 1 << 2,
                 coreBits() << 12 | count - 1,
                 0);
+        if (model.has(Feature.SVM)) {
+            // Revision 1; nested paging, and the address of the next instruction.
+            add(0x8000_000a, 1, GUEST_IDS, 0, 1 | 1 << 3);
+        }
         cache(0, 1, 1, 32, 8, 1);
         cache(1, 2, 1, 32, 8, 1);
         cache(2, 3, 2, 1024, 8, 1);

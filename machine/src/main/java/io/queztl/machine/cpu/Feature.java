@@ -90,6 +90,9 @@ public enum Feature {
     RDTSCP(0x8000_0001, Register.EDX, 27),
     LM(0x8000_0001, Register.EDX, 29),
     LAHF_LM(0x8000_0001, Register.ECX, 0),
+
+    /** Guests of the guest, with nested paging. */
+    SVM(0x8000_0001, Register.ECX, 2),
     ABM(0x8000_0001, Register.ECX, 5),
     SSE4A(0x8000_0001, Register.ECX, 6),
     PREFETCHW(0x8000_0001, Register.ECX, 8),

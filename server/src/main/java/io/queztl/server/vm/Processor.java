@@ -43,7 +43,7 @@ final class Processor {
                                     + " '--accel kvm' out.");
                 }
                 try {
-                    return new Processor(HostKvm.open(cache, spec.cpus()), null);
+                    return kvm(spec, cache);
                 } catch (AcceleratorException e) {
                     throw new CommandException(
                             ExitStatus.HOST, "--accel kvm: " + e.getMessage(), e);
@@ -57,7 +57,7 @@ final class Processor {
                     reason = "it can be any CPU that a saved guest has seen";
                 } else {
                     try {
-                        return new Processor(HostKvm.open(cache, spec.cpus()), null);
+                        return kvm(spec, cache);
                     } catch (AcceleratorException e) {
                         reason = String.valueOf(e.getMessage()).replaceFirst("[.]$", "");
                     }
@@ -81,6 +81,12 @@ final class Processor {
 
     Accelerator accelerator() {
         return accelerator;
+    }
+
+    private static Processor kvm(VmSpec spec, CacheFolder cache) throws AcceleratorException {
+        Processor processor = new Processor(HostKvm.open(cache, spec.cpus()), null);
+        SoftwareAccelerator.leave();
+        return processor;
     }
 
     /** Drops what can be made again. */

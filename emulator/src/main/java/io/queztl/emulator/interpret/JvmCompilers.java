@@ -1,0 +1,84 @@
+package io.queztl.emulator.interpret;
+
+import io.queztl.emulator.bytecode.HotSpot;
+import io.queztl.emulator.cpu.Cpu;
+import java.lang.reflect.Method;
+import java.util.concurrent.atomic.AtomicBoolean;
+
+/**
+ * Which of HotSpot's compilers work while hot code of the guest is machine code of the host. What
+ * the JVM itself runs then is not much at first, and C2 would take more CPU time for it than the
+ * rest of a start. So C1 is alone until the guest has come as far as a boot's end. From then on
+ * each method that is hot gets its code of C2, but for {@link BlockLoop}, for which C2 takes
+ * longest: that one waits until the interpreter has had a lot to do, as it has with 16-bit
+ * programs.
+ */
+public final class JvmCompilers {
+    /** A boot interprets 3.6 million instructions. */
+    private static final long BOOT = 4_000_000;
+
+    /** All instructions of some seconds, whoever runs them: there may be others to do a lot. */
+    private static final long SECONDS = 1_000_000_000;
+
+    /** Interpreted instructions of one vCPU from which on C2 pays for the interpreter's loop. */
+    private static final long MANY = 30_000_000;
+
+    private static final Method LOOP = loop();
+
+    /** Once in a JVM: another VM would take C2's code from one that needs it. */
+    private static final AtomicBoolean STARTED = new AtomicBoolean();
+
+    private static volatile boolean alone;
+    private static volatile boolean quick;
+
+    private JvmCompilers() {}
+
+    private static Method loop() {
+        try {
+            return BlockLoop.class.getDeclaredMethod("run", Cpu.class, Block.class);
+        } catch (NoSuchMethodException e) {
+            throw new IllegalStateException(e);
+        }
+    }
+
+    /** The run that profiles are kept of for later ones, which C2 would then lack. */
+    private static boolean isRecorded() {
+        return System.getProperty("queztl.training") != null;
+    }
+
+    /** C1 is alone from now on: to be called as soon as a process is to have a VM. */
+    public static void begin() {
+        if (!isRecorded()) {
+            alone = true;
+            HotSpot.limit(HotSpot.COUNTING);
+        }
+    }
+
+    /** C2 works, too. */
+    public static void all() {
+        if (alone) {
+            alone = false;
+            HotSpot.limit(HotSpot.FULL);
+        }
+    }
+
+    /** To be called before the loop runs: HotSpot leaves a method alone that has such code. */
+    static void start() {
+        if (!isRecorded() && STARTED.compareAndSet(false, true)) {
+            quick = true;
+            HotSpot.compile(LOOP, HotSpot.SIMPLE);
+        }
+    }
+
+    /** To be called now and then by each vCPU. */
+    static void look(Cpu c) {
+        long interpreted = c.counters.interpreted;
+        if (alone && (interpreted > BOOT || c.instructions > SECONDS)) {
+            all();
+        }
+        if (quick && interpreted > MANY) {
+            quick = false;
+            HotSpot.compile(LOOP, HotSpot.PROFILING);
+        }
+    }
+}
