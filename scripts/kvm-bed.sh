@@ -3,7 +3,11 @@
 # Debian's kernel in it has KVM. Slow: a JVM starts in 5 seconds, a guest boots in 15.
 #
 #   scripts/kvm-bed.sh FOLDER     runs 'sh job.sh' in a copy of FOLDER there, with java on the PATH;
-#                                 prints what it prints, and ends with its status
+#                                 prints what it prints, and ends with its status; a file disk.img
+#                                 in FOLDER is no part of the copy, but the disk /dev/vdc
+#
+# With KVM_BED_QUEZTL set to a command, such as ./queztl, that runs the machine in place of QEMU, on its own
+# CPU with SVM.
 #
 # It is made on first use, in target/kvm-bed, of packages that apt-get fetches, and this JDK. No root.
 set -eu
@@ -84,7 +88,7 @@ make_bed() {
 }
 
 # One is as good as another that was made by the same script and JDK.
-made=$(cat scripts/kvm-bed.sh "$JAVA_HOME/release" | cksum)
+made=$(sed "/^# One is as good/,\$d" scripts/kvm-bed.sh | cat - "$JAVA_HOME/release" | cksum)
 if [ "$(cat "$bed/made" 2>/dev/null)" != "$made" ]; then
     make_bed >"$bed/log" 2>&1 </dev/null || {
         echo "kvm-bed: it cannot be made; the end of $bed/log:" >&2
@@ -93,14 +97,30 @@ if [ "$(cat "$bed/made" 2>/dev/null)" != "$made" ]; then
     }
     echo "$made" >"$bed/made"
 fi
-tar cf "$bed/job.tar" -C "$job" .
+tar cf "$bed/job.tar" --exclude=./disk.img -C "$job" .
 # Without 'tsc=reliable' the kernel finds the emulated CPUs' counters apart, and KVM's clock suffers.
-qemu-system-x86_64 -accel tcg,thread=multi -cpu max,+svm,+npt -M q35 -m 2G -smp 2 -nic none \
-    -display none -monitor none -serial stdio -no-reboot \
-    -drive "file=$bed/root.img,format=raw,if=virtio,readonly=on" \
-    -drive "file=$bed/job.tar,format=raw,if=virtio,readonly=on" \
-    -kernel "$bed/vmlinuz" -initrd "$bed/initrd" \
-    -append 'console=ttyS0 panic=-1 quiet mitigations=off cryptomgr.notests tsc=reliable no_timer_check' \
-    </dev/null | sed -u 's/\r$//' | tee "$bed/output"
+append='console=ttyS0 panic=-1 quiet mitigations=off cryptomgr.notests tsc=reliable no_timer_check'
+
+run_queztl() {
+    set --
+    if [ -f "$job/disk.img" ]; then set -- --disk "$job/disk.img,format=raw"; fi
+    # shellcheck disable=SC2086 # it is a command with its arguments
+    $KVM_BED_QUEZTL run --cpu max,+svm --memory 2G --cpus 2 --disk "$bed/root.img,format=raw,ro" \
+        --disk "$bed/job.tar,format=raw,ro" "$@" --kernel "$bed/vmlinuz" --initrd "$bed/initrd" \
+        --append "$append"
+}
+
+run_qemu() {
+    set --
+    if [ -f "$job/disk.img" ]; then set -- -drive "file=$job/disk.img,format=raw,if=virtio"; fi
+    qemu-system-x86_64 -accel tcg,thread=multi -cpu max,+svm,+npt -M q35 -m 2G -smp 2 -nic none \
+        -display none -monitor none -serial stdio -no-reboot \
+        -drive "file=$bed/root.img,format=raw,if=virtio,readonly=on" \
+        -drive "file=$bed/job.tar,format=raw,if=virtio,readonly=on" "$@" \
+        -kernel "$bed/vmlinuz" -initrd "$bed/initrd" -append "$append"
+}
+
+if [ -n "${KVM_BED_QUEZTL:-}" ]; then machine=run_queztl; else machine=run_qemu; fi
+$machine </dev/null | sed -u 's/\r$//' | tee "$bed/output"
 status=$(sed -n 's/^kvm-bed: status //p' "$bed/output" | tail -n 1)
 exit "${status:-125}"

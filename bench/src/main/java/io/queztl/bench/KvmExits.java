@@ -32,6 +32,8 @@ import java.util.HexFormat;
 import java.util.List;
 import java.util.Locale;
 import java.util.ServiceLoader;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.concurrent.locks.LockSupport;
 
 /**
  * {@code --exits}: what it costs that a guest under KVM reaches a device, beside a C program whose
@@ -49,6 +51,7 @@ final class KvmExits {
 
     private static final int RAM = 2 << 20, DEVICE = RAM, PORT = 0x10;
     private static final int TABLES = 0x10000, PORT_CODE = 0x1000, MEMORY_CODE = 0x2000;
+    private static final int LOOP_CODE = 0x3000, KICKS = 2000;
 
     private final Bus ports = new Bus();
     private final Bus mmio = new Bus();
@@ -100,7 +103,8 @@ final class KvmExits {
     }
 
     private void compare(Writer to, BufferedReader from, int repeats, PrintStream out)
-            throws IOException {
+            throws IOException, InterruptedException {
+        long begun = System.nanoTime();
         Accelerator kvm =
                 ServiceLoader.load(AcceleratorProvider.class)
                         .findFirst()
@@ -122,7 +126,14 @@ final class KvmExits {
                                         kvm.cpuModels().getFirst()))) {
             load(memory);
             Vcpu vcpu = cpus.vcpus().getFirst();
+            long made = System.nanoTime();
             counter.stop = vcpu::kick;
+            double _ = measure(vcpu, PORT_CODE, 1);
+            out.printf(
+                    Locale.ROOT,
+                    "a VM     %6.1f ms, then %.1f ms until it has left for the first time%n",
+                    (made - begun) / 1e6,
+                    (System.nanoTime() - made) / 1e6);
             // Often and briefly, as a VM does it: what is entered once is compiled for its loop
             // alone.
             for (int n = 0; n < WARM_UPS; n++) {
@@ -152,7 +163,44 @@ final class KvmExits {
                         b,
                         a / b);
             }
+            kicks(vcpu, to, from, out);
         }
+    }
+
+    /** How long it takes until a guest is left that runs on and on. */
+    private static void kicks(Vcpu vcpu, Writer to, BufferedReader from, PrintStream out)
+            throws IOException, InterruptedException {
+        vcpu.restore(start(vcpu.state(), LOOP_CODE));
+        List<Double> ours = new ArrayList<>();
+        AtomicLong left = new AtomicLong();
+        Thread runner =
+                Thread.ofPlatform()
+                        .start(() -> {
+                            for (int n = 0; n < KICKS; n++) {
+                                VcpuExit _ = vcpu.run();
+                                left.set(System.nanoTime());
+                                while (left.get() != 0) {
+                                    Thread.onSpinWait();
+                                }
+                            }
+                        });
+        for (int n = 0; n < KICKS; n++) {
+            LockSupport.parkNanos(100_000);
+            long before = System.nanoTime();
+            vcpu.kick();
+            while (left.get() == 0) {
+                Thread.onSpinWait();
+            }
+            ours.add((double) (left.get() - before));
+            left.set(0);
+        }
+        runner.join();
+        to.write("kick %d%n".formatted(KICKS));
+        to.flush();
+        double b = Double.parseDouble(from.readLine());
+        double a = Ratio.median(ours);
+        out.printf(
+                Locale.ROOT, "kick     %6.0f ns, in C %6.0f ns: %.3f times as much%n", a, b, a / b);
     }
 
     /** Nanoseconds of CPU time for each exit. */
@@ -177,6 +225,8 @@ final class KvmExits {
         memory.write(PORT_CODE, HexFormat.of().parseHex("e610ebfc"));
         // l: mov [rdi], eax; jmp l
         memory.write(MEMORY_CODE, HexFormat.of().parseHex("8907ebfc"));
+        // l: jmp l
+        memory.write(LOOP_CODE, HexFormat.of().parseHex("ebfe"));
     }
 
     /** In 64-bit mode at CPL 0. */

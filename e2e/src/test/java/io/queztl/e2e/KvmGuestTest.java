@@ -63,7 +63,7 @@ class KvmGuestTest {
     }
 
     /** Each step follows from the one before, wherever that was done. */
-    private static void checkSteps(String printed) {
+    static void checkSteps(String printed) {
         List<String> steps = printed.lines().filter(line -> line.startsWith("step ")).toList();
         assertThat(steps).as(printed).hasSizeGreaterThanOrEqualTo(KvmGuest.STEPS);
         int number = Integer.parseInt(steps.getFirst().split(" ")[1]);

@@ -19,6 +19,8 @@ import io.queztl.machine.cpu.XsaveLayout;
 import io.queztl.machine.irq.ExternalInterrupts;
 import java.lang.foreign.Arena;
 import java.lang.foreign.MemorySegment;
+import java.lang.invoke.MethodHandles;
+import java.lang.invoke.VarHandle;
 import java.util.EnumSet;
 import java.util.HexFormat;
 import java.util.List;
@@ -26,6 +28,7 @@ import java.util.Set;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -54,6 +57,16 @@ final class KvmVcpu implements Vcpu {
     private static final long MESSAGES = 0xfee0_0000L;
     private static final int LONGEST_INSTRUCTION = 15;
 
+    private static final VarHandle INSIDE;
+
+    static {
+        try {
+            INSIDE = MethodHandles.lookup().findVarHandle(KvmVcpu.class, "inside", boolean.class);
+        } catch (ReflectiveOperationException e) {
+            throw new ExceptionInInitializerError(e);
+        }
+    }
+
     private final int index;
     private final DeviceFile file;
     private final RunPage page;
@@ -65,6 +78,7 @@ final class KvmVcpu implements Vcpu {
     private volatile @Nullable ThreadSignal signal;
 
     // Of the thread that runs it.
+    private final LongSupplier rip = this::rip;
     private @Nullable Thread runner;
     private boolean kicked;
 
@@ -157,6 +171,12 @@ final class KvmVcpu implements Vcpu {
             runner = Thread.currentThread();
             signal = ThreadSignal.ofCurrentThread();
         }
+        try (DeviceFile.Use use = file.use()) {
+            return run(use);
+        }
+    }
+
+    private VcpuExit run(DeviceFile.Use use) {
         while (true) {
             if (requests.get() != 0) {
                 int wanted = requests.getAndSet(0);
@@ -168,8 +188,8 @@ final class KvmVcpu implements Vcpu {
             if (index == 0) {
                 takeExternal();
             }
-            debug.arm(this::rip);
-            int result = enter();
+            debug.arm(rip);
+            int result = enter(use);
             if (result == -EINTR || result == -EAGAIN) {
                 // What the guest was at has ended, too: its state is that between two instructions.
                 if (kicked) {
@@ -189,7 +209,7 @@ final class KvmVcpu implements Vcpu {
         }
     }
 
-    private int enter() {
+    private int enter(DeviceFile.Use use) {
         page.immediateExit(kicked || !asked);
         asked = true;
         inside = true;
@@ -202,9 +222,10 @@ final class KvmVcpu implements Vcpu {
             if (requests.get() != 0) {
                 page.immediateExit(true);
             }
-            return file.once(Request.RUN.number, 0);
+            return use.once(Request.RUN.number, 0);
         } finally {
-            inside = false;
+            // Who still sees it inside sends a signal too many.
+            INSIDE.setRelease(this, false);
         }
     }
 

@@ -79,6 +79,14 @@ class KvmAcceleratorTest extends AcceleratorContract {
         return new SoftwareAccelerator();
     }
 
+    /**
+     * KVM has a bank of machine checks, and keeps DR6 itself, where INT1 does not bring anything.
+     */
+    @Override
+    protected Set<String> exceptions() {
+        return Set.of("rdmsr_mcgCap_hasNoBanks", "movSs_hitsDataBreakpointBeforeInt1_oneTrap");
+    }
+
     @Override
     protected int kicks() {
         return 1000;

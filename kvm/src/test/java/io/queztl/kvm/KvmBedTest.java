@@ -49,7 +49,7 @@ class KvmBedTest {
                                 Launcher.class,
                                 TestAbortedException.class)
                         .run(
-                                "-Dqueztl.kvm.emulated=true",
+                                KvmBed.isQemu() ? "-Dqueztl.kvm.emulated=true" : "",
                                 TestRun.class,
                                 KvmAcceleratorTest.class.getName());
         assertThat(result.status()).as(result.printed()).isZero();

@@ -71,17 +71,42 @@ public final class DeviceFile implements AutoCloseable {
 
     /** Makes a request; returns its answer, or minus errno. A signal ends it. */
     public int once(long request, long argument) {
+        try (Use use = use()) {
+            return use.once(request, argument);
+        }
+    }
+
+    /** Keeps the descriptor open for requests that follow each other. */
+    public Use use() {
         int before;
         do {
             before = users.get();
             if (before < 0) {
-                return -EBADF;
+                return new Use(false);
             }
         } while (!users.compareAndSet(before, before + 1));
-        try {
-            return (int) Calls.IOCTL.once(descriptor, request, argument);
-        } finally {
-            if (users.decrementAndGet() == CLOSED) {
+        return new Use(true);
+    }
+
+    /** Requests of one thread, with as little around each as can be. */
+    public final class Use implements AutoCloseable {
+        private final MemorySegment errno = LibcFunction.errno();
+        private final boolean open;
+
+        private Use(boolean open) {
+            this.open = open;
+        }
+
+        /** As {@link DeviceFile#once}. */
+        public int once(long request, long argument) {
+            return open
+                    ? (int) Calls.IOCTL.once(errno, descriptor, request, argument, 0, 0, 0)
+                    : -EBADF;
+        }
+
+        @Override
+        public void close() {
+            if (open && users.decrementAndGet() == CLOSED) {
                 LibcFunction.close(descriptor);
             }
         }

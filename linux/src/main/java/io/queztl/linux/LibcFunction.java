@@ -77,16 +77,21 @@ record LibcFunction(String name, MethodHandle handle, boolean narrow) {
 
     /** What it returns, or minus errno if it fails. */
     long once(long... a) {
-        MemorySegment errno = ERRNO.get();
+        return once(errno(), at(a, 0), at(a, 1), at(a, 2), at(a, 3), at(a, 4), at(a, 5));
+    }
+
+    /** Where the present thread's calls leave errno, for {@link #once} with it. */
+    static MemorySegment errno() {
+        return ERRNO.get();
+    }
+
+    /** The same for who calls so often that looking for the place of errno matters. */
+    long once(MemorySegment errno, long a, long b, long c, long d, long e, long f) {
         long raw;
         try {
-            raw =
-                    (long)
-                            handle.invokeExact(
-                                    errno, at(a, 0), at(a, 1), at(a, 2), at(a, 3), at(a, 4),
-                                    at(a, 5));
-        } catch (Throwable e) {
-            throw Libc.unexpected(e);
+            raw = (long) handle.invokeExact(errno, a, b, c, d, e, f);
+        } catch (Throwable t) {
+            throw Libc.unexpected(t);
         }
         long result = narrow ? (int) raw : raw;
         return result == -1 ? -Libc.errno(errno) : result;

@@ -1,5 +1,6 @@
 package io.queztl.testkit;
 
+import java.io.File;
 import java.io.IOException;
 import java.net.URISyntaxException;
 import java.nio.charset.StandardCharsets;
@@ -36,22 +37,31 @@ public final class KvmBed {
 
     /** Whether this host can emulate it. */
     public static boolean isPossible() {
-        return Files.isExecutable(QEMU);
+        return !isQemu() || Files.isExecutable(QEMU);
+    }
+
+    /** False if the machine is one of ours, which KVM_BED_QUEZTL runs. */
+    public static boolean isQemu() {
+        return System.getenv("KVM_BED_QUEZTL") == null;
     }
 
     /** Gives it the folders or archives that hold these classes, with all that is in them. */
     public KvmBed with(Class<?>... classes) throws IOException, URISyntaxException {
         for (Class<?> each : classes) {
-            Path place = Path.of(each.getProtectionDomain().getCodeSource().getLocation().toURI());
-            String name = classPath.size() + (Files.isDirectory(place) ? "" : ".jar");
-            if (Files.isDirectory(place)) {
-                copy(place, job.resolve(name));
-            } else {
-                Files.copy(place, job.resolve(name));
-            }
-            classPath.add(name);
+            add(Path.of(each.getProtectionDomain().getCodeSource().getLocation().toURI()));
         }
         return this;
+    }
+
+    private void add(Path place) throws IOException {
+        String name = classPath.size() + (Files.isDirectory(place) ? "" : ".jar");
+        if (Files.isDirectory(place)) {
+            copy(place, job.resolve(name));
+        } else {
+            Files.copy(place, job.resolve(name));
+        }
+        // Where the script puts the folder.
+        classPath.add("/job/" + name);
     }
 
     private static void copy(Path from, Path to) throws IOException {
@@ -66,19 +76,36 @@ public final class KvmBed {
         }
     }
 
+    /** Gives it all that this process has. */
+    public KvmBed withAll() throws IOException {
+        for (String each : System.getProperty("java.class.path").split(File.pathSeparator)) {
+            Path place = Path.of(each);
+            if (Files.exists(place)) {
+                add(place);
+            }
+        }
+        return this;
+    }
+
     /** Runs a class; its arguments may be files in the folder. */
     public Result run(String options, Class<?> main, String... arguments)
             throws IOException, InterruptedException {
-        Files.writeString(
-                job.resolve("job.sh"),
-                "exec java -XX:+UseSerialGC -XX:TieredStopAtLevel=1 -Xmx500m"
-                        + " --enable-native-access=ALL-UNNAMED"
-                        + " --sun-misc-unsafe-memory-access=allow %s -cp %s %s %s\n"
-                                .formatted(
-                                        options,
-                                        String.join(":", classPath),
-                                        main.getName(),
-                                        String.join(" ", arguments)));
+        return script(
+                "exec %s %s %s %s\n"
+                        .formatted(
+                                java(500), options, main.getName(), String.join(" ", arguments)));
+    }
+
+    /** The words with which a script there starts Java with these classes. */
+    public String java(int heapMib) {
+        return "java -XX:+UseSerialGC -XX:TieredStopAtLevel=1 -Xmx%dm".formatted(heapMib)
+                + " --enable-native-access=ALL-UNNAMED --sun-misc-unsafe-memory-access=allow -cp "
+                + String.join(":", classPath);
+    }
+
+    /** Runs a script of its shell, in a copy of the folder. */
+    public Result script(String text) throws IOException, InterruptedException {
+        Files.writeString(job.resolve("job.sh"), text);
         Path output = job.resolveSibling(job.getFileName() + ".log");
         int status =
                 new ProcessBuilder(SCRIPT.toString(), job.toString())

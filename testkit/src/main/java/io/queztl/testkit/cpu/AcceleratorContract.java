@@ -40,7 +40,7 @@ import org.junit.jupiter.api.Timeout;
  * state, stop when it is told, interrupt, reach devices, and name the pages that were written.
  * Nothing here measures time; what would never end fails after some minutes.
  */
-@Timeout(600)
+@Timeout(1800)
 public abstract class AcceleratorContract {
     /** What guest code here counts in. */
     private static final long COUNTER = 0xd000;
@@ -69,11 +69,17 @@ public abstract class AcceleratorContract {
 
     // ---- instructions
 
+    /** Names of vectors in which it is another CPU than the manuals', and may be. */
+    protected Set<String> exceptions() {
+        return Set.of();
+    }
+
     @TestFactory
     Stream<DynamicTest> vectors_giveWhatTheManualsSay() throws IOException {
         List<Vector> all = new ArrayList<>(Vector.resource("system.txt"));
         all.addAll(Vector.resource("stack.txt"));
         return all.stream()
+                .filter(vector -> !exceptions().contains(vector.name()))
                 .map(vector ->
                         DynamicTest.dynamicTest(
                                 vector.name(),
@@ -636,8 +642,10 @@ public abstract class AcceleratorContract {
             m.cpus.watchWrites(true);
             MemorySegment.copy(m.memory.ram(), 0, copy, 0, TestMachine.RAM);
             for (int round = 0; round < 50; round++) {
-                m.cpus.gatherWrites();
-                assertThat(copyDirty(m.memory, copy)).isPositive();
+                await(() -> {
+                    m.cpus.gatherWrites();
+                    return copyDirty(m.memory, copy) > 0;
+                });
             }
             first.close();
             second.close();

@@ -1,0 +1,36 @@
+# An image and Debian under the KVM of this machine. Debian goes on under the software CPU, and comes back.
+cd /job
+export XDG_CACHE_HOME=/job/cache XDG_DATA_HOME=/job/cache/data TMPDIR=/tmp
+mkdir cache
+mount -t ext4 /dev/vdc cache
+mkdir -p cache/data
+
+# Without AVX, which guests could switch on there behind KVM's back.
+kvm="--accel kvm --cpu x86-64-v2"
+queztl run $kvm IMAGE sh -c 'echo from the image; exit 3'
+echo "status $?"
+
+queztl run -d $kvm -p 2222:22 --name debian --agent -m 640M debian
+until queztl exec debian systemctl is-active ssh; do sleep 1; done
+sleep 1 | timeout 60 nc 127.0.0.1 2222 | head -n 1
+cat >work <<'WORK'
+n=0; v=1
+while true; do
+    n=$((n + 1)); v=$(((v * 1103515245 + 12345) % 2147483648))
+    echo step $n $v
+    sleep 0.3
+done
+WORK
+queztl cp work debian:/root/work
+queztl exec debian systemd-run -q sh -c 'sh /root/work >/root/steps'
+
+queztl snapshot debian under-kvm
+queztl stop --force debian
+queztl restore -d --accel software --name software under-kvm
+queztl exec software sh -c 'sleep 2; echo "software: $(systemctl is-active ssh)"'
+queztl snapshot software under-software
+queztl stop --force software
+queztl restore -d --accel kvm --name back under-software
+queztl exec back sh -c 'sleep 2; echo "back: $(systemctl is-active ssh)"; cat /root/steps'
+queztl stop back
+queztl ps
