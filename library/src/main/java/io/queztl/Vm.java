@@ -21,6 +21,7 @@ import java.io.PrintStream;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;
 
@@ -229,7 +230,7 @@ public final class Vm implements AutoCloseable {
 
     /** Brings it into a network that {@code queztl network create} has made. */
     public void connect(String network) {
-        ask(new Operation.NetworkConnect(network, List.of(), null));
+        ask(new Operation.NetworkConnect(network, List.of(), null, Map.of()));
     }
 
     /** Takes it out of one. */

@@ -16,11 +16,13 @@ import java.util.EnumMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Function;
 
 /**
  * {@code --restore}: how long a saved guest takes to go on, from the start of the monitor's process
  * to the next line that the guest prints. It has written to nearly all of its memory, and prints a
- * line every hundredth of a second.
+ * line every hundredth of a second. Items with "-pool" are the same where a process of {@code
+ * queztl pool --any} waits, those with "-first" end when the guest has run its first instruction.
  */
 final class Restores {
     /** The guests' memory in MiB. */
@@ -29,6 +31,8 @@ final class Restores {
     /** What the kernel, its page tables and busybox take, and a little more. */
     private static final int LEFT_MIB = 180;
 
+    private static final String POOL = "-pool";
+    private static final String FIRST = "-first";
     private static final String FULL = "BENCH full";
     private static final String ALIVE = "BENCH alive";
     private static final int LIMIT_SECONDS = 600;
@@ -52,6 +56,9 @@ final class Restores {
         List<String> names = new ArrayList<>();
         for (int size : SIZES) {
             names.add(name(size));
+            names.add(name(size) + FIRST);
+            names.add(name(size) + POOL);
+            names.add(name(size) + POOL + FIRST);
         }
         return names;
     }
@@ -69,7 +76,9 @@ final class Restores {
     void run(List<String> wanted, int repeats, Map<Contestant, Measurements> results)
             throws IOException, InterruptedException {
         for (int size : SIZES) {
-            if (!wanted.contains(name(size))) {
+            List<String> items =
+                    wanted.stream().filter(name -> name.startsWith(name(size))).toList();
+            if (items.isEmpty()) {
                 continue;
             }
             Map<Contestant, List<String>> saved = new EnumMap<>(Contestant.class);
@@ -77,14 +86,76 @@ final class Restores {
                 saved.put(each, save(each, size));
             }
             for (int i = 0; i < repeats; i++) {
-                for (Map.Entry<Contestant, List<String>> each : saved.entrySet()) {
-                    Measurements measurements = results.get(each.getKey());
-                    if (measurements != null) {
-                        measurements.add(name(size), untilLine(each.getValue(), ALIVE));
+                for (String item : items) {
+                    for (Map.Entry<Contestant, List<String>> each : saved.entrySet()) {
+                        Measurements measurements = results.get(each.getKey());
+                        if (measurements != null) {
+                            measurements.add(item, cost(each.getKey(), each.getValue(), item));
+                        }
                     }
                 }
             }
         }
+    }
+
+    /** Waits for what a measurement ends with. */
+    @FunctionalInterface
+    private interface Sign {
+        void await(Process vm) throws IOException;
+    }
+
+    private Cost cost(Contestant contestant, List<String> command, String item)
+            throws IOException, InterruptedException {
+        Sign sign =
+                !item.endsWith(FIRST)
+                        ? vm -> awaitLine(vm, ALIVE)
+                        : contestant == Contestant.TCG
+                                ? vm -> FirstInstruction.awaitQemu(vm, monitor())
+                                : vm -> FirstInstruction.awaitQueztl(vm, socket(item));
+        return contestant == Contestant.QUEZTL && item.contains(POOL)
+                ? fromPool(command, sign)
+                : untilSign(command, sign, Restores::cpuTime);
+    }
+
+    /** The CPU time is that of the process that waits, from then on. */
+    private Cost fromPool(List<String> command, Sign sign)
+            throws IOException, InterruptedException {
+        Tool.run(queztl("pool", "--any"));
+        try {
+            List<ProcessHandle> waiting =
+                    ProcessHandle.allProcesses().filter(Restores::isOfPool).toList();
+            Duration before = cpuTime(waiting);
+            return untilSign(command, sign, vm -> cpuTime(waiting).minus(before));
+        } finally {
+            Tool.run(queztl("pool", "rm", "--any"));
+        }
+    }
+
+    private static boolean isOfPool(ProcessHandle process) {
+        return process.info().commandLine().orElse("").contains("-Dqueztl.pool=");
+    }
+
+    private static Duration cpuTime(List<ProcessHandle> processes) {
+        return processes.stream()
+                .map(each -> each.info().totalCpuDuration().orElse(Duration.ZERO))
+                .reduce(Duration.ZERO, Duration::plus);
+    }
+
+    /** A command of it, with sockets and snapshots that are not the user's. */
+    private List<String> queztl(String... arguments) {
+        List<String> words = new ArrayList<>();
+        words.addAll(List.of("env", "XDG_DATA_HOME=" + folder, "XDG_RUNTIME_DIR=" + folder));
+        words.add(Path.of("").toAbsolutePath().resolve("queztl").toString());
+        words.addAll(List.of(arguments));
+        return words;
+    }
+
+    private Path socket(String item) {
+        return folder.resolve("queztl/%s.sock".formatted(vmName(item)));
+    }
+
+    private Path monitor() {
+        return folder.resolve("monitor");
     }
 
     /** Has a guest saved, and says how it goes on. */
@@ -101,14 +172,10 @@ final class Restores {
     }
 
     private List<String> saveQueztl(int size) throws IOException, InterruptedException {
-        String queztl = Path.of("").toAbsolutePath().resolve("queztl").toString();
-        String name = "bench-" + size;
+        String name = vmName(name(size));
         Process vm =
                 start(
-                        List.of(
-                                "env",
-                                data(),
-                                queztl,
+                        queztl(
                                 "run",
                                 "--name=" + name,
                                 "--memory=" + size + "M",
@@ -117,21 +184,19 @@ final class Restores {
                                 "--append=" + append(size)));
         try {
             awaitLine(vm, FULL);
-            Tool.run(List.of("env", data(), queztl, "snapshot", name, name));
+            Tool.run(queztl("snapshot", name, name));
         } finally {
             vm.destroyForcibly().waitFor();
         }
-        return List.of("env", data(), queztl, "restore", "--name=" + name, name);
+        return queztl("restore", "--name=" + name, name);
     }
 
-    /** Keeps snapshots out of the user's. */
-    private String data() {
-        return "XDG_DATA_HOME=" + folder;
+    private static String vmName(String item) {
+        return "bench-" + item.replaceAll("\\D", "");
     }
 
     private List<String> saveQemu(int size) throws IOException, InterruptedException {
         Path disk = folder.resolve("state%d.qcow2".formatted(size));
-        Path monitor = folder.resolve("monitor");
         Tool.run(List.of("qemu-img", "create", "-q", "-f", "qcow2", disk.toString(), "1M"));
         List<String> line =
                 new ArrayList<>(
@@ -156,14 +221,14 @@ final class Restores {
                                 "-append",
                                 "console=ttyS0 " + append(size),
                                 "-drive",
-                                "if=none,format=qcow2,file=" + disk));
-        List<String> first = new ArrayList<>(line);
-        first.addAll(List.of("-monitor", "unix:%s,server=on,wait=off".formatted(monitor)));
-        Process vm = start(first);
+                                "if=none,format=qcow2,file=" + disk,
+                                "-monitor",
+                                "unix:%s,server=on,wait=off".formatted(monitor())));
+        Process vm = start(line);
         try {
             awaitLine(vm, FULL);
             try (SocketChannel channel = SocketChannel.open(StandardProtocolFamily.UNIX)) {
-                channel.connect(UnixDomainSocketAddress.of(monitor));
+                channel.connect(UnixDomainSocketAddress.of(monitor()));
                 String order = "savevm bench\nquit\n";
                 channel.write(ByteBuffer.wrap(order.getBytes(StandardCharsets.US_ASCII)));
                 if (!vm.waitFor(LIMIT_SECONDS, TimeUnit.SECONDS)) {
@@ -173,21 +238,28 @@ final class Restores {
         } finally {
             vm.destroyForcibly().waitFor();
         }
-        Files.deleteIfExists(monitor);
+        Files.deleteIfExists(monitor());
         line.addAll(List.of("-loadvm", "bench"));
         return line;
     }
 
-    /** Starts a monitor, waits for a line of its guest's, and ends it. */
-    private Cost untilLine(List<String> command, String line)
+    private static Duration cpuTime(Process vm) {
+        return vm.info().totalCpuDuration().orElse(Duration.ZERO);
+    }
+
+    /**
+     * Starts a monitor, waits for a sign of its guest, and ends it.
+     *
+     * @param cpu says what it has used of CPUs by then
+     */
+    private static Cost untilSign(List<String> command, Sign sign, Function<Process, Duration> cpu)
             throws IOException, InterruptedException {
         long start = System.nanoTime();
         Process vm = start(command);
         try {
-            awaitLine(vm, line);
+            sign.await(vm);
             double wall = (System.nanoTime() - start) / 1e9;
-            Duration cpu = vm.info().totalCpuDuration().orElse(Duration.ZERO);
-            return new Cost(wall, cpu.toNanos() / 1e9);
+            return new Cost(wall, cpu.apply(vm).toNanos() / 1e9);
         } finally {
             vm.destroyForcibly().waitFor();
         }

@@ -32,7 +32,12 @@ final class OptionsTest {
     void parse_restore_measuresNothingElse() {
         Options o = Options.parse(List.of("--restore", "--only", "1024"));
         assertThat(Suite.selected(o)).isEmpty();
-        assertThat(Suite.selectedBoots(o)).containsExactly("restore-1024m");
+        assertThat(Suite.selectedBoots(o))
+                .containsExactly(
+                        "restore-1024m",
+                        "restore-1024m-first",
+                        "restore-1024m-pool",
+                        "restore-1024m-pool-first");
         assertThatThrownBy(() -> Options.parse(List.of("--restore", "--io")))
                 .hasMessageContaining("nothing to run");
     }

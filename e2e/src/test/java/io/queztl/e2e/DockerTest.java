@@ -160,6 +160,9 @@ class DockerTest extends OwnFoldersFixture {
         assertThat(done("inspect", "-f", "{{.State.ExitCode}}", "a")).isEqualTo("7\n");
         assertThat(done("logs", "a")).isEqualTo("up\nbye\n");
         assertThat(done("logs", "--tail", "1", "a")).isEqualTo("bye\n");
+        done("update", "-m", "300m", "--cpus", "0.5", "--restart", "on-failure:2", "a");
+        assertThat(done("inspect", "-f", "{{.HostConfig.Memory}}", "a")).isEqualTo("314572800\n");
+        assertThat(own.done("inspect", "a")).contains("\"memoryBytes\" : 381681664");
         done("cp", "a:/tmp/in", folder.resolve("out").toString());
         assertThat(folder.resolve("out")).hasContent("hello\n");
         done("commit", "--change", "CMD [\"cat\", \"/tmp/in\"]", "a", "copy:1");
@@ -167,6 +170,18 @@ class DockerTest extends OwnFoldersFixture {
         assertThat(done("run", "--rm", "copy:1")).isEqualTo("hello\n");
         done("rmi", "copy:1");
         assertThat(docker("", "inspect", "a").err()).contains("No such object");
+    }
+
+    @Test
+    void update_ofAVmThatRunHasMade_keepsWhatItDoesNotName() throws Exception {
+        own.done("run", "-d", "-c=2", "-m=256M", "--limit=disk=10M", "--name=a", image, "cat");
+        assertThat(done("inspect", "-f", "{{.HostConfig.Memory}}", "a")).isEqualTo("268435456\n");
+        done("stop", "-t", "0", "a");
+        done("update", "-m", "300m", "a");
+        assertThat(own.done("inspect", "a"))
+                .contains(
+                        "\"cpus\" : 2", "\"memoryBytes\" : 381681664", "\"diskBytes\" : 10485760");
+        done("rm", "a");
     }
 
     @Test
@@ -191,6 +206,11 @@ class DockerTest extends OwnFoldersFixture {
             TimeUnit.MILLISECONDS.sleep(100);
         }
         done("exec", "b", "ping", "-c", "1", "a");
+        String[] linked = {
+            "--rm", "--network", "lab", "--link", "a:db", image, "ping", "-c1", "db"
+        };
+        done(Stream.concat(Stream.of("run"), Stream.of(linked)).toArray(String[]::new));
+        assertThat(docker("", "exec", "b", "ping", "-c", "1", "db").status()).isOne();
         assertThat(docker("", "rename", "a", "b").status()).isOne();
         done("rename", "a", "c");
         assertThat(done("ps", "--format", "{{.Names}}")).isEqualTo("b\nc\n");

@@ -29,6 +29,7 @@ import io.queztl.vmm.config.VsockConfig;
 import io.queztl.vmm.config.WatchdogConfig;
 import io.queztl.vmm.snapshot.SavedMachine;
 import java.io.ByteArrayOutputStream;
+import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -114,13 +115,25 @@ class MovedMachineTest {
                 while (!vm.ended() && System.nanoTime() < end) {
                     Thread.sleep(20);
                 }
-                if (vm.ended()) {
+                if (vm.ended() || !saves(vm, saved)) {
                     vm.flush();
                     return vm.awaitExit();
                 }
-                vm.save(saved);
             }
             origin = SavedMachine.in(saved);
+        }
+    }
+
+    /** False if it has ended just before. */
+    private static boolean saves(VirtualMachine vm, Path folder) throws Exception {
+        try {
+            vm.save(folder);
+            return true;
+        } catch (VmException | IOException e) {
+            if (vm.ended()) {
+                return false;
+            }
+            throw e;
         }
     }
 

@@ -55,7 +55,7 @@ record Container(StoredVm vm, Fields about) {
         Map<String, @Nullable Object> about = new LinkedHashMap<>();
         about.put("Image", image.image());
         about.put("Config", config);
-        about.put("HostConfig", Map.of("NetworkMode", "default"));
+        about.put("HostConfig", ContainerResources.of(spec));
         return about;
     }
 

@@ -15,7 +15,6 @@ import io.queztl.server.vm.Surroundings;
 import io.queztl.server.vm.VmSpec;
 import io.queztl.vmm.config.AgentConfig;
 import io.queztl.vmm.config.DeviceConfig;
-import io.queztl.vmm.config.Limits;
 import io.queztl.vmm.config.NetConfig;
 import io.queztl.vmm.config.VmConfig;
 import java.io.IOException;
@@ -37,19 +36,6 @@ import org.jspecify.annotations.Nullable;
  * refused; what a VM has anyway, or needs not, is passed over.
  */
 final class ContainerRequest {
-    /** Enough for most programs; the host gives only what is used. */
-    private static final long MEMORY = 1L << 30;
-
-    /** What the guest's kernel takes, which no client counts, and what a guest needs to boot. */
-    private static final long KERNEL_MEMORY = 64L << 20;
-
-    private static final long LEAST_MEMORY = 128L << 20;
-
-    /** What Docker makes of others. */
-    private static final long LEAST_SHARES = 2;
-
-    private static final long MOST_SHARES = 262_144;
-
     /** Handled here, or without a meaning for a VM. */
     private static final Set<String> HOST =
             Set.of(
@@ -66,6 +52,7 @@ final class ContainerRequest {
                     "CpuPeriod",
                     "RestartPolicy",
                     "ExtraHosts",
+                    "Links",
                     "Tmpfs",
                     "ShmSize",
                     "ReadonlyRootfs",
@@ -133,20 +120,12 @@ final class ContainerRequest {
         network(devices);
         devices.addAll(Volume.shares(volumes));
         devices.add(new AgentConfig());
-        long quota = host.number("CpuQuota");
-        long period = host.number("CpuPeriod");
-        long percent =
-                quota > 0
-                        ? quota * 100 / (period > 0 ? period : 100_000)
-                        : host.number("NanoCpus") / 10_000_000;
-        int cpus = Math.clamp((percent + 99) / 100, 1, Runtime.getRuntime().availableProcessors());
-        long memory = host.number("Memory");
-        long shares = host.number("CpuShares");
+        ContainerResources resources = new ContainerResources(host);
         return new VmSpec(
                 null,
                 guest(hostName),
-                cpus,
-                memory == 0 ? MEMORY : Math.max(memory + KERNEL_MEMORY, LEAST_MEMORY) & -(1L << 20),
+                resources.cpus(),
+                resources.memory(),
                 VmConfig.DEFAULT_CPU_MODEL,
                 AcceleratorChoice.SOFTWARE,
                 devices,
@@ -156,10 +135,7 @@ final class ContainerRequest {
                 config.flag("OpenStdin"),
                 false,
                 Inspection.NONE,
-                Limits.NONE
-                        .withCpu((int) Math.min(percent, Integer.MAX_VALUE))
-                        .withShares(
-                                shares == 0 ? 0 : Math.clamp(shares, LEAST_SHARES, MOST_SHARES)),
+                resources.limits(),
                 VmSpec.Maximum.NONE);
     }
 
@@ -331,6 +307,11 @@ final class ContainerRequest {
         boolean alone = mode.matches("|default|bridge");
         Fields endpoints = config.object("NetworkingConfig").object("EndpointsConfig");
         if (alone) {
+            if (host.says("Links")) {
+                throw refused(
+                        "containers reach each other in a network of their own, by name:"
+                                + " 'docker network create' makes one, '--network' names it");
+            }
             NetConfig user = Interfaces.parse("user");
             if (user != null) {
                 devices.add(user);
@@ -349,16 +330,18 @@ final class ContainerRequest {
     }
 
     /** An interface in a network, which clients call by its name or by its id. */
-    private static NetConfig member(Network network, Fields endpoints) throws DockerException {
+    private NetConfig member(Network network, Fields endpoints) throws DockerException {
         Fields endpoint = endpoints.object(network.name());
         return NetConfig.named(network.name())
                 .in(
                         List.of(
-                                NetworkRoutes.membership(
-                                        network,
-                                        endpoint.members().isEmpty()
-                                                ? endpoints.object(network.id())
-                                                : endpoint)));
+                                ContainerLinks.with(
+                                        NetworkRoutes.membership(
+                                                network,
+                                                endpoint.members().isEmpty()
+                                                        ? endpoints.object(network.id())
+                                                        : endpoint),
+                                        host.texts("Links"))));
     }
 
     /** As {@code -p} has them: of 127.0.0.1 unless an address is named. */
@@ -398,7 +381,10 @@ final class ContainerRequest {
 
     /** When it is started again by itself. */
     Restart restart() throws DockerException {
-        Fields policy = host.object("RestartPolicy");
+        return restart(host.object("RestartPolicy"));
+    }
+
+    static Restart restart(Fields policy) throws DockerException {
         long times = policy.number("MaximumRetryCount");
         try {
             return Restart.parse(policy.text("Name") + (times > 0 ? ":" + times : ""));

@@ -4,7 +4,6 @@ import io.queztl.server.CommandException;
 import io.queztl.server.ExitStatus;
 import io.queztl.server.control.ControlClient;
 import io.queztl.server.control.Json;
-import io.queztl.server.detached.Restart;
 import io.queztl.server.vm.Ends;
 import io.queztl.server.vm.Operation;
 import io.queztl.server.vm.Operations;
@@ -308,21 +307,7 @@ final class ContainerRoutes {
     }
 
     private void update(Call call) throws DockerException, IOException {
-        Container container = containers.get(call);
-        Fields body = new Fields(call.json());
-        for (String name : body.members().keySet()) {
-            if (!name.equals("RestartPolicy") && body.says(name)) {
-                throw new DockerException(
-                        DockerException.UNKNOWN_HERE,
-                        "'%s' cannot be changed; 'queztl update' changes limits.".formatted(name));
-            }
-        }
-        Fields policy = body.object("RestartPolicy");
-        if (!policy.text("Name").isEmpty()) {
-            long times = policy.number("MaximumRetryCount");
-            Restart restart = Restart.parse(policy.text("Name") + (times > 0 ? ":" + times : ""));
-            containers.vms().store().change(container.vm(), facts -> facts.with(restart));
-        }
+        ContainerUpdate.change(containers.vms(), containers.get(call), new Fields(call.json()));
         call.json(200, Map.of("Warnings", List.of()));
     }
 

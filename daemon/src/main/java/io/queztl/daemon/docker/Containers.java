@@ -94,8 +94,8 @@ final class Containers {
 
     // ---- making and starting
 
-    /** That of a container for which nobody has said one. */
-    private static String hostName(String id) {
+    /** The host name of a container for which nobody has said one, and a name in its networks. */
+    static String shortId(String id) {
         return id.substring(0, 12);
     }
 
@@ -129,12 +129,19 @@ final class Containers {
             throws DockerException, IOException {
         ContainerRequest request = new ContainerRequest(image, body);
         String id = VmStore.newId();
-        String description = VmSpecJson.write(request.spec(hostName(id)));
+        String description = VmSpecJson.write(request.spec(shortId(id)));
         Map<String, String> labels = new LinkedHashMap<>(image.config().strings("Labels"));
         labels.putAll(body.strings("Labels"));
         List<String> running = vms.list(false).stream().map(Vms.Line::name).toList();
         StoredVm other = name.isEmpty() ? null : vms.store().find(name);
         if (running.contains(name) || other != null && name.equals(other.name())) {
+            if (other != null && Container.of(other) == null) {
+                throw new DockerException(
+                        DockerException.CONFLICT,
+                        ("Conflict. The container name \"/%s\" is already in use by a VM that is no"
+                                        + " container; 'queztl ps -a' lists it.")
+                                .formatted(name));
+            }
             throw new DockerException(
                     DockerException.CONFLICT,
                     ("Conflict. The container name \"/%s\" is already in use by container \"%s\"."
@@ -207,7 +214,7 @@ final class Containers {
             config.put("Healthcheck", health);
         }
         if (body.text("Hostname").isEmpty()) {
-            config.put("Hostname", hostName(vm.id()));
+            config.put("Hostname", shortId(vm.id()));
         }
         Map<String, @Nullable Object> about = new LinkedHashMap<>();
         about.put("version", 1);

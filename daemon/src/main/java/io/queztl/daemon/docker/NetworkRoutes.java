@@ -280,10 +280,12 @@ final class NetworkRoutes {
 
     /** How a container is in a network, as clients say it in two places. */
     static Membership membership(Network network, Fields endpoint) throws DockerException {
-        return new Membership(
-                network.name(),
-                endpoint.texts("Aliases"),
-                orNull(endpoint.object("IPAMConfig").text("IPv4Address")));
+        return ContainerLinks.with(
+                new Membership(
+                        network.name(),
+                        endpoint.texts("Aliases"),
+                        orNull(endpoint.object("IPAMConfig").text("IPv4Address"))),
+                endpoint.texts("Links"));
     }
 
     private void connect(Call call) throws DockerException, IOException {

@@ -5,8 +5,10 @@ import io.queztl.devices.net.NetworkBackend.Receiver;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Locale;
+import java.util.Map;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.LongSupplier;
 import java.util.function.Predicate;
@@ -42,6 +44,7 @@ public final class Endpoint implements AutoCloseable {
 
     private final NamedNetwork network;
     private volatile NetworkMember self;
+    private volatile Map<String, String> links = Map.of();
     private final PortMesh mesh;
     private final GuestPort guest = new GuestPort();
     private final OffloadFinisher finisher = new OffloadFinisher();
@@ -147,17 +150,29 @@ public final class Endpoint implements AutoCloseable {
         mesh.flush();
     }
 
+    /** Gives others names by which this VM alone finds them, each with one that they have. */
+    public void link(Map<String, String> wanted) {
+        Map<String, String> all = new HashMap<>();
+        wanted.forEach((name, other) -> all.put(lower(name), lower(other)));
+        links = Map.copyOf(all);
+    }
+
+    private static String lower(String name) {
+        return name.toLowerCase(Locale.ROOT);
+    }
+
     /**
      * The addresses of the members with a name, this VM included, as the guest can use them.
      *
      * @param name also with the network's behind it
      */
     public List<Integer> lookUp(String name) {
-        String wanted = name.toLowerCase(Locale.ROOT);
-        String suffix = "." + network.name().toLowerCase(Locale.ROOT);
+        String wanted = lower(name);
+        String suffix = "." + lower(network.name());
         if (wanted.endsWith(suffix)) {
             wanted = wanted.substring(0, wanted.length() - suffix.length());
         }
+        wanted = links.getOrDefault(wanted, wanted);
         List<Integer> found = new ArrayList<>();
         if (self.names().contains(wanted)) {
             found.add(inside);

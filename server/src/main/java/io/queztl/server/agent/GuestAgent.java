@@ -51,6 +51,9 @@ public final class GuestAgent implements Snapshottable<GuestAgentState> {
     /** The same, for each time that the guest boots; null for nothing. */
     private volatile @Nullable String identity;
 
+    /** The guest is not what it is to be yet. */
+    private volatile boolean closed;
+
     /** What an agent is told that was started without a program; null until one is. */
     private volatile @Nullable AgentOrder order;
 
@@ -71,7 +74,7 @@ public final class GuestAgent implements Snapshottable<GuestAgentState> {
 
     /** True if it listens. */
     public boolean present() {
-        return link.greeted() && first == null;
+        return link.greeted() && first == null && !closed;
     }
 
     /**
@@ -144,10 +147,16 @@ public final class GuestAgent implements Snapshottable<GuestAgentState> {
 
     /**
      * The guest has stood for a while, and nobody has told it: the first thing that it hears now is
-     * the time, with new random bytes.
+     * the time, with new random bytes. Nobody but {@link #begin} finds it until {@link #letIn}.
      */
     public void stood() {
+        closed = true;
         link.stood();
+    }
+
+    /** The guest is what it is to be. */
+    public void letIn() {
+        closed = false;
     }
 
     /** Waits until an agent is there for {@link #early}, however long that takes. */

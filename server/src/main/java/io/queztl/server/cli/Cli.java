@@ -79,6 +79,10 @@ public final class Cli extends CommandGroup {
         if (waiting != null) {
             return waiting;
         }
+        Callable<Integer> again = KeptRun.again(io, arguments);
+        if (again != null) {
+            return again;
+        }
         RestoreCommand restore = RestoreCommand.read(io, arguments);
         if (restore != null) {
             return restore;

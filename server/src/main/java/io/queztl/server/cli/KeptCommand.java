@@ -50,12 +50,22 @@ abstract class KeptCommand implements Callable<Integer> {
         io.lines().println(line);
     }
 
+    private StoredVm kept(String name) throws IOException {
+        if (vms.store().find(name) == null && vms.line(name) != null) {
+            throw new CommandException(
+                    ExitStatus.NO_VM,
+                    "the VM '%s' is there only while it runs; 'queztl stop %s' ends it."
+                            .formatted(name, name));
+        }
+        return vms.store().get(name);
+    }
+
     @Override
     public final Integer call() throws IOException, InterruptedException {
         int status = ExitStatus.OK;
         for (String name : names) {
             try {
-                status = Math.max(status, run(vms.store().get(name)));
+                status = Math.max(status, run(kept(name)));
             } catch (CommandException e) {
                 if (names.size() == 1) {
                     throw e;

@@ -10,16 +10,19 @@ import io.queztl.server.detached.VmRun;
 import io.queztl.server.detached.VmStore;
 import io.queztl.server.image.HealthOrder;
 import io.queztl.server.process.HostIo;
+import io.queztl.server.process.Progress;
 import io.queztl.server.vm.Background;
 import io.queztl.server.vm.OutputLog;
 import io.queztl.server.vm.PendingFiles;
-import io.queztl.server.vm.PooledVm;
+import io.queztl.server.vm.PoolClient;
 import io.queztl.server.vm.Session;
 import io.queztl.server.vm.VmSpec;
 import io.queztl.server.vm.VmSpecJson;
 import io.queztl.vmm.builder.Outcome;
 import java.io.IOException;
+import java.nio.file.Path;
 import java.util.OptionalInt;
+import java.util.concurrent.Callable;
 import java.util.function.BiFunction;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
@@ -30,6 +33,29 @@ import org.jspecify.annotations.Nullable;
  */
 final class KeptRun {
     private KeptRun() {}
+
+    /**
+     * What {@link Background#start(HostIo, StoredVm)} has another process do, without the library
+     * for command lines; null if the words say something else.
+     */
+    static @Nullable Callable<Integer> again(HostIo io, String... words) {
+        String id = Background.vm();
+        if (id == null || words.length != 4 || !words[2].equals("--spec")) {
+            return null;
+        }
+        return () -> {
+            VmSpec spec = VmSpecJson.read(Path.of(words[3]));
+            HostIo streams = Background.streams(io, spec.interactive());
+            return again(id, spec, streams, new Progress(streams));
+        };
+    }
+
+    private static int again(String id, VmSpec wanted, HostIo io, Consumer<String> progress)
+            throws IOException, InterruptedException {
+        StoredVm vm = VmStore.of(System.getenv()).get(id);
+        VmSpec spec = PendingFiles.addTo(wanted.named(vm.title()), vm);
+        return run(vm, false, io, (streams, h) -> new Session(spec, streams, progress, h));
+    }
 
     /**
      * Runs it.
@@ -46,14 +72,12 @@ final class KeptRun {
             HostIo io,
             Consumer<String> progress)
             throws IOException, InterruptedException {
-        VmStore store = VmStore.of(System.getenv());
         String again = Background.vm();
         if (again != null) {
-            StoredVm vm = store.get(again);
-            VmSpec spec = PendingFiles.addTo(wanted.named(vm.title()), vm);
-            return run(vm, false, io, (streams, h) -> new Session(spec, streams, progress, h));
+            return again(again, wanted, io, progress);
         }
-        StoredVm vm = store.create(facts, VmSpecJson.write(wanted.named(null)));
+        StoredVm vm =
+                VmStore.of(System.getenv()).create(facts, VmSpecJson.write(wanted.named(null)));
         return run(
                 vm,
                 true,
@@ -69,7 +93,7 @@ final class KeptRun {
     static OptionalInt fromPool(
             VmSpec wanted, VmFacts facts, @Nullable HealthOrder health, HostIo io)
             throws IOException {
-        if (!PooledVm.waits(wanted)) {
+        if (!PoolClient.waits(wanted)) {
             return OptionalInt.empty();
         }
         VmStore store = VmStore.of(System.getenv());

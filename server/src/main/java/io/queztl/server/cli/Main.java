@@ -5,12 +5,16 @@ import io.queztl.server.process.Privileges;
 import io.queztl.server.process.ProcessText;
 import io.queztl.server.vm.Pool;
 import io.queztl.server.vm.Session;
+import java.util.Set;
 
 /** The {@code queztl} command. */
 public final class Main {
     private static final String NO_MEMORY =
             "queztl: Java's heap is full; leave -Xmx out of JAVA_TOOL_OPTIONS and JDK_JAVA_OPTIONS, or"
                     + " run it where there is more memory.";
+
+    /** Commands for a VM that goes on. */
+    private static final Set<String> GOING_ON = Set.of("restore", "fork");
 
     /** What the terminal and the disks have to be left as they should be. */
     private static final long LAST_MILLIS = 5000;
@@ -23,7 +27,8 @@ public final class Main {
         Thread.setDefaultUncaughtExceptionHandler((thread, e) -> failed(thread, e, command));
         Privileges.ofCommand();
         // Where VMs wait, this one may not have to be made.
-        if (arguments.length > 1 && arguments[0].equals("run") && !Pool.any()) {
+        if (arguments.length > 1
+                && (arguments[0].equals("run") && !Pool.any() || GOING_ON.contains(arguments[0]))) {
             Session.prepare();
         }
         System.exit(Cli.run(ProcessText.arguments(arguments)));

@@ -9,7 +9,8 @@ import io.queztl.server.guest.Volume;
 import io.queztl.server.process.HostIo;
 import io.queztl.server.process.Progress;
 import io.queztl.server.vm.Pool;
-import io.queztl.server.vm.PooledVm;
+import io.queztl.server.vm.PoolKinds;
+import io.queztl.server.vm.PoolProcess;
 import io.queztl.server.vm.Session;
 import io.queztl.server.vm.VmSpec;
 import io.queztl.vmm.config.MemorySize;
@@ -36,6 +37,7 @@ import picocli.CommandLine.Parameters;
         description = {
             "Has VMs of an image wait in the background, booted, each in a process of its own. A later"
                     + " 'queztl run IMAGE' takes one, and another one comes in its place.",
+            "With --any there are only the processes, and any VM starts in them sooner.",
             "'queztl pool rm IMAGE' ends them."
         },
         mixinStandardHelpOptions = true)
@@ -48,6 +50,12 @@ final class PoolCommand implements Callable<Integer> {
             paramLabel = "IMAGE",
             description = "an OCI image, such as alpine:3.20")
     private @Nullable String image;
+
+    @Option(
+            names = "--any",
+            description =
+                    "processes without a VM, for whatever 'queztl run' or 'queztl restore' is to run")
+    private boolean any;
 
     @Option(
             names = "-n",
@@ -86,7 +94,13 @@ final class PoolCommand implements Callable<Integer> {
 
     @Override
     public Integer call() throws IOException, InterruptedException {
-        if (image == null) {
+        String usual = MemorySize.format(VmConfig.DEFAULT_MEMORY);
+        if (any && (image != null || cpus != 1 || !memory.equals(usual) || !folders.isEmpty())) {
+            throw new CommandException(
+                    ExitStatus.USAGE,
+                    "--any is for VMs of all kinds; leave IMAGE, -c, -m and -v out.");
+        }
+        if (image == null && !any) {
             throw new CommandException(
                     ExitStatus.USAGE,
                     "no image is named: 'queztl pool IMAGE -n 3' has three VMs of it wait, 'queztl"
@@ -95,35 +109,44 @@ final class PoolCommand implements Callable<Integer> {
         if (wanted < 1 || wanted > Pool.MOST) {
             throw new CommandException(
                     ExitStatus.USAGE,
-                    "-n takes 1 to %d VMs; 'queztl pool rm %s' ends those that wait."
-                            .formatted(Pool.MOST, image));
+                    "-n takes 1 to %d; 'queztl pool rm %s' ends what waits."
+                            .formatted(Pool.MOST, any ? "--any" : image));
         }
-        FileAsImage.refuse(image);
         Progress progress = new Progress(io);
-        List<Volume> volumes = Volume.parse(folders);
-        VmSpec vm =
-                Pool.vm(
-                        image,
-                        cpus,
-                        MemorySize.parse(memory),
-                        Volume.shares(volumes),
-                        Volume.paths(volumes));
-        Pool.keep(vm, wanted, progress);
+        Pool.keep(image == null ? PoolKinds.anyVm() : vm(image), wanted, progress);
         Progress.end();
         return ExitStatus.OK;
+    }
+
+    private VmSpec vm(String image) {
+        FileAsImage.refuse(image);
+        List<Volume> volumes = Volume.parse(folders);
+        return PoolKinds.vm(
+                image,
+                cpus,
+                MemorySize.parse(memory),
+                Volume.shares(volumes),
+                Volume.paths(volumes));
     }
 
     /** What this process does if it is one of those that wait; null if not. */
     static @Nullable Callable<Integer> waiting() {
         Pool pool = Pool.here();
-        return pool == null ? null : () -> PooledVm.serve(pool, new Runner());
+        return pool == null ? null : () -> PoolProcess.serve(pool, new Runner());
     }
 
     /** Runs what was taken. */
-    private static final class Runner implements PooledVm.Runner {
+    private static final class Runner implements PoolProcess.Runner {
         @Override
-        public int run(Session session, HostIo streams) {
-            return guarded(streams, () -> session.run(end -> RunEnd.status(end, streams)));
+        public @Nullable VmSpec read(String... words) {
+            VmSpec run = QuickRun.read(words);
+            RestoreCommand restore = run == null ? RestoreCommand.read(HostIo.NONE, words) : null;
+            return restore == null || restore.isDetached() ? run : restore.spec();
+        }
+
+        @Override
+        public int run(Callable<Session> session, HostIo streams) {
+            return guarded(streams, () -> session.call().run(end -> RunEnd.status(end, streams)));
         }
 
         @Override
@@ -173,7 +196,7 @@ final class PoolCommand implements Callable<Integer> {
             for (Pool.State each : pools) {
                 out.printf(
                         FORMAT,
-                        each.image(),
+                        each.image() == null ? "--any" : each.image(),
                         each.ready(),
                         each.wanted(),
                         MemorySize.format(each.vm().memoryBytes()),
@@ -192,8 +215,11 @@ final class PoolCommand implements Callable<Integer> {
     static final class Rm implements Callable<Integer> {
         private final HostIo io;
 
-        @Parameters(paramLabel = "IMAGE", arity = "1..*")
+        @Parameters(paramLabel = "IMAGE", arity = "0..*")
         private List<String> images = List.of();
+
+        @Option(names = "--any", description = "the processes without a VM")
+        private boolean any;
 
         Rm(HostIo io) {
             this.io = io;
@@ -202,6 +228,13 @@ final class PoolCommand implements Callable<Integer> {
         @Override
         public Integer call() {
             int status = ExitStatus.OK;
+            if (any && !Pool.remove(null)) {
+                status = io.fail(ExitStatus.NO_VM, "there is no pool '--any'.");
+            }
+            if (!any && images.isEmpty()) {
+                throw new CommandException(
+                        ExitStatus.USAGE, "no image is named; 'queztl pool ls' lists the pools.");
+            }
             for (String image : images) {
                 if (!Pool.remove(image)) {
                     status =

@@ -4,11 +4,14 @@ import io.queztl.server.process.HostIo;
 import io.queztl.server.snapshot.SnapshotStore;
 import io.queztl.server.vm.AcceleratorChoice;
 import io.queztl.server.vm.Background;
+import io.queztl.server.vm.Pool;
+import io.queztl.server.vm.PoolClient;
 import io.queztl.server.vm.Session;
 import io.queztl.server.vm.Snapshot;
 import io.queztl.server.vm.VmSpec;
 import java.io.IOException;
 import java.nio.file.Path;
+import java.util.OptionalInt;
 import java.util.concurrent.Callable;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
@@ -24,6 +27,8 @@ import picocli.CommandLine.Parameters;
         },
         mixinStandardHelpOptions = true)
 final class RestoreCommand implements Callable<Integer> {
+    private static final String NAMED = "--name=";
+
     private final HostIo io;
 
     @Parameters(
@@ -68,6 +73,8 @@ final class RestoreCommand implements Callable<Integer> {
                 command.detached = true;
             } else if (words[i].equals("--name") && command.name == null && i + 1 < words.length) {
                 command.name = words[++i];
+            } else if (words[i].startsWith(NAMED) && command.name == null) {
+                command.name = words[i].substring(NAMED.length());
             } else if (command.snapshot.isEmpty()) {
                 command.snapshot = words[i];
             } else {
@@ -81,15 +88,31 @@ final class RestoreCommand implements Callable<Integer> {
         return plain ? command : null;
     }
 
+    /** Whether the VM is to run in the background. */
+    boolean isDetached() {
+        return detached;
+    }
+
+    /** The VM that goes on. */
+    VmSpec spec() {
+        Path folder = SnapshotStore.of(System.getenv()).folder(snapshot);
+        VmSpec spec = Snapshot.read(folder).restored(folder, name);
+        return accelerator == null
+                ? spec
+                : spec.restoredUnder(AcceleratorChoice.parse(accelerator));
+    }
+
     @Override
     public Integer call() throws IOException, InterruptedException {
-        Path folder = SnapshotStore.of(System.getenv()).folder(snapshot);
         if (detached && !Background.isHere()) {
-            return Background.start(io);
+            OptionalInt pooled =
+                    Pool.any() ? Background.fromPool(io, spec(), null) : OptionalInt.empty();
+            return pooled.isPresent() ? pooled.getAsInt() : Background.start(io);
         }
-        VmSpec spec = Snapshot.read(folder).restored(folder, name);
-        if (accelerator != null) {
-            spec = spec.restoredUnder(AcceleratorChoice.parse(accelerator));
+        VmSpec spec = spec();
+        OptionalInt pooled = Pool.any() ? PoolClient.run(spec, null, io) : OptionalInt.empty();
+        if (pooled.isPresent()) {
+            return pooled.getAsInt();
         }
         HostIo streams = Background.isHere() ? Background.streams(io, spec.interactive()) : io;
         return new Session(spec, streams, line -> {}).run(ending -> RunEnd.status(ending, streams));

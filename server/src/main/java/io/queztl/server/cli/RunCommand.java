@@ -15,7 +15,7 @@ import io.queztl.server.vm.Guest;
 import io.queztl.server.vm.Inspection;
 import io.queztl.server.vm.KernelCommandLine;
 import io.queztl.server.vm.Pool;
-import io.queztl.server.vm.PooledVm;
+import io.queztl.server.vm.PoolClient;
 import io.queztl.server.vm.Session;
 import io.queztl.server.vm.VmSpec;
 import io.queztl.server.vm.VmSpecJson;
@@ -157,7 +157,9 @@ final class RunCommand implements Callable<Integer> {
     @Option(
             names = "--cpu",
             paramLabel = "MODEL",
-            description = "CPU model (default: ${DEFAULT-VALUE})")
+            description =
+                    "CPU model (default: ${DEFAULT-VALUE}); with ',+svm' behind it KVM works in the"
+                            + " guest")
     private String cpuModel = VmConfig.DEFAULT_CPU_MODEL;
 
     @Option(
@@ -317,7 +319,7 @@ final class RunCommand implements Callable<Integer> {
             VmSpec spec, @Nullable HealthOrder health, HostIo streams, Consumer<String> progress)
             throws IOException, InterruptedException {
         if (Pool.any()) {
-            OptionalInt status = PooledVm.run(spec, health, streams);
+            OptionalInt status = PoolClient.run(spec, health, streams);
             if (status.isPresent()) {
                 return status.getAsInt();
             }

@@ -9,6 +9,7 @@ import io.queztl.images.tree.Spool;
 import io.queztl.server.CommandException;
 import io.queztl.server.ExitStatus;
 import io.queztl.server.guest.CacheFolder;
+import io.queztl.server.snapshot.WarmStore;
 import io.queztl.vmm.config.DiskConfig;
 import java.io.IOException;
 import java.io.InputStream;
@@ -468,6 +469,8 @@ public final class ImageStore {
                 }
             }
         }
+        // Guests that have begun with a disk that is gone have a link to it.
+        new WarmStore(cache).shrink();
     }
 
     /**

@@ -18,6 +18,7 @@ import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.util.Map;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A disk for one run, made of an image that many runs share: an overlay that ends with the run, or
@@ -48,6 +49,16 @@ public final class RootDisk {
      * @param folder of the VM
      */
     public static DiskConfig ofVm(Path image, ImageFormat format, Path folder) {
+        return ofVm(image, format, null, folder);
+    }
+
+    /**
+     * The same for a disk that another VM has written to.
+     *
+     * @param written a qcow2 with what it has over the image; null for nothing
+     */
+    public static DiskConfig ofVm(
+            Path image, ImageFormat format, @Nullable Path written, Path folder) {
         Path file = folder.resolve(OF_VM);
         Path base = folder.resolve(BASE);
         try {
@@ -56,7 +67,11 @@ public final class RootDisk {
                 link(image, base);
                 Path part = folder.resolve(".root");
                 Files.deleteIfExists(part);
-                Images.createOverlay(part, base, format);
+                if (written == null) {
+                    Images.createOverlay(part, base, format);
+                } else {
+                    Files.copy(written, part);
+                }
                 // Wherever the two of them are: see 'share'.
                 Images.rebase(part, BASE);
                 Images.record(part, ImageFormat.QCOW2);
@@ -88,6 +103,12 @@ public final class RootDisk {
     public static boolean sameImage(Path folder, Path other) throws IOException {
         Path base = other.resolve(BASE);
         return Files.exists(base) ? Files.isSameFile(folder.resolve(BASE), base) : !hasDisk(other);
+    }
+
+    /** Whether a disk of {@link #ofVm} is of that image, which may have another name by now. */
+    public static boolean isOf(Path image, Path folder) throws IOException {
+        Path base = folder.resolve(BASE);
+        return Files.exists(base) && Files.exists(image) && Files.isSameFile(base, image);
     }
 
     /**

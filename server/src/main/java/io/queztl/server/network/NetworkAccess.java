@@ -34,13 +34,17 @@ public final class NetworkAccess implements NetworkFinder {
                     "the network '%s' was deleted; 'queztl network create' makes one"
                             .formatted(wanted.network()));
         }
-        return Endpoint.join(
-                store.place(network),
-                wanted.address(),
-                Stream.concat(
-                                names.get().stream()
-                                        .filter(name -> NetworkMember.NAME.matcher(name).matches()),
-                                wanted.aliases().stream())
-                        .toList());
+        Endpoint endpoint =
+                Endpoint.join(
+                        store.place(network),
+                        wanted.address(),
+                        Stream.concat(
+                                        names.get().stream()
+                                                .filter(name ->
+                                                        NetworkMember.NAME.matcher(name).matches()),
+                                        wanted.aliases().stream())
+                                .toList());
+        endpoint.link(wanted.links());
+        return endpoint;
     }
 }

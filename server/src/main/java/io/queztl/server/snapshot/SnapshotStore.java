@@ -280,7 +280,7 @@ public final class SnapshotStore {
         return sizes(folder(name));
     }
 
-    private static SortedMap<String, Long> sizes(Path folder) {
+    static SortedMap<String, Long> sizes(Path folder) {
         SortedMap<String, Long> sizes = new TreeMap<>();
         try (var files = Files.list(folder)) {
             files.forEach(file -> sizes.put(file.getFileName().toString(), data(file)));

@@ -12,6 +12,7 @@ import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
+import java.util.Map;
 import java.util.zip.CRC32C;
 import org.jspecify.annotations.Nullable;
 
@@ -24,6 +25,9 @@ public final class WarmStore {
     private static final String NEW = ".new-";
     private static final String TEXT = "made-of";
     private static final String MACHINE = "machine";
+
+    /** In the name of a file that a saved disk lies over. */
+    private static final String BASE = ".base.";
 
     /** What all of them may take, and what the host's disk must have left for one. */
     private static final long MOST_BYTES = 1L << 30;
@@ -98,6 +102,37 @@ public final class WarmStore {
         CacheFolder.delete(root().resolve(name(text)));
     }
 
+    /** Deletes those whose image has been deleted, and what is too much. */
+    public void shrink() throws IOException {
+        shrink(MOST_BYTES);
+    }
+
+    /**
+     * Bytes that a machine alone takes. Its disk lies over a file that is the image's, too; without
+     * the image nobody finds the machine.
+     *
+     * @return -1 if that is so
+     */
+    private static long own(Path machine) {
+        long bytes = 0;
+        for (Map.Entry<String, Long> file : SnapshotStore.sizes(machine).entrySet()) {
+            boolean alone = isAlone(machine.resolve(file.getKey()));
+            if (alone && file.getKey().contains(BASE)) {
+                return -1;
+            }
+            bytes += alone ? file.getValue() : 0;
+        }
+        return bytes;
+    }
+
+    private static boolean isAlone(Path file) {
+        try {
+            return Integer.valueOf(1).equals(Files.getAttribute(file, "unix:nlink"));
+        } catch (IOException | UnsupportedOperationException e) {
+            return false;
+        }
+    }
+
     /** Deletes those that were not used for longest, until the others take no more than that. */
     void shrink(long bytes) throws IOException {
         record Kept(Path folder, Instant used, long bytes) {}
@@ -109,14 +144,14 @@ public final class WarmStore {
                         Files.exists(made)
                                 ? Files.getLastModifiedTime(made).toInstant()
                                 : Instant.MIN;
-                all.add(new Kept(folder, used, SnapshotStore.bytes(folder.resolve(MACHINE))));
+                all.add(new Kept(folder, used, own(folder.resolve(MACHINE))));
             }
         }
         all.sort(Comparator.comparing(Kept::used).reversed());
         long left = bytes;
         for (Kept kept : all) {
-            left -= kept.bytes;
-            if (left < 0) {
+            left -= Math.max(0, kept.bytes);
+            if (left < 0 || kept.bytes < 0) {
                 CacheFolder.delete(kept.folder);
             }
         }

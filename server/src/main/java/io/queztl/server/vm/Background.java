@@ -136,7 +136,7 @@ public final class Background {
      */
     public static OptionalInt fromPool(HostIo io, VmSpec spec, @Nullable HealthOrder health)
             throws IOException {
-        if (hasParent() || !PooledVm.waits(spec)) {
+        if (hasParent() || !PoolClient.waits(spec)) {
             return OptionalInt.empty();
         }
         removeOld();
@@ -167,7 +167,7 @@ public final class Background {
                         StandardOpenOption.WRITE)) {
             long before = said.size();
             InputStream text = Channels.newInputStream(said.position(before));
-            OptionalInt status = PooledVm.start(spec, log, vm, health);
+            OptionalInt status = PoolClient.start(spec, log, vm, health);
             boolean runs = status.isPresent() && status.getAsInt() == ExitStatus.OK;
             if (runs && !hasStarted(log, text, before, io) && vm != null) {
                 // It has ended already, and somebody has deleted it.

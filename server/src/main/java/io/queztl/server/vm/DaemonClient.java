@@ -23,6 +23,7 @@ public final class DaemonClient {
     private static final String SOCKET = "queztld";
     private static final int POLL_MILLIS = 50;
     private static final long START_SECONDS = 60;
+    private static final long OTHER_MILLIS = 500;
 
     private DaemonClient() {}
 
@@ -38,24 +39,34 @@ public final class DaemonClient {
             // It is not there.
         }
         Path log = VmStore.of(System.getenv()).logs().resolve("daemon.log");
-        Process process =
-                new ProcessBuilder(QueztlProgram.daemon())
-                        .directory(Path.of("/").toFile())
-                        .redirectInput(Path.of("/dev/null").toFile())
-                        .redirectOutput(log.toFile())
-                        .redirectErrorStream(true)
-                        .start();
+        Process process = start(ProcessBuilder.Redirect.to(log.toFile()));
         long begun = System.nanoTime();
-        while (TimeUnit.NANOSECONDS.toSeconds(System.nanoTime() - begun) < START_SECONDS) {
+        while (System.nanoTime() - begun < TimeUnit.SECONDS.toNanos(START_SECONDS)) {
             try (SocketChannel _ = connect()) {
                 return;
             } catch (IOException e) {
-                // Another one may have been quicker, so that the end of this one says nothing.
-                boolean _ = process.waitFor(POLL_MILLIS, TimeUnit.MILLISECONDS);
+                if (!process.waitFor(POLL_MILLIS, TimeUnit.MILLISECONDS)) {
+                    continue;
+                }
+                if (process.exitValue() != ExitStatus.OK) {
+                    break;
+                }
+                // There was another one, which has just begun, or is about to end.
+                Thread.sleep(OTHER_MILLIS);
+                process = start(ProcessBuilder.Redirect.appendTo(log.toFile()));
             }
         }
         throw new CommandException(
                 ExitStatus.HOST, "the daemon does not start; %s says why.".formatted(log));
+    }
+
+    private static Process start(ProcessBuilder.Redirect log) throws IOException {
+        return new ProcessBuilder(QueztlProgram.daemon())
+                .directory(Path.of("/").toFile())
+                .redirectInput(Path.of("/dev/null").toFile())
+                .redirectOutput(log)
+                .redirectErrorStream(true)
+                .start();
     }
 
     private static SocketChannel connect() throws IOException {

@@ -25,6 +25,7 @@ import io.queztl.vmm.config.DeviceConfig;
 import io.queztl.vmm.config.DiskConfig;
 import io.queztl.vmm.config.ShareConfig;
 import io.queztl.vmm.config.VmConfig;
+import io.queztl.vmm.snapshot.SavedMachine;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -118,6 +119,21 @@ final class ImageGuest {
                 .withInitrd(initrd)
                 .withCommandLine(named(config.commandLine()))
                 .withDevices(devices(disk, config.devices(), pulled.config(), account));
+    }
+
+    /** The VM that goes on from where one {@code forPool} has come: it needs its disk only. */
+    VmConfig goOn(
+            VmConfig config,
+            SavedMachine saved,
+            CacheFolder cache,
+            RunFiles files,
+            Consumer<String> progress)
+            throws IOException {
+        ImageStore.Image pulled =
+                image(cache, ImageReference.parse(image.image()), files, progress);
+        DiskConfig disk = files.root(pulled.disk(), saved);
+        return config.withDevices(
+                devices(disk, config.devices(), pulled.config(), pulled.account()));
     }
 
     /** The command of an image, or another one in its place. */

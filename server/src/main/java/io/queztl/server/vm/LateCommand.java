@@ -23,6 +23,8 @@ final class LateCommand {
     /** The tools of the guest's scripts, which images need not have. */
     private static final String TOOLS = "/dev/.queztl/bin";
 
+    private static final String SHELL = TOOLS + "/sh";
+
     /** Its arguments are the variables and words of the command. */
     private static final String BEGIN =
             """
@@ -32,6 +34,7 @@ final class LateCommand {
                 exit 126
             }
             %%s
+            echo prepared >/dev/ttyS1
             exec env -i "$@"
             """
                     .formatted(TOOLS);
@@ -43,13 +46,26 @@ final class LateCommand {
             stty echo onlcr rows %d cols %d
             """;
 
+    /**
+     * Without programs, each of which takes a guest a while to start. A file of the host at
+     * /etc/hosts has no line of ours, and stays as it is.
+     */
     private static final String NAME =
             """
-            old=$(hostname)
-            hostname %1$s
+            read -r old </proc/sys/kernel/hostname
+            echo %1$s >/proc/sys/kernel/hostname
             if [ -d /etc ]; then
                 echo %1$s >/etc/hostname
-                sed -i "s/^127\\.0\\.0\\.1\\t$old\\$/127.0.0.1\\t"%1$s/ /etc/hosts
+                text= ours=
+                while IFS= read -r line || [ -n "$line" ]; do
+                    if [ "$line" = "127.0.0.1\t$old" ]; then
+                        ours=1
+                        line="127.0.0.1\t"%1$s
+                    fi
+                    text="$text$line
+            "
+                done </etc/hosts
+                [ -z "$ours" ] || printf %%s "$text" >/etc/hosts
             fi 2>/dev/null
             """;
 
@@ -104,13 +120,18 @@ final class LateCommand {
                     null,
                     spec.interactive());
         }
-        List<String> all = new ArrayList<>(List.of(TOOLS + "/sh", "-c", BEGIN.formatted(first)));
+        List<String> all = new ArrayList<>(List.of(SHELL, "-c", BEGIN.formatted(first)));
         all.add("sh");
         all.addAll(variables);
         all.addAll(List.of("/dev/.queztl/agent", "-t", "-u", account.numbers(), "--"));
         all.addAll(words);
         return new GuestProgram(
                 all, variables, "", "", null, terminal == null && spec.interactive());
+    }
+
+    /** Whether a shell prepares the guest first, and says so on the {@link StatusPort}. */
+    static boolean prepares(GuestProgram program) {
+        return program.words().getFirst().equals(SHELL);
     }
 
     /** An image that is here. */
@@ -136,7 +157,7 @@ final class LateCommand {
                 image.surroundings().script(config.volumes(), HostGateway.address(spec.devices()));
         if (!script.isEmpty() || !around.isEmpty() || image.changes().workingFolder() != null) {
             String folder = ShellText.quoted(config.workingFolder());
-            script.append("mkdir -p %s\n".formatted(folder))
+            script.append("[ -d %1$s ] || mkdir -p %1$s\n".formatted(folder))
                     .append(around)
                     .append("cd %s || exit 126\n".formatted(folder));
         }

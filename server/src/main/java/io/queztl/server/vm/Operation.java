@@ -220,8 +220,13 @@ public sealed interface Operation<R extends Record> {
      *
      * @param aliases names by which the others find it there, beside its own
      * @param address that it is to have there; null for any
+     * @param links names by which it alone finds others, each with one that they have there
      */
-    record NetworkConnect(String network, List<String> aliases, @Nullable String address)
+    record NetworkConnect(
+            String network,
+            List<String> aliases,
+            @Nullable String address,
+            Map<String, String> links)
             implements Operation<NetworkPlace> {
         @Override
         public Class<NetworkPlace> result() {

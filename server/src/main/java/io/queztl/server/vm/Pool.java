@@ -4,15 +4,10 @@ import io.queztl.devices.host.PrivateFolder;
 import io.queztl.server.CommandException;
 import io.queztl.server.ExitStatus;
 import io.queztl.server.control.RuntimeFolder;
-import io.queztl.server.guest.ByteText;
 import io.queztl.server.guest.CacheFolder;
-import io.queztl.server.image.ContainerChanges;
 import io.queztl.server.image.ImageReference;
 import io.queztl.server.image.ImageStore;
 import io.queztl.server.process.QueztlProgram;
-import io.queztl.vmm.config.AgentConfig;
-import io.queztl.vmm.config.DeviceConfig;
-import io.queztl.vmm.config.NetConfig;
 import io.queztl.vmm.config.ShareConfig;
 import java.io.IOException;
 import java.io.OutputStream;
@@ -23,7 +18,6 @@ import java.nio.file.Path;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.function.Consumer;
@@ -32,10 +26,10 @@ import java.util.zip.CRC32C;
 import org.jspecify.annotations.Nullable;
 
 /**
- * VMs of one image that wait for who runs it ({@link PooledVm}): processes in the background. Each
- * pool is a folder beside the control sockets, named by all that its VMs have in common, with what
- * they are to be, how many are wanted, and for each process an empty file with its number; when its
- * guest is ready, a socket, too.
+ * Processes in the background that wait for who runs a VM ({@link PoolProcess}): with one of an
+ * image each, or with none for whatever is wanted. Each pool is a folder beside the control
+ * sockets, named by all that its VMs have in common, with what they are to be, how many are wanted,
+ * and for each process an empty file with its number; when its guest is ready, a socket, too.
  */
 public final class Pool {
     /** The most that may wait. */
@@ -43,9 +37,6 @@ public final class Pool {
 
     /** Tells a process in the background which pool it is for. */
     private static final String PROPERTY = "queztl.pool";
-
-    /** In characters, of which each may take three bytes. */
-    private static final int LONGEST = 40_000;
 
     /** A run that is over soon is not to share the host's CPUs with its successor's start. */
     private static final String SUCCESSOR = "read -r _ && sleep 1 && exec \"$@\" </dev/null";
@@ -96,126 +87,13 @@ public final class Pool {
                 e);
     }
 
-    // ---- what a pool is of
-
-    /**
-     * The VM that {@code queztl run IMAGE} makes, and a pool keeps ready.
-     *
-     * @param shares folders of the host for it
-     * @param mounts where they are, by tag
-     */
-    public static VmSpec vm(
-            String image,
-            int cpus,
-            long memoryBytes,
-            List<ShareConfig> shares,
-            Map<String, String> mounts) {
-        Guest.Linux linux = new Guest.Linux(null, false, false, false);
-        // Some images have no command of their own. What is deleted is not to come back by itself.
-        return VmSpec.of(
-                        Guest.Image.of(image, List.of("true"), ContainerChanges.NONE, linux)
-                                .pulled(Guest.Pull.NEVER),
-                        cpus,
-                        memoryBytes,
-                        false,
-                        false)
-                .sharing(shares.stream().map(Pool::absolute).toList(), mounts);
-    }
-
-    /** The processes of a pool are in another folder. */
-    private static ShareConfig absolute(ShareConfig share) {
-        Path path = share.folder().toAbsolutePath();
-        try {
-            Path name = path.getFileName();
-            path =
-                    share.isFile() && name != null
-                            ? path.resolveSibling(".").toRealPath().resolve(name)
-                            : path.toRealPath();
-        } catch (IOException e) {
-            // Whoever opens it says what is wrong.
-        }
-        return new ShareConfig(path, share.tag(), share.writable(), share.user(), share.group());
-    }
-
-    /**
-     * Devices as a pool has them: ports are the host's matter, the guest asks for an address of a
-     * named network later, and each VM has an agent there.
-     */
-    private static List<DeviceConfig> pooled(List<DeviceConfig> devices) {
-        List<DeviceConfig> all = new ArrayList<>();
-        for (DeviceConfig device : devices) {
-            switch (device) {
-                case AgentConfig _ -> {}
-                case NetConfig net -> all.add(net.forwarding(List.of()).in(List.of()));
-                case ShareConfig share -> all.add(absolute(share));
-                default -> all.add(device);
-            }
-        }
-        return all;
-    }
-
-    /**
-     * What a VM must have in common with those of a pool: all that its guest has seen when it is
-     * ready. Null for one that no pool can have.
-     */
-    static @Nullable String kind(VmSpec spec) {
-        if (!(spec.guest() instanceof Guest.Image image)) {
-            return null;
-        }
-        List<ShareConfig> shares = spec.devices(ShareConfig.class);
-        VmSpec plain = vm(image.image(), spec.cpus(), spec.memoryBytes(), shares, spec.mounts());
-        boolean fits =
-                image.pull() != Guest.Pull.ALWAYS
-                        && !image.init()
-                        && image.persist() == null
-                        && image.surroundings().archives().isEmpty()
-                        // The folders' files are those of the image's user.
-                        && (shares.isEmpty() || image.changes().user() == null)
-                        && isShort(image)
-                        && plain.guest() instanceof Guest.Image other
-                        && image.linux().equals(other.linux())
-                        && spec.cpuModel().equals(plain.cpuModel())
-                        && spec.accelerator() == plain.accelerator()
-                        && pooled(spec.devices()).equals(plain.devices())
-                        && spec.inspection().isNone()
-                        && spec.maximum().equals(VmSpec.Maximum.NONE)
-                        && !spec.restarts();
-        if (!fits) {
-            return null;
-        }
-        List<String> words = new ArrayList<>();
-        words.add(ImageReference.parse(image.image()).toString());
-        words.add(spec.cpus() + " " + spec.memoryBytes());
-        for (ShareConfig share : plain.devices(ShareConfig.class)) {
-            words.add(share + " " + spec.mounts().get(share.tag()));
-        }
-        // Where it finds what it needs, and keeps what it is told to.
-        for (String name : List.of("HOME", "XDG_CACHE_HOME", "XDG_DATA_HOME")) {
-            words.add(System.getenv().getOrDefault(name, ""));
-        }
-        words.add(System.getProperty("java.home", ""));
-        words.add(QueztlProgram.withoutDaemon(System.getProperty("jdk.module.path", "")));
-        words.add(System.getProperty("java.class.path", ""));
-        return String.join("\n", words);
-    }
-
-    /** Whether an agent can be told the command. */
-    private static boolean isShort(Guest.Image image) {
-        StringBuilder all = new StringBuilder(String.join(" ", image.command()));
-        all.append(image.surroundings()).append(image.changes().workingFolder());
-        image.changes().environment().forEach((name, value) -> all.append(name).append(value));
-        return all.length() <= LONGEST
-                && all.indexOf("\0") < 0
-                && !ByteText.hasBytes(all.toString());
-    }
+    // ---- for who wants one
 
     private static String name(String kind) {
         CRC32C sum = new CRC32C();
         sum.update(kind.getBytes(StandardCharsets.UTF_8));
         return Long.toHexString(sum.getValue());
     }
-
-    // ---- for who wants one
 
     /**
      * Has so many VMs wait, from now on, and returns when they do.
@@ -231,10 +109,12 @@ public final class Pool {
                     new ImageStore(cache, System.getenv(), progress)
                             .obtain(ImageReference.parse(image.image()));
         }
-        progress.accept("booting %d VMs".formatted(wanted));
+        progress.accept(
+                wanted == 1 ? "starting a process" : "starting %d processes".formatted(wanted));
         Path root = root();
         PrivateFolder all = open(root);
-        Path folder = root.resolve(name(Objects.requireNonNull(kind(vm))));
+        String kind = PoolKinds.kind(vm);
+        Path folder = root.resolve(name(kind == null ? PoolKinds.any() : kind));
         Pool pool = new Pool(folder, all);
         all.locked(() -> {
             Files.createDirectories(folder);
@@ -254,7 +134,8 @@ public final class Pool {
                 return;
             }
             if (now.processes < wanted) {
-                throw new CommandException(ExitStatus.HOST, "the pool has too few VMs: " + why());
+                throw new CommandException(
+                        ExitStatus.HOST, "the pool has too few processes: " + why());
             }
             Thread.sleep(100);
         }
@@ -278,9 +159,9 @@ public final class Pool {
      * @param ready how many of them wait
      */
     public record State(VmSpec vm, int wanted, int processes, int ready) {
-        /** The image's name, as it was typed. */
-        public String image() {
-            return vm.guest() instanceof Guest.Image image ? image.image() : "";
+        /** The image's name, as it was typed; null for processes without a VM. */
+        public @Nullable String image() {
+            return vm.guest() instanceof Guest.Image image ? image.image() : null;
         }
 
         /** The folders that runs must name, as {@code queztl run -v} takes them. */
@@ -395,15 +276,18 @@ public final class Pool {
         }
     }
 
-    /** Ends all pools of an image, and what waits there; false if there is none. */
-    public static boolean remove(String image) {
-        String reference = ImageReference.parse(image).toString();
+    /**
+     * Ends all pools of an image, and what waits there; false if there is none.
+     *
+     * @param image null for the processes without a VM
+     */
+    public static boolean remove(@Nullable String image) {
+        String reference = reference(image);
         boolean found = false;
         for (Pool pool : pools()) {
             try {
                 State state = pool.state();
-                if (state != null
-                        && ImageReference.parse(state.image()).toString().equals(reference)) {
+                if (state != null && Objects.equals(reference(state.image()), reference)) {
                     pool.end();
                     found = true;
                 }
@@ -412,6 +296,10 @@ public final class Pool {
             }
         }
         return found;
+    }
+
+    private static @Nullable String reference(@Nullable String image) {
+        return image == null ? null : ImageReference.parse(image).toString();
     }
 
     private void end() throws IOException {
@@ -473,10 +361,6 @@ public final class Pool {
         return VmSpecJson.read(folder.resolve(SPEC));
     }
 
-    Guest.Image image() {
-        return (Guest.Image) vm().guest();
-    }
-
     private Path own() {
         return folder.resolve(String.valueOf(ProcessHandle.current().pid()));
     }
@@ -518,7 +402,7 @@ public final class Pool {
         Files.deleteIfExists(own());
     }
 
-    /** The sockets of VMs of this {@link #kind} that are ready. */
+    /** The sockets of VMs of this {@link PoolKinds} that are ready. */
     static List<Path> ready(String kind) throws IOException {
         Path folder = root().resolve(name(kind));
         if (!Files.exists(folder)) {

@@ -1,19 +1,23 @@
 package io.queztl.server.vm;
 
+import io.queztl.linux.DescriptorSocket;
 import io.queztl.server.CommandException;
 import io.queztl.server.control.Json;
 import io.queztl.server.control.RecordJson;
 import io.queztl.server.image.HealthOrder;
 import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.ByteOrder;
 import java.nio.charset.StandardCharsets;
 import java.util.LinkedHashMap;
 import java.util.Map;
+import java.util.OptionalInt;
 import org.jspecify.annotations.Nullable;
 
 /**
  * What the process with a waiting VM is told by the one that wants it.
  *
- * @param kind the {@link Pool#kind} of VM that it takes this for
+ * @param kind which of {@link PoolKinds#kinds} it takes this for
  * @param spec the VM that it wants
  * @param health as {@link Session#asking} takes it
  * @param output the file that gets the output if the VM is to be in the background; else null
@@ -31,6 +35,38 @@ record PoolWish(
     private static final String HEALTH = "health";
     private static final String OUTPUT = "output";
     private static final String VM = "vm";
+    private static final int ANSWER_BYTES = 8;
+
+    /**
+     * What the process answers when the VM has ended, or has started in the background.
+     *
+     * @param reads whether it may still take what others could read, until it has ended
+     */
+    static byte[] answer(int status, boolean reads) {
+        return ByteBuffer.allocate(ANSWER_BYTES)
+                .order(ByteOrder.nativeOrder())
+                .putInt(status)
+                .putInt(reads ? 1 : 0)
+                .array();
+    }
+
+    /**
+     * Waits for such an answer, and if need be until the process has ended.
+     *
+     * @return the status; empty if the process has gone away
+     */
+    static OptionalInt status(DescriptorSocket there) throws IOException {
+        DescriptorSocket.Message answer = there.receive();
+        if (answer == null || answer.bytes().length != ANSWER_BYTES) {
+            return OptionalInt.empty();
+        }
+        ByteBuffer numbers = ByteBuffer.wrap(answer.bytes()).order(ByteOrder.nativeOrder());
+        int status = numbers.getInt();
+        if (numbers.getInt() != 0) {
+            there.receive();
+        }
+        return OptionalInt.of(status);
+    }
 
     byte[] bytes() {
         Map<String, @Nullable Object> members = new LinkedHashMap<>();

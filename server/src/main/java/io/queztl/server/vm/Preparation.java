@@ -181,6 +181,13 @@ final class Preparation implements AutoCloseable {
         return complete(config, null);
     }
 
+    /** The same for one that goes on from where an earlier one had come. */
+    VmConfig forPool(Guest.Image image, SavedMachine saved, Accelerator accelerator)
+            throws IOException {
+        VmConfig config = booted(accelerator);
+        return complete(imageGuest(image).goOn(config, saved, cache, files, progress), null);
+    }
+
     /** What the agent of such a guest is to run. */
     GuestProgram program(Guest.Image image) throws IOException {
         return new LateCommand(image, spec, attachment.io().size()).program(cache, files);

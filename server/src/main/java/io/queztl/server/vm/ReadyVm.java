@@ -14,8 +14,14 @@ import java.io.OutputStream;
  * @param instruments look at those
  * @param config what it was built of
  * @param made the VM
+ * @param stands it has run to there, and stands now; else it was saved there, and is not started
  */
-record ReadyVm(Processor processor, Instruments instruments, VmConfig config, Assembly made) {
+record ReadyVm(
+        Processor processor,
+        Instruments instruments,
+        VmConfig config,
+        Assembly made,
+        boolean stands) {
     private static final int REHEARSAL_MILLIS = 10_000;
 
     /**

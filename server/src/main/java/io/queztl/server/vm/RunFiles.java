@@ -5,6 +5,7 @@ import io.queztl.server.guest.CacheFolder;
 import io.queztl.server.guest.WorkFolder;
 import io.queztl.server.image.RootDisk;
 import io.queztl.vmm.config.DiskConfig;
+import io.queztl.vmm.snapshot.SavedMachine;
 import java.io.IOException;
 import java.nio.file.Path;
 import org.jspecify.annotations.Nullable;
@@ -43,6 +44,18 @@ final class RunFiles implements AutoCloseable {
         return home == null
                 ? RootDisk.forOneRun(image, ImageFormat.RAW, folder())
                 : RootDisk.ofVm(image, ImageFormat.RAW, home);
+    }
+
+    /**
+     * The same disk as a VM had that was saved.
+     *
+     * @param image what it was made of
+     */
+    DiskConfig root(Path image, SavedMachine saved) throws IOException {
+        Path written = saved.diskFile(0);
+        return home == null
+                ? RootDisk.forOneRun(written, ImageFormat.QCOW2, folder())
+                : RootDisk.ofVm(image, ImageFormat.RAW, written, home);
     }
 
     /** A folder for this run alone, made when it is asked for. */

@@ -317,7 +317,9 @@ final class RunningVm {
     synchronized Operation.NetworkPlace connect(Operation.NetworkConnect wanted)
             throws ControlException {
         try {
-            Membership place = new Membership(wanted.network(), wanted.aliases(), wanted.address());
+            Membership place =
+                    new Membership(
+                            wanted.network(), wanted.aliases(), wanted.address(), wanted.links());
             int address = machine.networks().connect(place).self().address();
             changed.accept(spec -> VmConnections.with(spec, place));
             return new Operation.NetworkPlace(Subnet.text(address));

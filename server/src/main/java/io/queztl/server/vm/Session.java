@@ -3,7 +3,6 @@ package io.queztl.server.vm;
 import io.queztl.devices.net.user.PortForward;
 import io.queztl.emulator.SoftwareAccelerator;
 import io.queztl.server.CommandException;
-import io.queztl.server.DebugLog;
 import io.queztl.server.ExitStatus;
 import io.queztl.server.agent.AgentSession;
 import io.queztl.server.agent.GuestAgent;
@@ -15,7 +14,6 @@ import io.queztl.server.guest.CacheFolder;
 import io.queztl.server.image.HealthOrder;
 import io.queztl.server.image.ImageReference;
 import io.queztl.server.image.ImageStore;
-import io.queztl.server.image.RootDisk;
 import io.queztl.server.network.NetworkAccess;
 import io.queztl.server.process.AttachedInput;
 import io.queztl.server.process.HostIo;
@@ -34,7 +32,6 @@ import io.queztl.vmm.config.DiskConfig;
 import io.queztl.vmm.config.Membership;
 import io.queztl.vmm.config.NetConfig;
 import io.queztl.vmm.config.VmConfig;
-import io.queztl.vmm.config.VmException;
 import io.queztl.vmm.gdb.GdbServer;
 import io.queztl.vmm.snapshot.SavedMachine;
 import java.io.IOException;
@@ -42,7 +39,6 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Objects;
 import java.util.OptionalInt;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
@@ -56,8 +52,6 @@ import org.jspecify.annotations.Nullable;
  */
 public final class Session {
     private static final String RECORDED = "queztl.training";
-    private static final int READY_MILLIS = 20;
-    private static final int REHEARSALS = 20;
 
     /** How many digits of an id are enough. */
     private static final int SHORT_ID = 12;
@@ -69,6 +63,7 @@ public final class Session {
     private final Instruments instruments;
     private final Processor processor;
     private final @Nullable VmHold hold;
+    private final VmMaker maker;
 
     /** How a new VM is to be asked whether it is well; its image says what this leaves out. */
     private @Nullable HealthOrder health;
@@ -78,6 +73,9 @@ public final class Session {
 
     /** What a pool has made ready for this run; null for a VM that is still to be made. */
     private final @Nullable ReadyVm ready;
+
+    /** Nobody else is to hear of the VM, and this process keeps its privileges. */
+    private boolean rehearses;
 
     /** What the VM goes on from, noted before anything is read of it. */
     private final SnapshotStore.@Nullable Place origin;
@@ -143,6 +141,7 @@ public final class Session {
                         ? Processor.of(
                                 spec, instruments, line -> io.err().println("queztl: " + line))
                         : ready.processor();
+        maker = new VmMaker(spec, attachment, progress, processor, instruments, () -> names.get());
     }
 
     /**
@@ -170,10 +169,18 @@ public final class Session {
      */
     public int run(ToIntFunction<Ending> last) throws IOException, InterruptedException {
         if (ready != null) {
-            return run(ready, last);
+            try (ControlSocket socket = ControlSocket.reserve(spec.name(), io)) {
+                return run(ready, null, socket, last);
+            }
         }
-        WarmStart warm = warmStart();
+        String accelerator = processor.accelerator().name();
+        CommandStart command =
+                rehearses ? null : CommandStart.of(spec, attachment, hold, accelerator);
+        if (command != null) {
+            return run(command, last);
+        }
         Path home = hold == null ? null : hold.vm().folder();
+        WarmStart warm = maker.warmStart(home);
         try (Preparation preparation = new Preparation(spec, attachment, home, progress)) {
             SavedMachine kept = warm == null ? null : warm.find();
             // A disk is this run's own, wherever its guest begins.
@@ -186,97 +193,62 @@ public final class Session {
             if (kernel != null && !(spec.guest() instanceof Guest.Saved)) {
                 instruments.kernel(kernel);
             }
-            Progress.end();
-            String warning = VmBuilder.warning(config);
-            if (!warning.isEmpty()) {
-                io.err().println("queztl: " + warning);
-            }
+            begins(config);
             DiskReports disks = new DiskReports(spec.devices(DiskConfig.class));
-            try (ControlSocket socket = ControlSocket.reserve(spec.name(), io)) {
+            try (ControlSocket socket = rehearses ? null : ControlSocket.reserve(spec.name(), io)) {
                 names = () -> names(socket);
-                Assembly made = kept == null || warm == null ? null : goOn(config, kept, warm);
+                Assembly made =
+                        kept == null || warm == null ? null : maker.goOn(config, kept, warm);
                 if (made != null) {
                     return run(config, made, preparation, null, disks, socket, last);
                 }
                 if (!files) {
                     config = preparation.config(processor.accelerator());
                 }
-                return run(
-                        config,
-                        Assembly.of(builder(config), console()),
-                        preparation,
-                        warm,
-                        disks,
-                        socket,
-                        last);
+                return run(config, maker.make(config), preparation, warm, disks, socket, last);
             }
         }
     }
 
-    private @Nullable WarmStart warmStart() {
-        if (spec.guest() instanceof Guest.Debian
-                && hold != null
-                && RootDisk.hasDisk(hold.vm().folder())) {
-            // It boots the kernel of its own disk.
-            return null;
+    private int run(CommandStart start, ToIntFunction<Ending> last)
+            throws IOException, InterruptedException {
+        try (ControlSocket socket = ControlSocket.reserve(spec.name(), io)) {
+            ReadyVm there = start.make(io, progress);
+            begins(there.config());
+            return new Session(spec, io, there, hold)
+                    .asking(health)
+                    .run(there, start.keep(), socket, last);
         }
-        return WarmStart.of(spec, processor.accelerator().name(), CacheFolder.of(System.getenv()));
+    }
+
+    /** All that a guest needs is there. */
+    private void begins(VmConfig config) {
+        Progress.end();
+        String warning = VmBuilder.warning(config);
+        if (!warning.isEmpty()) {
+            io.err().println("queztl: " + warning);
+        }
+    }
+
+    /** Runs a guest of ours to its end, so that a later one finds a JVM that has done it all. */
+    void rehearse() throws IOException, InterruptedException {
+        rehearses = true;
+        int _ = run(ending -> ExitStatus.OK);
     }
 
     /**
-     * Makes the VM of an image and has its guest come as far as it can without a command. It stands
-     * then.
-     *
-     * @param home where it has its disk
-     * @throws CommandException if it does not come that far
+     * @param keep where the guest can be kept before it has the command; null to leave that out
      */
-    ReadyVm ready(Guest.Image image, Path home) throws IOException, InterruptedException {
-        WarmStart warm = warmStart();
-        try (Preparation preparation = new Preparation(spec, attachment, home, progress)) {
-            SavedMachine kept = warm == null ? null : warm.find();
-            VmConfig config = preparation.forPool(image, processor.accelerator());
-            Assembly made = kept == null || warm == null ? null : goOn(config, kept, warm);
-            boolean boots = made == null;
-            if (made == null) {
-                made = Assembly.of(builder(config), console());
-            }
-            VirtualMachine vm = made.vm();
-            GuestAgent agent = Objects.requireNonNull(made.agent());
-            WaitingGuest waiting =
-                    new WaitingGuest(
-                            vm,
-                            agent,
-                            made.status(),
-                            spec,
-                            attachment,
-                            preparation.particulars(),
-                            true);
-            Privileges.drop();
-            vm.start();
-            waiting.begin(boots ? warm : null, made.console());
-            while (!agent.present()) {
-                if (vm.ended()) {
-                    vm.close();
-                    throw new CommandException(
-                            ExitStatus.NO_STATUS, "the guest has ended before it was ready.");
-                }
-                Thread.sleep(READY_MILLIS);
-            }
-            ReadyVm.rehearse(agent, REHEARSALS);
-            IdleMemory.giveBack(processor::dropCold, vm::trim);
-            ReadyVm.rehearse(agent, 2);
-            vm.pause();
-            return new ReadyVm(processor, instruments, config, made);
-        }
-    }
-
-    private int run(ReadyVm there, ToIntFunction<Ending> last)
+    private int run(
+            ReadyVm there,
+            @Nullable WarmStart keep,
+            @Nullable ControlSocket socket,
+            ToIntFunction<Ending> last)
             throws IOException, InterruptedException {
-        try (Preparation preparation = new Preparation(spec, attachment, null, progress);
-                ControlSocket socket = ControlSocket.reserve(spec.name(), io)) {
+        try (Preparation preparation = new Preparation(spec, attachment, null, progress)) {
             names = () -> names(socket);
             DiskReports disks = new DiskReports(spec.devices(DiskConfig.class));
-            return run(connected(there), there.made(), preparation, null, disks, socket, last);
+            return run(connected(there), there.made(), preparation, keep, disks, socket, last);
         }
     }
 
@@ -356,7 +328,9 @@ public final class Session {
                     server = serve(socket, config, made, lasting, probes, begun, streams.command());
                     Background.started(socket.name(), hold, io.err());
                 }
-                Privileges.drop();
+                if (!rehearses) {
+                    Privileges.drop();
+                }
                 start(vm);
                 if (waiting != null) {
                     if (held) {
@@ -439,26 +413,6 @@ public final class Session {
                 hold != null);
     }
 
-    /** Builds a VM from what an earlier run has kept; null if that turns out to be of no use. */
-    private @Nullable Assembly goOn(VmConfig config, SavedMachine kept, WarmStart warm) {
-        Assembly made = null;
-        try {
-            made = Assembly.of(builder(config).from(kept), console());
-            boolean complete = !spec.restarts() || made.vm().restarts();
-            made.vm().restore();
-            if (complete && warm.isWhole()) {
-                return made;
-            }
-        } catch (VmException e) {
-            DebugLog.ended(Session.class, "the start from a kept guest", e);
-        }
-        if (made != null) {
-            made.vm().close();
-        }
-        warm.discard();
-        return null;
-    }
-
     /** By which other VMs find this one, as they would with Docker. */
     private List<String> names(@Nullable ControlSocket socket) {
         List<String> all = new ArrayList<>();
@@ -478,24 +432,6 @@ public final class Session {
             all.add(hold.vm().id().substring(0, SHORT_ID));
         }
         return all;
-    }
-
-    private NotedOutput console() {
-        return new NotedOutput(attachment.piped() ? io.err() : io.out());
-    }
-
-    private VmBuilder builder(VmConfig config) {
-        VmBuilder builder =
-                new VmBuilder(config, processor.accelerator())
-                        .firmwareDebug(io.err())
-                        .networks(new NetworkAccess(System.getenv(), names));
-        if (spec.guest() instanceof Guest.Saved saved) {
-            builder.from(SavedMachine.in(saved.snapshot()));
-        }
-        if (spec.inspection().trace()) {
-            builder.trace(io.err()::println);
-        }
-        return builder;
     }
 
     private ControlServer serve(
@@ -566,7 +502,7 @@ public final class Session {
     }
 
     private void start(VirtualMachine vm) {
-        if (ready != null) {
+        if (ready != null && ready.stands()) {
             vm.resume();
             return;
         }
@@ -602,7 +538,7 @@ public final class Session {
     private void rehearse(VmConfig config, WarmStart warm) {
         VmSpec _ = VmSpecJson.read(VmSpecJson.write(spec), "this run");
         SavedMachine kept = warm.find();
-        Assembly made = kept == null ? null : goOn(config, kept, warm);
+        Assembly made = kept == null ? null : maker.goOn(config, kept, warm);
         if (made != null) {
             made.vm().close();
         }

@@ -21,6 +21,7 @@ final class StatusPort extends OutputStream implements Snapshottable<StatusPortS
     private final StringBuilder line = new StringBuilder();
     private final Word ready = new Word("ready");
     private final Word hears = new Word("hears");
+    private final Word prepared = new Word("prepared");
     private final Word ended = new Word("status=");
     private OptionalInt status = OptionalInt.empty();
     private boolean outOfMemory;
@@ -65,17 +66,20 @@ final class StatusPort extends OutputStream implements Snapshottable<StatusPortS
         }
         Runnable first = hears.due();
         Runnable second = ready.due();
-        Runnable third = ended.due();
+        Runnable third = prepared.due();
+        Runnable last = ended.due();
         return () -> {
             first.run();
             second.run();
             third.run();
+            last.run();
         };
     }
 
     private void understand(String text) {
         ready.said |= text.contains(ready.text);
         hears.said |= text.contains(hears.text);
+        prepared.said |= text.contains(prepared.text);
         outOfMemory |= text.strip().equals("oom");
         Matcher m = STATUS.matcher(text);
         if (status.isEmpty() && m.find()) {
@@ -97,6 +101,11 @@ final class StatusPort extends OutputStream implements Snapshottable<StatusPortS
     /** Runs {@code action} once the guest's command starts: now, or on the port's thread. */
     void whenReady(Runnable action) {
         when(ready, action);
+    }
+
+    /** Runs {@code action} once a {@link LateCommand} begins: now, or on the port's thread. */
+    void whenPrepared(Runnable action) {
+        when(prepared, action);
     }
 
     /** Runs {@code action} once the command's status is known: now, or on the port's thread. */

@@ -48,7 +48,10 @@ public final class VmConnections {
             return Operations.ask(
                             client,
                             new Operation.NetworkConnect(
-                                    wanted.network(), wanted.aliases(), wanted.address()))
+                                    wanted.network(),
+                                    wanted.aliases(),
+                                    wanted.address(),
+                                    wanted.links()))
                     .address();
         }
     }

@@ -255,12 +255,12 @@ public record VmSpec(
     }
 
     /** The same VM with other limits. */
-    VmSpec with(Limits other) {
+    public VmSpec with(Limits other) {
         return change(name, guest, cpus, memoryBytes, devices, inspection, other);
     }
 
     /** The same VM, which begins with other CPUs and memory. */
-    VmSpec with(int otherCpus, long otherMemory) {
+    public VmSpec with(int otherCpus, long otherMemory) {
         return change(name, guest, otherCpus, otherMemory, devices, inspection, limits);
     }
 

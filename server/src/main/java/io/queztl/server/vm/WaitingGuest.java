@@ -251,6 +251,11 @@ final class WaitingGuest {
                 agent.beginEarly(program, particulars);
             } else {
                 agent.begin(program);
+                if (LateCommand.prepares(program)) {
+                    status.whenPrepared(agent::letIn);
+                } else {
+                    agent.letIn();
+                }
             }
             begun.complete(null);
         } catch (InterruptedException e) {

@@ -6,6 +6,8 @@ import io.queztl.server.DebugLog;
 import io.queztl.server.debian.DebianImage;
 import io.queztl.server.guest.CacheFolder;
 import io.queztl.server.guest.FileIdentity;
+import io.queztl.server.image.ImageReference;
+import io.queztl.server.image.ImageStore;
 import io.queztl.server.snapshot.WarmStore;
 import io.queztl.vmm.builder.VirtualMachine;
 import io.queztl.vmm.config.VmException;
@@ -18,8 +20,9 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Where a {@link WaitingGuest} begins: with one like it that an earlier run has kept, or with its
- * boot. Nothing here ever fails a run.
+ * Where a guest begins: with one like it that an earlier run has kept, or with its boot. It is a
+ * {@link WaitingGuest} before it has looked at its disk, the same for all images, or that of one
+ * image where the command begins. Nothing here ever fails a run.
  */
 final class WarmStart {
     private final VmSpec spec;
@@ -27,12 +30,17 @@ final class WarmStart {
     private final CacheFolder cache;
     private final WarmStore store;
 
+    /** Whose guest it is, if its disk is kept, too; else null. */
+    private final @Nullable ImageReference image;
+
     /** What {@link #find} has looked for; empty if that was not here yet. */
     private String text = "";
 
     private CompletableFuture<Boolean> whole = CompletableFuture.completedFuture(false);
 
-    private WarmStart(VmSpec spec, String accelerator, CacheFolder cache) {
+    private WarmStart(
+            VmSpec spec, String accelerator, CacheFolder cache, @Nullable ImageReference image) {
+        this.image = image;
         this.spec = spec;
         this.accelerator = accelerator;
         this.cache = cache;
@@ -47,7 +55,19 @@ final class WarmStart {
     static @Nullable WarmStart of(VmSpec spec, String accelerator, CacheFolder cache) {
         Guest.Linux linux = linux(spec);
         return WaitingGuest.fits(spec) && linux != null && !linux.cold()
-                ? new WarmStart(spec, accelerator, cache)
+                ? new WarmStart(spec, accelerator, cache, null)
+                : null;
+    }
+
+    /**
+     * That of the guest of an image where the command begins; null if a run has another one, or
+     * sees it on a terminal from the start.
+     *
+     * @param vm as {@link PoolKinds#vm} makes it
+     */
+    static @Nullable WarmStart ofCommand(VmSpec vm, String accelerator, CacheFolder cache) {
+        return vm.guest() instanceof Guest.Image image && of(vm, accelerator, cache) != null
+                ? new WarmStart(vm, accelerator, cache, ImageReference.parse(image.image()))
                 : null;
     }
 
@@ -72,19 +92,25 @@ final class WarmStart {
                 GuestDevices.of(spec, false).all().stream()
                         .map(device -> device.getClass().getSimpleName())
                         .toList();
-        return "%s%s%s%n%s with %s%nunpacked %b, restarts %b, %d vCPUs %s under %s, %d bytes%n"
-                .formatted(
-                        FileIdentity.ofProgram(),
-                        files,
-                        KernelCommandLine.of(null, linux.append(), linux.verbose()),
-                        spec.guest().getClass().getSimpleName(),
-                        devices,
-                        linux.unpackInitrd(),
-                        spec.restarts(),
-                        spec.cpus(),
-                        spec.cpuModel(),
-                        accelerator,
-                        spec.memoryBytes());
+        String disk =
+                image == null
+                        ? ""
+                        : new ImageStore(cache, System.getenv(), line -> {}).stored(image).digest()
+                                + "\n";
+        return disk
+                + "%s%s%s%n%s with %s%nunpacked %b, restarts %b, %d vCPUs %s under %s, %d bytes%n"
+                        .formatted(
+                                FileIdentity.ofProgram(),
+                                files,
+                                KernelCommandLine.of(null, linux.append(), linux.verbose()),
+                                spec.guest().getClass().getSimpleName(),
+                                devices,
+                                linux.unpackInitrd(),
+                                spec.restarts(),
+                                spec.cpus(),
+                                spec.cpuModel(),
+                                accelerator,
+                                spec.memoryBytes());
     }
 
     private @Nullable String files(Guest.Linux linux) throws IOException {
@@ -130,6 +156,15 @@ final class WarmStart {
         store.discard(text);
     }
 
+    private void keep(VirtualMachine machine, Path folder, Runnable once)
+            throws IOException, InterruptedException {
+        if (image == null) {
+            machine.keep(folder, once);
+        } else {
+            machine.keepWithDisks(folder, once);
+        }
+    }
+
     /**
      * Keeps a guest that waits, if that can be done.
      *
@@ -147,7 +182,7 @@ final class WarmStart {
             String now = madeOf();
             // If something has changed meanwhile, nobody knows what the guest has booted.
             if (now != null && (text.isEmpty() || text.equals(now))) {
-                store.keep(now, folder -> machine.keep(folder, once));
+                store.keep(now, folder -> keep(machine, folder, once));
             }
         } catch (IOException | CommandException | VmException | LinuxException e) {
             DebugLog.ended(WarmStart.class, "what later runs could begin with", e);

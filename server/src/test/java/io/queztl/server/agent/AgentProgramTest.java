@@ -25,21 +25,29 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** The program that runs in guests, here on the host: what it says of programs that do not run. */
 class AgentProgramTest {
-    private static final Path SOURCES = Path.of("src/main/c");
+    private static final Path SOURCES = Path.of("src/main");
 
     @TempDir Path folder = Path.of("");
 
     /** If this fails: scripts/agent.sh. */
     @Test
-    void program_isMadeOfItsSources() throws Exception {
+    void programs_areMadeOfTheirSources() throws Exception {
+        byte[] client = Files.readAllBytes(SOURCES.resolve("client/client"));
+        assertThat(new String(client, StandardCharsets.ISO_8859_1)).contains(source("client"));
+        String agent = new String(StockInitramfs.agent(), StandardCharsets.ISO_8859_1);
+        assertThat(agent).contains(source("c"));
+    }
+
+    private static String source(String folder) throws Exception {
         MessageDigest digest = MessageDigest.getInstance("SHA-256");
-        try (var files = Files.list(SOURCES)) {
+        try (var files = Files.list(SOURCES.resolve(folder))) {
             for (Path file : files.sorted().toList()) {
-                digest.update(Files.readAllBytes(file));
+                if (file.toString().matches(".*[.][ch]")) {
+                    digest.update(Files.readAllBytes(file));
+                }
             }
         }
-        String program = new String(StockInitramfs.agent(), StandardCharsets.ISO_8859_1);
-        assertThat(program).contains("source " + HexFormat.of().formatHex(digest.digest()));
+        return "source " + HexFormat.of().formatHex(digest.digest());
     }
 
     private Path program() throws IOException {

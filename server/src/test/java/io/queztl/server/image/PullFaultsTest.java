@@ -28,6 +28,9 @@ import org.junit.jupiter.api.io.TempDir;
 /** Pulls through registries that are busy, connections that break and disks that lie. */
 @Timeout(300)
 class PullFaultsTest {
+    /** As much as a client reads at a time. */
+    private static final int LOST = 1 << 14;
+
     private static final int LAYER_BYTES = 300_000;
 
     @TempDir Path folder = Path.of("");
@@ -76,6 +79,23 @@ class PullFaultsTest {
                 .toList();
     }
 
+    /**
+     * Each request for the large layer begins where the bytes had ended that came before. The
+     * client may lose the last of them when a connection breaks, and then asks for those again.
+     */
+    private void assertContinued(int... ends) {
+        List<String> parts = parts();
+        assertThat(parts).hasSize(ends.length);
+        for (int n = 0; n < ends.length; n++) {
+            assertThat(ends[n] - from(parts.get(n))).as("%s", parts).isBetween(0, n * LOST);
+        }
+    }
+
+    private static int from(String part) {
+        String digits = part.replaceAll("\\D", "");
+        return digits.isEmpty() ? 0 : Integer.parseInt(digits);
+    }
+
     @Test
     void busyRegistry_isAskedAgain() throws Exception {
         fail(
@@ -94,7 +114,7 @@ class PullFaultsTest {
     void brokenConnection_isContinued() throws Exception {
         fail(layerPath, Fault.cutAfter(100_000), Fault.cutAfter(70_000), Fault.cutAfter(70_000));
         assertThat(store.pull(images.name()).disk()).isRegularFile();
-        assertThat(parts()).containsExactly("", "bytes=100000-", "bytes=170000-", "bytes=240000-");
+        assertContinued(0, 100_000, 170_000, 240_000);
         assertThat(folder.resolve("images/layers")).isEmptyDirectory();
     }
 
@@ -103,7 +123,7 @@ class PullFaultsTest {
         registry.ranges = false;
         fail(layerPath, Fault.cutAfter(100_000));
         assertThat(store.pull(images.name()).disk()).isRegularFile();
-        assertThat(parts()).containsExactly("", "bytes=100000-");
+        assertContinued(0, 100_000);
     }
 
     @Test
@@ -122,7 +142,8 @@ class PullFaultsTest {
                 .hasMessageContaining("HTTP status 500 (it says: no? luck)");
         registry.details.clear();
         assertThat(store.pull(images.name()).disk()).isRegularFile();
-        assertThat(parts()).containsExactly("bytes=100000-");
+        assertThat(parts()).hasSize(1);
+        assertThat(from(parts().getFirst())).isBetween(100_000 - LOST, 100_000);
         assertThat(registry.details).as("the other layer is there").hasSize(3);
     }
 

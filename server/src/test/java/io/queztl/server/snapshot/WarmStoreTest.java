@@ -104,4 +104,21 @@ class WarmStoreTest {
         assertThat(store.find("b")).isNull();
         assertThat(store.find("c")).isNotNull();
     }
+
+    /** A disk of an image takes no room as long as that is there, and is of no use without it. */
+    @Test
+    void machineOfAnImage_goesWithIt() throws Exception {
+        Path image = Files.write(folder.resolve("image"), new byte[100_000]);
+        store.<IOException>keep(
+                "a",
+                machine -> {
+                    Files.createDirectory(machine);
+                    Files.createLink(machine.resolve("disk0.base.raw"), image);
+                });
+        store.shrink(10_000);
+        assertThat(store.find("a")).isNotNull();
+        Files.delete(image);
+        store.shrink();
+        assertThat(store.find("a")).isNull();
+    }
 }

@@ -27,7 +27,7 @@ class PoolTest {
     private static final VmSpec POOL = pool("alpine", 1, 512 << 20);
 
     private static VmSpec pool(String image, int cpus, long memoryBytes) {
-        return Pool.vm(image, cpus, memoryBytes, List.of(), Map.of());
+        return PoolKinds.vm(image, cpus, memoryBytes, List.of(), Map.of());
     }
 
     private static VmSpec run(ContainerChanges changes, String... command) {
@@ -42,16 +42,20 @@ class PoolTest {
 
     @Test
     void whatTheGuestHasNotSeen_makesNoDifference() {
-        String kind = Objects.requireNonNull(Pool.kind(POOL));
+        String kind = Objects.requireNonNull(PoolKinds.kind(POOL));
         VmSpec run = run(changes("A", "b", "/tmp"), "sh", "-c", "exit");
-        assertThat(Pool.kind(run)).isEqualTo(kind);
+        assertThat(PoolKinds.kind(run)).isEqualTo(kind);
         List<DeviceConfig> devices = new ArrayList<>(run.devices());
         PublishedPorts.publish(devices, PublishedPorts.parse(List.of("8080:80")));
         devices.replaceAll(
                 each -> ((NetConfig) each).in(List.of(new Membership("lab", List.of("x"), null))));
         devices.add(new AgentConfig());
-        assertThat(Pool.kind(run.with("x", run.guest(), devices))).isEqualTo(kind);
-        assertThat(Pool.kind(run(ContainerChanges.NONE).named("x").with(new Limits(5, 0, 0, 0, 0))))
+        assertThat(PoolKinds.kind(run.with("x", run.guest(), devices))).isEqualTo(kind);
+        assertThat(
+                        PoolKinds.kind(
+                                run(ContainerChanges.NONE)
+                                        .named("x")
+                                        .with(new Limits(5, 0, 0, 0, 0))))
                 .isEqualTo(kind);
     }
 
@@ -63,7 +67,7 @@ class PoolTest {
                                 pool("alpine:3.20", 1, 512 << 20),
                                 pool("alpine", 2, 512 << 20),
                                 pool("alpine", 1, 256 << 20)))
-                .extracting(Pool::kind)
+                .extracting(PoolKinds::kind)
                 .doesNotContainNull()
                 .doesNotHaveDuplicates();
     }
@@ -73,17 +77,17 @@ class PoolTest {
     void folders_areThoseOfThePool() {
         ShareConfig here = new ShareConfig(Path.of(""), "x", true);
         Map<String, String> mounts = Map.of("x", "/src");
-        VmSpec pool = Pool.vm("alpine", 1, 512 << 20, List.of(here), mounts);
-        String kind = Objects.requireNonNull(Pool.kind(pool));
+        VmSpec pool = PoolKinds.vm("alpine", 1, 512 << 20, List.of(here), mounts);
+        String kind = Objects.requireNonNull(PoolKinds.kind(pool));
         VmSpec run = run(changes("A", "b", "/src"), "make");
         VmSpec own = run(new ContainerChanges(Map.of(), null, null, null), "make");
-        assertThat(Pool.kind(own.sharing(List.of(here), mounts))).isEqualTo(kind);
-        assertThat(Pool.kind(own)).isNotNull().isNotEqualTo(kind);
-        assertThat(Pool.kind(own.sharing(List.of(here), Map.of("x", "/other"))))
+        assertThat(PoolKinds.kind(own.sharing(List.of(here), mounts))).isEqualTo(kind);
+        assertThat(PoolKinds.kind(own)).isNotNull().isNotEqualTo(kind);
+        assertThat(PoolKinds.kind(own.sharing(List.of(here), Map.of("x", "/other"))))
                 .isNotNull()
                 .isNotEqualTo(kind);
         // Its files would be another user's.
-        assertThat(Pool.kind(run.sharing(List.of(here), mounts))).isNull();
+        assertThat(PoolKinds.kind(run.sharing(List.of(here), mounts))).isNull();
     }
 
     @Test
@@ -118,14 +122,14 @@ class PoolTest {
 
     @Test
     void whatNoAgentCanBeTold_isForNoPool() {
-        assertThat(Pool.kind(run(ContainerChanges.NONE, "echo", "a\udc80"))).isNull();
-        assertThat(Pool.kind(run(ContainerChanges.NONE, "echo", "x".repeat(50_000)))).isNull();
-        assertThat(Pool.kind(run(changes("A", "x".repeat(50_000), ""), "echo"))).isNull();
-        assertThat(Pool.kind(POOL.with(null, POOL.guest(), List.of()))).isNull();
-        assertThat(Pool.kind(POOL.booting(new Guest.Stock("true", LINUX)))).isNull();
+        assertThat(PoolKinds.kind(run(ContainerChanges.NONE, "echo", "a\udc80"))).isNull();
+        assertThat(PoolKinds.kind(run(ContainerChanges.NONE, "echo", "x".repeat(50_000)))).isNull();
+        assertThat(PoolKinds.kind(run(changes("A", "x".repeat(50_000), ""), "echo"))).isNull();
+        assertThat(PoolKinds.kind(POOL.with(null, POOL.guest(), List.of()))).isNull();
+        assertThat(PoolKinds.kind(POOL.booting(new Guest.Stock("true", LINUX)))).isNull();
         Guest.Linux cold = new Guest.Linux(null, false, false, true);
         assertThat(
-                        Pool.kind(
+                        PoolKinds.kind(
                                 POOL.booting(
                                         Guest.Image.of(
                                                 "alpine", List.of(), ContainerChanges.NONE, cold))))

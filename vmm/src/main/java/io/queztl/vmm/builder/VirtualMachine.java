@@ -320,6 +320,12 @@ public final class VirtualMachine implements AutoCloseable {
         saver.save(() -> SavedMachine.write(folder, false), List.of(), taken, false);
     }
 
+    /** The same with its disks. */
+    public void keepWithDisks(Path folder, Runnable taken)
+            throws IOException, InterruptedException {
+        saver.save(() -> SavedMachine.write(folder, false), board.disks, taken, false);
+    }
+
     /**
      * Runs what {@link #save} needs once, so that the machine stands for less when it is called.
      */

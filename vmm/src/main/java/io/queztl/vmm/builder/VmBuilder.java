@@ -111,12 +111,15 @@ public final class VmBuilder {
      * @throws VmException if one of them cannot give what {@code config} asks for
      */
     public static void check(VmConfig config, Accelerator accelerator) {
-        List<String> models = accelerator.cpuModels().stream().map(CpuModel::name).toList();
-        if (!models.contains(config.cpuModel())) {
+        try {
+            CpuModel _ = accelerator.cpuModel(config.cpuModel());
+        } catch (IllegalArgumentException e) {
+            List<String> models = accelerator.cpuModels().stream().map(CpuModel::name).toList();
             throw new VmException(
                     VmException.Code.CONFIGURATION,
                     "there is no CPU model '%s'; choose one of %s with --cpu."
-                            .formatted(config.cpuModel(), String.join(", ", models)));
+                            .formatted(config.cpuModel(), String.join(", ", models)),
+                    e);
         }
         OptionalDevices.check(config);
         HostMemory host = HostMemory.available();

@@ -3,6 +3,7 @@ package io.queztl.vmm.config;
 import io.queztl.devices.net.NetworkMember;
 import io.queztl.devices.net.Subnet;
 import java.util.List;
+import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -11,11 +12,14 @@ import org.jspecify.annotations.Nullable;
  * @param network what it is called
  * @param aliases names by which the others find the VM, beside its own
  * @param address that it is to have there; null for any
+ * @param links names by which this VM alone finds others, each with one that they have there
  */
-public record Membership(String network, List<String> aliases, @Nullable String address) {
+public record Membership(
+        String network, List<String> aliases, @Nullable String address, Map<String, String> links) {
     /** Checks names and address. */
     public Membership {
         aliases = List.copyOf(aliases);
+        links = Map.copyOf(links);
         for (String alias : aliases) {
             if (!NetworkMember.NAME.matcher(alias).matches()) {
                 throw new VmException(
@@ -33,8 +37,13 @@ public record Membership(String network, List<String> aliases, @Nullable String 
         }
     }
 
+    /** One without links. */
+    public Membership(String network, List<String> aliases, @Nullable String address) {
+        this(network, aliases, address, Map.of());
+    }
+
     /** The same place at any address. */
     public Membership anywhere() {
-        return new Membership(network, aliases, null);
+        return new Membership(network, aliases, null, links);
     }
 }

@@ -302,6 +302,16 @@ public final class SavedMachine {
         return disk.overlaid(file.toString());
     }
 
+    /**
+     * What a disk was then, a qcow2.
+     *
+     * @param index of the disk, in the order of the configuration, from 0 on
+     * @throws IOException if nobody can tell, with the end of a sentence
+     */
+    public Path diskFile(int index) throws IOException {
+        return folder.resolve(diskName(index, changes()));
+    }
+
     /** Reads states and memory and compares their checksums, but not what the states say. */
     public boolean isWhole() {
         try (SavedMemory memory = SavedMemory.open(folder, changes())) {
