@@ -26,6 +26,7 @@ public final class Mmap {
     private static final long TABLES = 1 << 30;
 
     private static final int MADV_REMOVE = 9;
+    private static final int MADV_HUGEPAGE = 14;
     private static final int MADV_POPULATE_READ = 22;
     private static final int MADV_POPULATE_WRITE = 23;
 
@@ -186,6 +187,14 @@ public final class Mmap {
         long start = range.address() & -4096L;
         long bytes = range.address() + range.byteSize() - start;
         MADVISE.once(start, bytes, write ? MADV_POPULATE_WRITE : MADV_POPULATE_READ);
+    }
+
+    /**
+     * Asks for pages of 2 MiB behind a part of an {@link #anonymous} mapping, which the system
+     * gives if it has some.
+     */
+    public static void preferHugePages(MemorySegment pages) {
+        MADVISE.once(pages.address(), pages.byteSize(), MADV_HUGEPAGE);
     }
 
     /** Maps the first bytes of a device shared, readable and writable. */

@@ -21,8 +21,8 @@ import java.lang.foreign.MemorySegment;
  *    0x11000   TLB of writes
  *    0x21000   TLB of fetches: 4,096 × (page, distance to its guest-physical one)
  *    0x31000   code by linear address: 16,384 × (RIP, address of the code)
- *    0x71000   code by physical address: 16,384 × (physical address, address of the code)
- *    0xB1000   places in the first of the two that are filled
+ *    0x71000   code by physical address: 16,384 × 2 × (physical address, address of the code)
+ *    0xF1000   places in the first of the two that are filled
  * </pre>
  *
  * <p>Each vCPU has three, for what differs by context. What lies up to 4 KiB from {@code rsp} is
@@ -123,10 +123,10 @@ public final class Frame {
 
     static final int CODE = JUMPS + (16 << PLACES);
 
-    static final int FILLED = CODE + (16 << PLACES);
-    static final int MAX_FILLED = 2 << PLACES;
+    static final int FILLED = CODE + (32 << PLACES);
+    static final int MAX_FILLED = 1 << PLACES;
 
-    /** How many places are noted at {@link #FILLED}, some of them more than once. */
+    /** How many places are noted at {@link #FILLED}: each when it was empty before. */
     static final int FILLED_COUNT = FILLED + 4 * MAX_FILLED;
 
     private static final int END = FILLED_COUNT + 8;
@@ -138,6 +138,9 @@ public final class Frame {
 
     /** Spreads addresses over the places. */
     static final int HASH = 0x9E3779B1;
+
+    /** The same for physical ones; with one factor, rivals in one table would be so in both. */
+    static final int PHYSICAL_HASH = 0x85EBCA6B;
 
     private static final RawMemory HOST = RawMemory.HOST;
 
@@ -190,7 +193,7 @@ public final class Frame {
         address = memory.address() + BELOW;
         vectors = memory.asSlice(BELOW + YMM, 512);
         HOST.putLong(address + JUMPS, nothing(0));
-        forgetCode();
+        forgetCode(0); // the zeros of all other places are no address that belongs there
     }
 
     /** Where {@code rsp} points. */
@@ -203,8 +206,8 @@ public final class Frame {
         HOST.putInt(address + ATTENTION, 1);
     }
 
-    private static int place(long key) {
-        return (int) key * HASH >>> HASH_SHIFT & HASH_MASK;
+    private static int place(long key, int hash) {
+        return (int) key * hash >>> HASH_SHIFT & HASH_MASK;
     }
 
     /** An address that no code has. */
@@ -238,18 +241,19 @@ public final class Frame {
 
     /** Says where code is by its linear address, and whether its page is global. */
     void jump(long rip, long code, boolean global) {
-        int place = place(rip);
+        int place = place(rip, HASH);
         long at = address + JUMPS + place;
         if (HOST.getLong(at) == rip && HOST.getLong(at + 8) == code) {
             return;
         }
-        int count = HOST.getInt(address + FILLED_COUNT);
-        if (count >= MAX_FILLED) {
+        if (HOST.getInt(address + FILLED_COUNT) >= MAX_FILLED) {
             forgetJumps();
-            count = 0;
         }
-        HOST.putInt(address + FILLED + 4L * count, place);
-        HOST.putInt(address + FILLED_COUNT, count + 1);
+        if (HOST.getLong(at) == nothing(place)) {
+            int count = HOST.getInt(address + FILLED_COUNT);
+            HOST.putInt(address + FILLED + 4L * count, place);
+            HOST.putInt(address + FILLED_COUNT, count + 1);
+        }
         HOST.putLong(at, rip);
         HOST.putLong(at + 8, code);
         unusual |= user ? rip < 0 : !upper(rip) || !global;
@@ -257,11 +261,15 @@ public final class Frame {
 
     /**
      * Says where code is by its guest-physical address. That of 32-bit code is noted as its
-     * complement: the same bytes mean something else there.
+     * complement: the same bytes mean something else there. A place holds the last two that came.
      */
     void code(long physical, long code) {
         long key = codeSize == 4 ? ~physical : physical;
-        long at = address + CODE + place(key);
+        long at = address + CODE + 2L * place(key, PHYSICAL_HASH);
+        if (HOST.getLong(at) != key) {
+            HOST.putLong(at + 16, HOST.getLong(at));
+            HOST.putLong(at + 24, HOST.getLong(at + 8));
+        }
         HOST.putLong(at, key);
         HOST.putLong(at + 8, code);
     }
@@ -269,8 +277,13 @@ public final class Frame {
     /** Forgets what {@link #code} said. */
     public void forgetCode() {
         for (int k = 0; k < 1 << PLACES; k++) {
-            HOST.putLong(address + CODE + 16L * k, NOWHERE);
+            forgetCode(k);
         }
+    }
+
+    private void forgetCode(int number) {
+        HOST.putLong(address + CODE + 32L * number, NOWHERE);
+        HOST.putLong(address + CODE + 32L * number + 16, NOWHERE);
     }
 
     /** Forgets where code is if some of it is in pages that are not global. */

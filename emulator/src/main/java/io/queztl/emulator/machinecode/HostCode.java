@@ -19,6 +19,7 @@ import io.queztl.emulator.instrumentation.InvalidationReason;
 import io.queztl.emulator.instrumentation.Sight;
 import io.queztl.emulator.mmu.RawMemory;
 import io.queztl.linux.LinuxException;
+import io.queztl.linux.Mmap;
 import io.queztl.linux.NativeCode;
 import io.queztl.machine.cpu.Feature;
 import java.io.IOException;
@@ -42,6 +43,12 @@ public final class HostCode {
 
     /** More than a region of as many instructions as there can be takes. */
     private static final int RESERVE = 1 << 20;
+
+    /**
+     * Code behind so many bytes is in huge pages: python alone runs through more small ones than
+     * the host's TLB holds. A VM that does little stays below, and pays for no page it leaves empty.
+     */
+    private static final int SMALL = 4 << 20;
 
     private static final Set<Feature> HOST = features();
 
@@ -76,6 +83,9 @@ public final class HostCode {
         this.memory = memory;
         bytes = memory.code();
         address = bytes.address();
+        if (bytes.byteSize() > SMALL) {
+            Mmap.preferHugePages(bytes.asSlice(SMALL));
+        }
         writeRoutines();
     }
 
@@ -252,20 +262,30 @@ public final class HostCode {
         if (code32) {
             a.registers(0xF7, 8, 2, RDX); // not: see Frame.code
         }
-        place(a, RDX);
-        a.memory(Assembler.CMP, 8, RDX, RSP, RCX, 0, frame + Frame.CODE);
+        int found = a.label();
+        place(a, RDX, Frame.PHYSICAL_HASH);
+        a.memory(Assembler.CMP, 8, RDX, RSP, RCX, 1, frame + Frame.CODE);
+        a.jumpIf(EQUAL, found);
+        a.immediate(0, 4, RCX, 8); // add: the second of that place
+        a.memory(Assembler.CMP, 8, RDX, RSP, RCX, 1, frame + Frame.CODE);
         a.jumpIf(Assembler.NOT_EQUAL, miss);
-        a.memory(LOAD, 8, RDX, RSP, RCX, 0, frame + Frame.CODE + 8);
+        a.bind(found);
+        a.memory(LOAD, 8, RDX, RSP, RCX, 1, frame + Frame.CODE + 8);
         a.frame(0x81, 4, 7, frame + Frame.FILLED_COUNT); // cmp dword [...], MAX_FILLED
         a.int32(Frame.MAX_FILLED);
         a.jumpIf(Assembler.ABOVE_OR_EQUAL, miss);
-        place(a, RAX);
+        place(a, RAX, Frame.HASH);
+        a.memory(0x83, 8, 7, RSP, RCX, 0, frame + Frame.JUMPS); // cmp qword [...], 1: empty?
+        a.int8(1);
         a.memory(STORE, 8, RAX, RSP, RCX, 0, frame + Frame.JUMPS);
         a.memory(STORE, 8, RDX, RSP, RCX, 0, frame + Frame.JUMPS + 8);
+        int noted = a.label();
+        a.jumpIf(Assembler.ABOVE, noted);
         a.frame(LOAD, 4, RDX, frame + Frame.FILLED_COUNT);
         a.memory(STORE, 4, RCX, RSP, RDX, 2, frame + Frame.FILLED);
         a.frame(0x83, 4, 0, frame + Frame.FILLED_COUNT); // add dword [...], 1
         a.int8(1);
+        a.bind(noted);
         a.frame(LOAD, 8, RDX, frame + Frame.TEMPORARY);
         a.registers(Assembler.CMP, 4, RAX, RAX);
         a.int8(0xC3);
@@ -276,9 +296,9 @@ public final class HostCode {
     }
 
     /** The offset of an address's place in a table of code, in rcx. */
-    static void place(Assembler a, int register) {
-        a.registers(0x69, 4, RCX, register); // imul ecx, register, HASH
-        a.int32(Frame.HASH);
+    static void place(Assembler a, int register, int hash) {
+        a.registers(0x69, 4, RCX, register); // imul ecx, register, hash
+        a.int32(hash);
         a.registers(0xC1, 4, 5, RCX); // shr ecx, HASH_SHIFT
         a.int8(Frame.HASH_SHIFT);
         a.immediate(4, 4, RCX, Frame.HASH_MASK);
