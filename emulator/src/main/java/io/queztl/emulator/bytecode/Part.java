@@ -131,6 +131,11 @@ public final class Part {
         return Control.direct(last()) && !Control.call(last());
     }
 
+    /** True if it ends with a call. */
+    public boolean calls() {
+        return Control.call(last());
+    }
+
     /** True if execution may go on behind it. */
     public boolean fallsThrough() {
         return Control.fallsThrough(last());

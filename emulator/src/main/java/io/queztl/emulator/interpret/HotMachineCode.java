@@ -14,6 +14,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.locks.ReentrantLock;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Has machine code of the host made of hot blocks and of those around them in their page. It takes
@@ -88,7 +89,7 @@ final class HotMachineCode {
         int size = parts.stream().mapToInt(p -> p.insns().length).sum();
         Translation sight = shared.sight.translation(linear, hot.physical(), size);
         long page = linear - parts.getFirst().distance();
-        HostRegion region = code.write(parts, page, hot.physical() & -PAGE, shared.sight.dump());
+        HostRegion region = code.write(parts, d -> call(neighbour(hot, d)), page, hot.physical() & -PAGE, shared.sight.dump());
         sight.written(region.bytes());
         for (Block b : blocks.values()) {
             if (!b.use(region)) {
@@ -98,6 +99,9 @@ final class HotMachineCode {
             }
         }
         blocks.forEach((distance, b) -> {
+            if (call(b) != 0) {
+                return; // the host's CPU expects returns at the entry that it has
+            }
             HostEntry before = b.host;
             HostEntry now = new HostEntry(region, region.part(distance));
             b.host = now;
@@ -111,38 +115,67 @@ final class HotMachineCode {
     /** The hot block and those it leads to in the same page, by distance from that. */
     private Map<Integer, Block> gather(Block hot) {
         Map<Integer, Block> blocks = new LinkedHashMap<>();
-        long page = hot.physical() & -PAGE;
         int first = (int) hot.physical() & PAGE - 1;
         blocks.put(first, hot);
         if (hot.secondPage >= 0) {
             // Whoever comes here has looked where the second page lies.
             return blocks;
         }
-        int count = hot.decoded.length;
         ArrayDeque<Integer> open = new ArrayDeque<>();
-        follow(hot, first, open);
+        int count = follow(hot, first, blocks, open);
         while (!open.isEmpty() && count < MAX_SIZE) {
             int d = open.remove();
-            if (d < 0 || d >= PAGE || blocks.containsKey(d)) {
-                continue;
-            }
-            Block b = codeCache.find((page | d) << 2 | hot.key & 3);
-            if (b != null && b.secondPage < 0) {
-                count += b.decoded.length;
-                blocks.put(d, b);
-                follow(b, d, open);
+            Block b = blocks.containsKey(d) ? null : neighbour(hot, d);
+            if (b != null) {
+                count += follow(b, d, blocks, open);
             }
         }
         return blocks;
     }
 
-    private static void follow(Block b, int distance, ArrayDeque<Integer> open) {
-        Part p = new Part(distance, b.decoded, b.bytes);
-        if (p.fallsThrough()) {
-            open.add(p.next());
+    /**
+     * Takes a block, and notes where it leads. What a call returns to comes with the first region
+     * that has the call, and with no later one.
+     *
+     * @return how many instructions that are
+     */
+    private int follow(Block first, int distance, Map<Integer, Block> blocks, ArrayDeque<Integer> open) {
+        int count = 0;
+        Block b = first;
+        int d = distance;
+        while (true) {
+            blocks.put(d, b);
+            count += b.decoded.length;
+            Part p = new Part(d, b.decoded, b.bytes);
+            d = p.next();
+            if (!p.calls() || p.target() == d) {
+                if (p.fallsThrough()) {
+                    open.add(d);
+                }
+                if (p.jumps() && p.target() != Part.UNKNOWN) {
+                    open.add(p.target());
+                }
+                return count;
+            }
+            b = neighbour(b, d);
+            if (b == null || call(b) != 0 || blocks.containsKey(d) || count > MAX_SIZE) {
+                return count;
+            }
         }
-        if (p.jumps() && p.target() != Part.UNKNOWN) {
-            open.add(p.target());
+    }
+
+    /** The block at a distance from the page of another, if it is decoded and all in that page. */
+    private @Nullable Block neighbour(Block of, int distance) {
+        if (distance < 0 || distance >= PAGE) {
+            return null;
         }
+        Block b = codeCache.find((of.physical() & -PAGE | distance) << 2 | of.key & 3);
+        return b != null && b.secondPage < 0 ? b : null;
+    }
+
+    /** See {@link HostRegion#call}. */
+    private static long call(@Nullable Block b) {
+        HostEntry entry = b == null ? null : b.host;
+        return entry == null || !entry.region().valid() ? 0 : entry.region().call(entry.part());
     }
 }

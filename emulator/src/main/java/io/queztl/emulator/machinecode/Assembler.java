@@ -23,6 +23,9 @@ final class Assembler {
 
     private static final int UNBOUND = -1;
 
+    /** By their length, the first byte lowest. */
+    private static final long[] NOPS = {0, 0x90, 0x9066, 0x1F0F, 0x401F0F, 0x441F0F, 0x441F0F66, 0x801F0F};
+
     private byte[] code = new byte[1 << 14];
     private int length;
 
@@ -99,6 +102,13 @@ final class Assembler {
     }
 
     // ---- instructions
+
+    /** One NOP of so many bytes, up to 7; none for 0. */
+    void nothing(int bytes) {
+        for (int k = 0; k < bytes; k++) {
+            int8((int) (NOPS[bytes] >> 8 * k));
+        }
+    }
 
     /** An instruction with two registers, or a register and an opcode extension in {@code reg}. */
     void registers(int opcode, int size, int reg, int rm) {
@@ -239,7 +249,7 @@ final class Assembler {
         int32(position - length - 4);
     }
 
-    /** JMP or CALL (opcode extension 4 or 2) to an address in the frame. */
+    /** JMP, CALL or PUSH (opcode extension 4, 2 or 6) of an address in the frame. */
     void throughFrame(int extension, int index, int offset) {
         memory(0xFF, 4, extension, RSP, index, 0, offset);
     }

@@ -17,8 +17,16 @@ import java.util.ArrayDeque;
 /**
  * Writes the branches: jumps to parts of the region, and ways to other regions by the frame's table
  * of places to jump to. Between regions the flags are in the frame, and rax has the new RIP.
+ *
+ * <p>Calls and returns go where that table says, too, but by the host's CALL and RET, since its CPU
+ * foresees a return far better than a jump. It expects the code behind the CALL, so that stands
+ * right before the entry that the guest will return to ({@link #hostCall}). Nothing stays on the
+ * host's stack: a guest that returns elsewhere only has the CPU guess wrong.
  */
 final class Branches {
+    /** Length of what {@link #hostCall} writes before an entry, without its padding. */
+    static final int HOST_CALL = 12;
+
     private final Draft d;
     private final Assembler a;
     private final Operations operations;
@@ -53,7 +61,26 @@ final class Branches {
         ways.clear();
     }
 
-    /** Writes the branch at the end of a part; false if that is left to the interpreter. */
+    /** Whether a part ends with a call, and not one by which code only asks where it is. */
+    static boolean calls(Rule last, Part p) {
+        return last.way == Rule.Way.CALL_INDIRECT
+                || last.way == Rule.Way.CALL && p.target() != p.next();
+    }
+
+    /**
+     * Goes to the code whose place in the table is in rcx; what follows is aligned for an entry.
+     * The host's return address lands where the guest's rax is kept while no machine code runs.
+     */
+    void hostCall() {
+        a.nothing(-(a.length() + HOST_CALL) & 7);
+        a.frame(LEA, 8, Assembler.RSP, 8);
+        a.throughFrame(2, RCX, Frame.JUMPS); // rsp is 8 further
+    }
+
+    /**
+     * Writes the branch at the end of a part; false if that is left to the interpreter. Of one that
+     * {@link #calls} the {@link #hostCall} is still to come.
+     */
     boolean write(Insn i, Rule r, Part p) {
         switch (r.way) {
             case SYSTEM_CALL -> {
@@ -87,7 +114,12 @@ final class Branches {
                 d.loadRip(d.spare(), p.next());
                 d.onStack(STORE, d.spare());
                 d.moveStack(-d.word);
-                goTo(p.target());
+                if (calls(r, p)) {
+                    d.loadRip(RAX, p.target());
+                    find(d.exit(Draft.GO_TO | d.number));
+                } else {
+                    goTo(p.target());
+                }
                 yield true;
             }
             case RETURN -> {
@@ -109,14 +141,13 @@ final class Branches {
                 operations.target(i);
                 find(d.slow());
                 a.frame(STORE, 8, RAX, Frame.TEMPORARY);
-                a.memory(LOAD, 8, RCX, Assembler.RSP, RCX, 0, Frame.JUMPS + 8);
                 a.frame(STORE, 8, RCX, Frame.TEMPORARY2);
                 d.stack(-d.word, true);
                 d.loadRip(d.spare(), p.next());
                 d.onStack(STORE, d.spare());
                 d.moveStack(-d.word);
                 a.frame(LOAD, 8, RAX, Frame.TEMPORARY);
-                a.throughFrame(4, NONE, Frame.TEMPORARY2);
+                a.frame(LOAD, 8, RCX, Frame.TEMPORARY2);
                 yield true;
             }
             default -> false;
@@ -127,7 +158,8 @@ final class Branches {
     void goBack(Insn i) {
         find(d.slow());
         d.moveStack(d.word + (int) (i.immediate & 0xFFFF));
-        a.throughFrame(4, RCX, Frame.JUMPS + 8);
+        a.throughFrame(6, RCX, Frame.JUMPS + 8);
+        a.int8(0xC3); // ret
     }
 
     /** JRCXZ and LOOP. */

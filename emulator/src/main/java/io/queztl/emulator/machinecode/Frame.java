@@ -13,7 +13,7 @@ import java.lang.foreign.MemorySegment;
  *
  * <pre>
  *    -64 KiB   room for the frames of signals
- *       -128   single values, in the red zone that signals leave alone
+ *       -120   single values, in the red zone that signals leave alone, also while a call moves rsp
  *          0   rax, rcx, … r15
  *       0x80   ymm0 … ymm15
  *      0x280   x87 state, as FXSAVE has it; where its last instruction was
@@ -41,7 +41,7 @@ public final class Frame {
     static final int SYSTEM_FLAGS = -116, INTERRUPTS = -120;
 
     /** IA32_KERNEL_GS_BASE. */
-    static final int KERNEL_GS = -128;
+    static final int KERNEL_GS = 0x4F8;
 
     /**
      * Bits at {@link #INTERRUPTS}: CLI and STI are allowed; no interrupt waits for IF to be set;

@@ -31,6 +31,8 @@ import java.util.Arrays;
 import java.util.EnumSet;
 import java.util.List;
 import java.util.Set;
+import java.util.function.IntToLongFunction;
+import java.util.function.IntUnaryOperator;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -396,15 +398,20 @@ public final class HostCode {
     /**
      * Writes machine code for basic blocks of one guest page.
      *
+     * @param calls for a distance from the page the {@link HostRegion#call} that there is, or 0
      * @param linear guest-linear address of the page
      * @param physical guest-physical address of the page
      * @param dump where it is written to as well, or null
      */
     public synchronized HostRegion write(
-            List<Part> parts, long linear, long physical, @Nullable RegionDump dump) {
+            List<Part> parts, IntToLongFunction calls, long linear, long physical, @Nullable RegionDump dump) {
         boolean code64 = parts.getFirst().insns()[0].mode64;
         int find = code64 ? search : search32;
-        HostRegion r = writer.write(this, count, leave - used, find - used, time - used, parts);
+        IntUnaryOperator positions = distance -> {
+            long call = calls.applyAsLong(distance);
+            return call == 0 ? 0 : (int) (call - address - used);
+        };
+        HostRegion r = writer.write(this, count, leave - used, find - used, time - used, parts, positions);
         r.address = address + used;
         r.physical = physical + r.entryDistance[0];
         r.bytes = writer.length();

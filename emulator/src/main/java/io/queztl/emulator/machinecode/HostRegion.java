@@ -39,6 +39,9 @@ public final class HostRegion implements Translated {
     /** Distance from the page of each part, in bytes. */
     final int[] entryDistance;
 
+    /** For each part whether a {@link Branches#hostCall} stands before its entry. */
+    final boolean[] returnedTo;
+
     /** Farthest distances of where its branches lead. */
     int lowest, highest;
 
@@ -66,6 +69,7 @@ public final class HostRegion implements Translated {
         x87 = new int[instructions];
         x87Derived = new boolean[instructions];
         entries = new int[parts];
+        returnedTo = new boolean[parts];
         entryDistance = new int[parts];
     }
 
@@ -106,6 +110,14 @@ public final class HostRegion implements Translated {
             }
         }
         return -1;
+    }
+
+    /**
+     * Address of the host's call by which all calls go that return to a part, or 0. It knows
+     * nothing of the guest's code, so it serves as long as the memory does.
+     */
+    public long call(int part) {
+        return returnedTo[part] ? address + entries[part] - Branches.HOST_CALL : 0;
     }
 
     @Override

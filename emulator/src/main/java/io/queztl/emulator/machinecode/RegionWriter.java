@@ -9,6 +9,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.function.IntUnaryOperator;
 
 /**
  * Turns basic blocks of one guest page into machine code. Each can be entered from outside, with
@@ -30,6 +31,8 @@ final class RegionWriter {
 
     private final Map<Integer, Section> sections = new HashMap<>();
     private final List<Detour> detours = new ArrayList<>();
+
+    private IntUnaryOperator calls = distance -> 0;
 
     /** A part while it is written. */
     private final class Section {
@@ -53,6 +56,9 @@ final class RegionWriter {
 
         /** A jump back leads to it. */
         boolean head;
+
+        /** Label of the host's call before its entry, if a call of the region returns to it. */
+        int call = Assembler.NONE;
 
         boolean written;
 
@@ -95,9 +101,11 @@ final class RegionWriter {
      * @param leave position of the routine that leaves machine code, from the region's start
      * @param search position of the routine that finds code by its physical address
      * @param time position of the routine that reads the TSC
+     * @param calls for a distance the position of another region's {@link HostRegion#call}, or 0
      */
     HostRegion write(
-            HostCode owner, int number, int leave, int search, int time, List<Part> parts) {
+            HostCode owner, int number, int leave, int search, int time, List<Part> parts, IntUnaryOperator calls) {
+        this.calls = calls;
         d.start(number, leave, search, time, parts.getFirst().insns()[0].mode64);
         sections.clear();
         detours.clear();
@@ -119,6 +127,10 @@ final class RegionWriter {
             count += s.insns.length;
             s.label = a.label();
             s.head = leadsBack(s);
+            Section next = sections.get(s.part.next());
+            if (next != null && calls(s) && calls.applyAsInt(s.part.next()) == 0) {
+                next.call = a.label();
+            }
             int target = s.part.target();
             if (target != Part.UNKNOWN) {
                 lowest = Math.min(lowest, target);
@@ -242,11 +254,24 @@ final class RegionWriter {
         entry(s, region);
         while (true) {
             part(s, region);
+            int next = s.part.next();
+            Section n = sections.get(next);
+            if (calls(s)) {
+                if (n == null || n.call == Assembler.NONE) {
+                    callElsewhere(next);
+                    return;
+                }
+                if (n.written) {
+                    a.jump(n.call);
+                    return;
+                }
+                entry(n, region);
+                s = n;
+                continue;
+            }
             if (!goesOn(s)) {
                 return;
             }
-            int next = s.part.next();
-            Section n = sections.get(next);
             if (n == null || n.written) {
                 branches.goTo(next);
                 return;
@@ -255,6 +280,21 @@ final class RegionWriter {
                 d.loadFlags();
             }
             s = n;
+        }
+    }
+
+    private boolean calls(Section s) {
+        return Branches.calls(rules.of(s.insns[s.insns.length - 1]), s.part);
+    }
+
+    /** Ends a call that returns to another region, or to code that is not translated. */
+    private void callElsewhere(int returnsTo) {
+        int position = calls.applyAsInt(returnsTo);
+        if (position != 0) {
+            a.toRoutine(0xE9, position);
+        } else {
+            branches.hostCall();
+            a.int8(0xCC); // where the CPU's wrong guess ends
         }
     }
 
@@ -496,6 +536,11 @@ final class RegionWriter {
     /** Where other regions, and the interpreter, enter a part, whose code comes next. */
     private void entry(Section s, HostRegion region) {
         s.hasEntry = true;
+        if (s.call != Assembler.NONE) {
+            a.bind(s.call);
+            branches.hostCall();
+            region.returnedTo[s.number] = true;
+        }
         a.align();
         region.entries[s.number] = a.length();
         region.entryDistance[s.number] = s.part.distance();
