@@ -89,7 +89,13 @@ final class HotMachineCode {
         int size = parts.stream().mapToInt(p -> p.insns().length).sum();
         Translation sight = shared.sight.translation(linear, hot.physical(), size);
         long page = linear - parts.getFirst().distance();
-        HostRegion region = code.write(parts, d -> call(neighbour(hot, d)), page, hot.physical() & -PAGE, shared.sight.dump());
+        HostRegion region =
+                code.write(
+                        parts,
+                        d -> call(neighbour(hot, d)),
+                        page,
+                        hot.physical() & -PAGE,
+                        shared.sight.dump());
         sight.written(region.bytes());
         for (Block b : blocks.values()) {
             if (!b.use(region)) {
@@ -139,7 +145,8 @@ final class HotMachineCode {
      *
      * @return how many instructions that are
      */
-    private int follow(Block first, int distance, Map<Integer, Block> blocks, ArrayDeque<Integer> open) {
+    private int follow(
+            Block first, int distance, Map<Integer, Block> blocks, ArrayDeque<Integer> open) {
         int count = 0;
         Block b = first;
         int d = distance;

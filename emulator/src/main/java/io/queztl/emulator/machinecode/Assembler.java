@@ -24,7 +24,9 @@ final class Assembler {
     private static final int UNBOUND = -1;
 
     /** By their length, the first byte lowest. */
-    private static final long[] NOPS = {0, 0x90, 0x9066, 0x1F0F, 0x401F0F, 0x441F0F, 0x441F0F66, 0x801F0F};
+    private static final long[] NOPS = {
+        0, 0x90, 0x9066, 0x1F0F, 0x401F0F, 0x441F0F, 0x441F0F66, 0x801F0F
+    };
 
     private byte[] code = new byte[1 << 14];
     private int length;

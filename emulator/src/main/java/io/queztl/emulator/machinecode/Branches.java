@@ -238,7 +238,7 @@ final class Branches {
     private void find(int miss) {
         int again = a.label();
         a.bind(again);
-        HostCode.place(a, RAX, Frame.HASH);
+        Routines.place(a, RAX, Frame.HASH);
         a.memory(CMP, 8, RAX, Assembler.RSP, RCX, 0, Frame.JUMPS);
         a.jumpIf(NOT_EQUAL, d.search(again, miss));
     }

@@ -40,8 +40,10 @@ final class Draft {
      */
     int word;
 
-    /** Position of the routine that leaves machine code, from the region's start. */
-    private int leave;
+    private final Routines routines;
+
+    /** Where the region will be, counted as the routines are. */
+    private int position;
 
     /** Number of the region. */
     private int region;
@@ -51,16 +53,12 @@ final class Draft {
 
     private int exitCount;
 
-    /** Searches that are written behind the code: label, where to go on, and where if in vain. */
+    /**
+     * Searches that are written behind the code: label, where to go on, where if in vain, routine.
+     */
     private int[] searches = new int[256];
 
     private int searchCount;
-
-    /** Position of the routine that finds code by its physical address. */
-    private int search;
-
-    /** Position of the routine that reads the TSC. */
-    private int time;
 
     /** The CPU has the guest's flags. */
     boolean flagsInCpu;
@@ -89,14 +87,16 @@ final class Draft {
     /** Its exit, or {@link Assembler#NONE}. */
     private int slow = Assembler.NONE;
 
-    void start(int region, int leave, int search, int time, boolean code64) {
-        this.time = time;
+    Draft(Routines routines) {
+        this.routines = routines;
+    }
+
+    void start(int region, int position, boolean code64) {
         a.clear();
         word = code64 ? 8 : 4;
-        this.search = search;
         searchCount = 0;
         this.region = region;
-        this.leave = leave;
+        this.position = position;
         exitCount = 0;
     }
 
@@ -219,32 +219,37 @@ final class Draft {
 
     /** A search for the code at the RIP in rax; back to {@code again} if it was found. */
     int search(int again, int miss) {
-        if (searchCount + 3 > searches.length) {
+        return search(word == 8 ? routines.search : routines.search32, again, miss);
+    }
+
+    private int search(int routine, int again, int miss) {
+        if (searchCount + 4 > searches.length) {
             searches = Arrays.copyOf(searches, 2 * searchCount);
         }
         int label = a.label();
         searches[searchCount++] = label;
         searches[searchCount++] = again;
         searches[searchCount++] = miss;
+        searches[searchCount++] = routine;
         return label;
     }
 
     /** Leaves here. */
     void leave(int word) {
-        a.toRoutine(0xE8, leave);
+        a.toRoutine(0xE8, routines.leave - position);
         a.int32(region);
         a.int32(word);
     }
 
     /** Reads the TSC into the guest's edx and eax; changes flags. */
     void readTime() {
-        a.toRoutine(0xE8, time);
+        a.toRoutine(0xE8, routines.time - position);
     }
 
     void writeExits() {
-        for (int k = 0; k < searchCount; k += 3) {
+        for (int k = 0; k < searchCount; k += 4) {
             a.bind(searches[k]);
-            a.toRoutine(0xE8, search);
+            a.toRoutine(0xE8, searches[k + 3] - position);
             a.jumpIf(EQUAL, searches[k + 1]);
             a.jump(searches[k + 2]);
         }
@@ -330,11 +335,14 @@ final class Draft {
         a.registers(0xC1, 4, 5, RCX); // shr ecx, 8
         a.int8(8);
         a.immediate(4, 4, RCX, 0xFFF0);
+        int again = a.label();
+        a.bind(again);
         a.memory(Assembler.SUB, 8, RAX, Assembler.RSP, RCX, 0, tlb);
         a.int8(0x48); // cmp rax, 4096 - size
         a.int8(0x3D);
         a.int32(4096 - size);
-        a.jumpIf(Assembler.ABOVE, otherwise);
+        int victim = write ? routines.writeVictim : routines.readVictim;
+        a.jumpIf(Assembler.ABOVE, search(victim, again, otherwise));
         return tlb;
     }
 

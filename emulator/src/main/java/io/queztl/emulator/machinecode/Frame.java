@@ -23,6 +23,7 @@ import java.lang.foreign.MemorySegment;
  *    0x31000   code by linear address: 16,384 × (RIP, address of the code)
  *    0x71000   code by physical address: 16,384 × 2 × (physical address, address of the code)
  *    0xF1000   places in the first of the two that are filled
+ *   0x101040   victims of the TLB of reads, and of that of writes: 64 entries each
  * </pre>
  *
  * <p>Each vCPU has three, for what differs by context. What lies up to 4 KiB from {@code rsp} is
@@ -129,7 +130,14 @@ public final class Frame {
     /** How many places are noted at {@link #FILLED}: each when it was empty before. */
     static final int FILLED_COUNT = FILLED + 4 * MAX_FILLED;
 
-    private static final int END = FILLED_COUNT + 8;
+    /** How many entries each of the two TLBs of data keeps that others have driven out. */
+    public static final int VICTIMS = Long.SIZE;
+
+    /** Offsets of those. */
+    public static final int READ_VICTIMS = FILLED_COUNT + 64,
+            WRITE_VICTIMS = READ_VICTIMS + 16 * VICTIMS;
+
+    private static final int END = WRITE_VICTIMS + 16 * VICTIMS;
     private static final int BELOW = 0x10000;
     private static final int PAGE = 4096;
 

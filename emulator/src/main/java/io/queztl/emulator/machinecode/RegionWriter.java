@@ -21,10 +21,10 @@ final class RegionWriter {
     /** Whether whoever interrupts the code finds the flags that nothing behind it reads, too. */
     private final boolean exactFlags;
 
-    private final Draft d = new Draft();
-    private final Assembler a = d.a;
-    private final Operations operations = new Operations(d);
-    private final Branches branches = new Branches(d, operations);
+    private final Draft d;
+    private final Assembler a;
+    private final Operations operations;
+    private final Branches branches;
 
     /** For each instruction of the region where its code begins. */
     private int[] starts = {};
@@ -88,7 +88,11 @@ final class RegionWriter {
      * @param exactFlags a fault or an interrupt finds all flags as they were, also those that the
      *     code behind it replaces unread: for comparisons, since no guest can use them
      */
-    RegionWriter(Set<Feature> host, boolean exactFlags) {
+    RegionWriter(Set<Feature> host, Routines routines, boolean exactFlags) {
+        d = new Draft(routines);
+        a = d.a;
+        operations = new Operations(d);
+        branches = new Branches(d, operations);
         rules = new Rule.Book(host);
         this.exactFlags = exactFlags;
     }
@@ -98,15 +102,13 @@ final class RegionWriter {
      *
      * @param owner what will hold it
      * @param number its number
-     * @param leave position of the routine that leaves machine code, from the region's start
-     * @param search position of the routine that finds code by its physical address
-     * @param time position of the routine that reads the TSC
+     * @param position where it will be, counted as the {@link Routines} are
      * @param calls for a distance the position of another region's {@link HostRegion#call}, or 0
      */
     HostRegion write(
-            HostCode owner, int number, int leave, int search, int time, List<Part> parts, IntUnaryOperator calls) {
+            HostCode owner, int number, int position, List<Part> parts, IntUnaryOperator calls) {
         this.calls = calls;
-        d.start(number, leave, search, time, parts.getFirst().insns()[0].mode64);
+        d.start(number, position, parts.getFirst().insns()[0].mode64);
         sections.clear();
         detours.clear();
         List<Section> order = new ArrayList<>();

@@ -7,6 +7,10 @@ import io.queztl.emulator.machinecode.Frame;
  * which the fast paths read themselves. It knows which slots were filled, so that flushing what
  * little a short-lived process has used costs little, and where large pages lie, so that most
  * flushes of one page look at one slot.
+ *
+ * <p>Where a program's stack and data lie is chance, so now and then two pages that it uses all the
+ * time have one slot. Machine code therefore keeps the entry that was driven out last, as a victim,
+ * and swaps the two by itself. No victim outlives a flush of any kind.
  */
 final class Tlb {
     /** Entries of each. */
@@ -56,6 +60,14 @@ final class Tlb {
      */
     private final long mirror;
 
+    /** Where machine code has victims, or 0; an entry's is found by the low bits of its number. */
+    private final long victims;
+
+    /** Which victims there are, a bit each, and of which entries. */
+    private long victimBits;
+
+    private final short[] victimOf = new short[Frame.VICTIMS];
+
     /** What the copy's addresses are counted from. */
     private final long host;
 
@@ -73,21 +85,58 @@ final class Tlb {
     }
 
     Tlb() {
-        this(0, 0, Copied.ALL);
+        this(0, 0, 0, Copied.ALL);
     }
 
     /**
      * Makes an empty one that machine code of the host has a copy of.
      *
      * @param mirror address of the copy, 16 bytes an entry, or 0
+     * @param victims address of the copy's victims, or 0
      * @param host what is added to what pages lead to
      */
-    Tlb(long mirror, long host, Copied copied) {
+    Tlb(long mirror, long victims, long host, Copied copied) {
+        this.victims = victims;
         this.copied = copied;
         this.mirror = mirror;
         this.host = host;
         for (int e = 0; e < ENTRIES; e++) {
             drop(e);
+        }
+        for (int v = 0; victims != 0 && v < Frame.VICTIMS; v++) {
+            RawMemory.HOST.putLong(victims + 16L * v, INVALID);
+        }
+    }
+
+    /** Before an entry is filled: what it has for another page becomes a victim. */
+    private void keepVictim(int entry, long newTag) {
+        int v = entry % Frame.VICTIMS;
+        long tag = pairs[2 * entry];
+        if (tag == INVALID) {
+            return;
+        }
+        if ((victimBits >>> v & 1) != 0) {
+            dropVictim(v);
+        }
+        if (tag != newTag) {
+            RawMemory.HOST.putLong(victims + 16L * v, tag);
+            RawMemory.HOST.putLong(victims + 16L * v + 8, host + pairs[2 * entry + 1]);
+            victimOf[v] = (short) entry;
+            victimBits |= 1L << v;
+        }
+    }
+
+    /** Machine code may have swapped it, so its entry is copied anew. */
+    private void dropVictim(int v) {
+        int e = victimOf[v];
+        copy(2 * e, pairs[2 * e], pairs[2 * e + 1], global[e]);
+        RawMemory.HOST.putLong(victims + 16L * v, INVALID);
+        victimBits &= ~(1L << v);
+    }
+
+    private void dropVictims() {
+        while (victimBits != 0) {
+            dropVictim(Long.numberOfTrailingZeros(victimBits));
         }
     }
 
@@ -125,6 +174,9 @@ final class Tlb {
      * @param pageShift binary logarithm of the page's size
      */
     void set(int x, long tag, long addend, boolean isGlobal, int pageShift) {
+        if (victims != 0) {
+            keepVictim(x >> 1, tag);
+        }
         pairs[x] = tag;
         pairs[x + 1] = addend;
         if (mirror != 0) {
@@ -144,6 +196,7 @@ final class Tlb {
 
     /** Drops all. */
     void flush() {
+        dropVictims();
         drop(globals, true);
         drop(others, false);
         largeLow = -1;
@@ -152,6 +205,7 @@ final class Tlb {
 
     /** Drops those that are not global. */
     void flushNonGlobal() {
+        dropVictims();
         drop(others, false);
     }
 
@@ -175,6 +229,7 @@ final class Tlb {
 
     /** Drops the page at a linear address; of a large page all pieces. */
     void flushPage(long linear) {
+        dropVictims();
         int x = Mmu.slot(linear);
         if (pairs[x] == (linear & Mmu.PAGE)) {
             drop(x >> 1);
@@ -202,6 +257,7 @@ final class Tlb {
 
     /** Drops those that lead to a page of RAM, by its offset. */
     void flushTarget(long page) {
+        dropVictims();
         flushTarget(globals, page);
         flushTarget(others, page);
     }

@@ -37,11 +37,25 @@ final class Translations {
         for (int k = 0; k < USER_ALIGNED; k++) {
             Frame f = frames[k];
             long at = f == null ? 0 : f.address();
-            reads[k] = new Tlb(f == null ? 0 : at + Frame.READ_TLB, host, Tlb.Copied.ALL);
-            writes[k] = new Tlb(f == null ? 0 : at + Frame.WRITE_TLB, host, Tlb.Copied.ALL);
+            reads[k] =
+                    f == null
+                            ? new Tlb()
+                            : new Tlb(
+                                    at + Frame.READ_TLB,
+                                    at + Frame.READ_VICTIMS,
+                                    host,
+                                    Tlb.Copied.ALL);
+            writes[k] =
+                    f == null
+                            ? new Tlb()
+                            : new Tlb(
+                                    at + Frame.WRITE_TLB,
+                                    at + Frame.WRITE_VICTIMS,
+                                    host,
+                                    Tlb.Copied.ALL);
             if (k != SUPERVISOR) {
                 Tlb.Copied pages = k == USER ? Tlb.Copied.LOWER : Tlb.Copied.GLOBAL_UPPER;
-                fetches[k] = new Tlb(f == null ? 0 : at + Frame.FETCH_TLB, 0, pages);
+                fetches[k] = f == null ? new Tlb() : new Tlb(at + Frame.FETCH_TLB, 0, 0, pages);
             }
         }
         reads[USER_ALIGNED] = new Tlb();
