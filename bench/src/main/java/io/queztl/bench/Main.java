@@ -3,6 +3,8 @@ package io.queztl.bench;
 import io.queztl.server.CommandException;
 import io.queztl.server.guest.CacheFolder;
 import io.queztl.server.guest.StockGuest;
+import io.queztl.server.kernel.KernelStore;
+import io.queztl.server.kernel.OwnKernel;
 import java.io.IOException;
 import java.lang.management.ManagementFactory;
 import java.lang.management.OperatingSystemMXBean;
@@ -13,6 +15,7 @@ import java.util.EnumMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
+import java.util.Objects;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -82,7 +85,11 @@ public final class Main {
             return 0;
         }
         List<Item> items = Suite.selected(options);
-        List<String> boots = Suite.selectedBoots(options);
+        List<String> boots = new ArrayList<>(Suite.selectedBoots(options));
+        OwnKernel own = KernelStore.of(System.getenv()).find(null);
+        if (own == null && boots.remove(Suite.BOOT_OWN)) {
+            System.out.println("boot-own is left out; 'queztl kernel build' makes its kernel.");
+        }
         if (items.isEmpty() && boots.isEmpty()) {
             System.err.println("bench: --only matches no item; --list lists them.");
             return 2;
@@ -132,7 +139,12 @@ public final class Main {
             new Restores(kernel, full, folder).run(boots, options.repeats(), results);
         } else {
             for (String boot : boots) {
-                Path entered = boot.equals(Suite.BOOT) ? kernel : stock.kernel();
+                Path entered =
+                        switch (boot) {
+                            case Suite.BOOT -> kernel;
+                            case Suite.BOOT_OWN -> Objects.requireNonNull(own).kernel();
+                            default -> stock.kernel();
+                        };
                 for (int i = 0; i < options.repeats(); i++) {
                     runAll(results, new Machine(entered, bootInitrd), boot, BOOT_LIMIT_SECONDS);
                 }

@@ -108,8 +108,8 @@ final class Report {
     }
 
     /**
-     * Ratios of the items that count for a mean: those of 32-bit code, or all others but the second
-     * kind of boot.
+     * Ratios of the items that count for a mean: those of 32-bit code, or all others, with the
+     * first kind of boot only.
      */
     private Map<String, Double> ratios(ToDoubleFunction<Cost> what, boolean code32) {
         Map<String, Double> ratios = new LinkedHashMap<>();
@@ -117,6 +117,7 @@ final class Report {
             Ratio r = ratio(name, what);
             if (r != null
                     && !name.equals(Suite.BOOT_COMPRESSED)
+                    && !name.equals(Suite.BOOT_OWN)
                     && isIn(Item.Group.I386, name) == code32) {
                 ratios.put(name, r.value());
             }

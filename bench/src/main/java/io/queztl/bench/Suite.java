@@ -17,6 +17,9 @@ final class Suite {
     /** The same from the compressed kernel, which a monitor or the guest itself unpacks. */
     static final String BOOT_COMPRESSED = "boot-bzimage";
 
+    /** The same with the kernel that {@code queztl kernel use} names, if there is one. */
+    static final String BOOT_OWN = "boot-own";
+
     /** What is measured in a running guest, in the order it runs. */
     static final List<Item> ITEMS =
             List.of(
@@ -102,7 +105,8 @@ final class Suite {
 
     /** The boots that the options ask for, or the restores. */
     static List<String> selectedBoots(Options options) {
-        List<String> all = options.restore() ? Restores.names() : List.of(BOOT, BOOT_COMPRESSED);
+        List<String> all =
+                options.restore() ? Restores.names() : List.of(BOOT, BOOT_COMPRESSED, BOOT_OWN);
         return all.stream()
                 .filter(b -> options.soakMinutes() == 0 && !options.io())
                 .filter(b -> options.only().matcher(b).find())

@@ -14,7 +14,7 @@ final class OptionsTest {
         assertThat(o.queztl()).isTrue();
         assertThat(o.peer()).isTrue();
         assertThat(Suite.selected(o)).isEqualTo(Suite.ITEMS);
-        assertThat(Suite.selectedBoots(o)).hasSize(2);
+        assertThat(Suite.selectedBoots(o)).containsExactly("boot", "boot-bzimage", "boot-own");
     }
 
     @Test
