@@ -144,14 +144,15 @@ class MomentsTest {
      * by then is whole and in order. With {@code -Dqueztl.moments.folder=FOLDER} the VM and the
      * count stay there, and the next run goes on from both.
      */
-    @Test
-    void debian_goesOnAsIfNothingWas() throws Exception {
+    @ParameterizedTest
+    @ValueSource(ints = {1, 4})
+    void debian_goesOnAsIfNothingWas(int cpus) throws Exception {
         assumeThat(Path.of("/usr/bin/mmdebstrap")).as("./dev deps installs it").exists();
         // To compile all of Debian before it runs takes so long that its watchdogs bite.
         modes = modes.stream().filter(mode -> mode != ExecutionMode.TRANSLATOR).toList();
         String kept = System.getProperty("queztl.moments.folder");
         if (kept != null) {
-            own = new OwnFolders(Files.createDirectories(Path.of(kept)));
+            own = new OwnFolders(Files.createDirectories(Path.of(kept, "cpus-" + cpus)));
         }
         CountedMoments count = new CountedMoments(own.folder());
         Path program = GuestProgram.compile("moments", folder);
@@ -168,7 +169,9 @@ class MomentsTest {
                             "--exec",
                             GuestProgram.install("moments") + MomentsWork.PROGRAM + " serve");
             MovedVm vm =
-                    count.snapshot().isEmpty() ? debian(work, program, port) : goOn(work, count);
+                    count.snapshot().isEmpty()
+                            ? debian(work, program, port, cpus)
+                            : goOn(work, count);
             vm.await("db ");
             vm.await("stream ");
             move(vm, count, moments(10), DISK + 1);
@@ -196,7 +199,7 @@ class MomentsTest {
         return Integer.parseInt(Files.readString(file));
     }
 
-    private MovedVm debian(MomentsWork work, Path program, int port) throws Exception {
+    private MovedVm debian(MomentsWork work, Path program, int port, int cpus) throws Exception {
         // Else the VM would be waited for while its disk is built.
         DebianImage _ = DebianImage.obtain(CacheFolder.of(System.getenv()), System.out::println);
         Path tools = GuestProgram.installed("/usr/bin/sqlite3", folder);
@@ -206,7 +209,7 @@ class MomentsTest {
                         work,
                         "run",
                         "--agent",
-                        "--cpus=2",
+                        "--cpus=" + cpus,
                         "--memory=512M",
                         "--net=user,host-access=loopback",
                         "--disk=" + tools + ",format=raw,ro",
