@@ -145,6 +145,9 @@ final class Exits {
                 page.store(at, size, mmio.read(address + done, size));
             }
         }
+        if (write) {
+            vm.doorbells().written(address);
+        }
     }
 
     private String error() {

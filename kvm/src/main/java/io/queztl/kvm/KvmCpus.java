@@ -38,6 +38,7 @@ final class KvmCpus implements VmCpus {
     private final GuestTime time;
     private final KvmApics apics;
     private final Fallback fallback;
+    private final Doorbells doorbells;
     private final List<KvmVcpu> vcpus = new ArrayList<>();
 
     /** Guest memory gets another shape, and no vCPU may be inside. */
@@ -63,6 +64,7 @@ final class KvmCpus implements VmCpus {
         DeviceFile vm = handles.make(Request.CREATE_VM, kvm, 0);
         prepare(kvm, vm);
         slots = new MemorySlots(vm, parameters.memory());
+        doorbells = new Doorbells(vm, parameters.mmio());
         List<DeviceFile> files = new ArrayList<>();
         for (int n = 0; n < parameters.cpus(); n++) {
             files.add(handles.make(Request.CREATE_VCPU, vm, n));
@@ -129,6 +131,10 @@ final class KvmCpus implements VmCpus {
     /** What runs instructions that KVM does not know. */
     Fallback fallback() {
         return fallback;
+    }
+
+    Doorbells doorbells() {
+        return doorbells;
     }
 
     GuestTime time() {

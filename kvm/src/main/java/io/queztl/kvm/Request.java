@@ -20,6 +20,7 @@ enum Request {
     SET_TSS_ADDR(0x47),
     SET_IDENTITY_MAP_ADDR(0x48, Direction.TO_KERNEL, 8),
     SET_GSI_ROUTING(0x6a, Direction.TO_KERNEL, 8),
+    IOEVENTFD(0x79, Direction.TO_KERNEL, 64),
     SET_CLOCK(0x7b, Direction.TO_KERNEL, 48),
     ENABLE_CAP(0xa3, Direction.TO_KERNEL, 104),
     SIGNAL_MSI(0xa5, Direction.TO_KERNEL, 32),

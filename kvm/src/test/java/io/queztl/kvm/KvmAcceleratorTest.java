@@ -143,6 +143,11 @@ class KvmAcceleratorTest extends AcceleratorContract {
         }
     }
 
+    @Override
+    protected boolean ringsDoorbells() {
+        return true;
+    }
+
     /** A page that is read comes writable, where it can be. */
     @Override
     protected boolean takesReadForWritten() {

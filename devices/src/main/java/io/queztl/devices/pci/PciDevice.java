@@ -9,6 +9,7 @@ import static io.queztl.devices.pci.PciConfigSpace.COMMAND_PORTS;
 import static io.queztl.devices.pci.PciConfigSpace.STATUS;
 import static io.queztl.devices.pci.PciConfigSpace.STATUS_INTX;
 
+import io.queztl.linux.EventCounter;
 import io.queztl.machine.bus.Bus;
 import io.queztl.machine.bus.BusDevice;
 import io.queztl.machine.irq.IrqLine;
@@ -46,6 +47,11 @@ public final class PciDevice implements Snapshottable<PciDeviceState> {
         @Override
         public long read(long offset, int size) {
             return region.read(offset, size);
+        }
+
+        @Override
+        public @Nullable EventCounter doorbell(long offset) {
+            return region.doorbell(offset);
         }
 
         @Override

@@ -1,5 +1,6 @@
 package io.queztl.devices.virtio;
 
+import io.queztl.linux.EventCounter;
 import io.queztl.machine.memory.GuestMemory;
 import java.io.IOException;
 import java.util.function.Predicate;
@@ -125,6 +126,11 @@ public abstract class VirtioDevice implements AutoCloseable {
     /** Which worker serves a queue; the first one, if not overridden. */
     protected int workerOf(int queue) {
         return 0;
+    }
+
+    /** Whether all notifications of a queue go to the same worker, now and later. */
+    protected boolean hasOneWorker(int queue) {
+        return !quick(queue);
     }
 
     /** The driver has set DRIVER_OK. */
@@ -294,6 +300,13 @@ public abstract class VirtioDevice implements AutoCloseable {
         if (queues.has(index) && !serveNow(index)) {
             kick(index);
         }
+    }
+
+    /** What takes the notifications of a queue in place of {@link #notifyQueue}, or null. */
+    final @Nullable EventCounter doorbell(int index) {
+        return queues.has(index) && hasOneWorker(index)
+                ? workers[workerOf(index)].doorbell(index)
+                : null;
     }
 
     private boolean serveNow(int index) {

@@ -4,6 +4,7 @@ import io.queztl.devices.pci.BarKind;
 import io.queztl.devices.pci.Msix;
 import io.queztl.devices.pci.PciConfigSpace;
 import io.queztl.devices.pci.PciDevice;
+import io.queztl.linux.EventCounter;
 import io.queztl.machine.bus.Bus;
 import io.queztl.machine.bus.BusDevice;
 import io.queztl.machine.irq.IrqLine;
@@ -12,6 +13,7 @@ import io.queztl.machine.state.Snapshottable;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A VirtIO device on the PCI bus, without the legacy interface (VirtIO 1.2, 4.1). MSI-X has a
@@ -156,6 +158,13 @@ public final class VirtioPci implements BusDevice, Snapshottable<VirtioPciState>
             case NOTIFY -> device.notifyQueue(at / NOTIFY_MULTIPLIER);
             default -> {}
         }
+    }
+
+    @Override
+    public @Nullable EventCounter doorbell(long offset) {
+        int at = (int) offset & PAGE - 1;
+        boolean notifies = offset >>> 12 == NOTIFY && at % NOTIFY_MULTIPLIER == 0;
+        return notifies ? device.doorbell(at / NOTIFY_MULTIPLIER) : null;
     }
 
     private long takeIsr() {

@@ -1,5 +1,6 @@
 package io.queztl.machine.bus;
 
+import io.queztl.linux.EventCounter;
 import java.util.Arrays;
 import java.util.concurrent.locks.ReentrantLock;
 import org.jspecify.annotations.Nullable;
@@ -18,6 +19,7 @@ public final class Bus {
 
     private final ReentrantLock lock = new ReentrantLock();
     private volatile Range[] ranges = new Range[0];
+    private volatile Runnable removal = () -> {};
 
     /**
      * Puts a device on the bus.
@@ -55,6 +57,18 @@ public final class Bus {
         } finally {
             lock.unlock();
         }
+        removal.run();
+    }
+
+    /** Says who is told after each {@link #remove}, on its thread. */
+    public void onRemoval(Runnable listener) {
+        removal = listener;
+    }
+
+    /** The {@link BusDevice#doorbell} at an address, until the next {@link #remove}; or null. */
+    public @Nullable EventCounter doorbell(long address) {
+        Range r = find(address);
+        return r == null ? null : r.device.doorbell(address - r.start);
     }
 
     private @Nullable Range find(long address) {

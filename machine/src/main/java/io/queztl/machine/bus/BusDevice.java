@@ -1,5 +1,8 @@
 package io.queztl.machine.bus;
 
+import io.queztl.linux.EventCounter;
+import org.jspecify.annotations.Nullable;
+
 /**
  * Something that answers reads and writes in a range of a {@link Bus}. It is told only the offset
  * inside its range. Any vCPU thread may call it, several at once: a device guards its own state.
@@ -23,4 +26,14 @@ public interface BusDevice {
      * @param value the value, zero-extended
      */
     void write(long offset, int size, long value);
+
+    /**
+     * For an accelerator that can do so sooner than it calls {@link #write}: a counter to add 1 to
+     * in place of each write to a register, whatever is written.
+     *
+     * @return null if the write has to come here
+     */
+    default @Nullable EventCounter doorbell(long offset) {
+        return null;
+    }
 }

@@ -2,6 +2,7 @@ package io.queztl.testkit.cpu;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.queztl.linux.EventCounter;
 import io.queztl.machine.bus.BusDevice;
 import io.queztl.machine.cpu.Accelerator;
 import io.queztl.machine.cpu.CpuModel;
@@ -34,6 +35,8 @@ import org.junit.jupiter.api.DynamicTest;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestFactory;
 import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.condition.EnabledOnOs;
+import org.junit.jupiter.api.condition.OS;
 
 /**
  * What every accelerator must do for a VMM: run guest code as the manuals say, give and take its
@@ -426,6 +429,49 @@ public abstract class AcceleratorContract {
             assertThat(m.vcpu(0).run()).isInstanceOf(VcpuExit.Kicked.class);
             assertThat(m.vcpu(0).state().general().rax()).isEqualTo(0x77);
             assertThat(m.vcpu(0).state().rip()).isEqualTo(start + 2);
+        }
+    }
+
+    /** Whether it uses {@link BusDevice#doorbell}, from a register's second write on. */
+    protected boolean ringsDoorbells() {
+        return false;
+    }
+
+    /** Counts the writes that reach it. */
+    private record Bell(EventCounter counter, AtomicInteger writes) implements BusDevice {
+        @Override
+        public long read(long offset, int size) {
+            return 0;
+        }
+
+        @Override
+        public void write(long offset, int size, long value) {
+            writes.incrementAndGet();
+        }
+
+        @Override
+        public EventCounter doorbell(long offset) {
+            return counter;
+        }
+    }
+
+    @Test
+    @EnabledOnOs(OS.LINUX)
+    void doorbell_hearsEachWriteOnce_alsoInThePlaceOfAnother() {
+        try (TestMachine m = new TestMachine(accelerator(), 1)) {
+            for (int n = 0; n < 2; n++) {
+                try (EventCounter counter = new EventCounter()) {
+                    Bell bell = new Bell(counter, new AtomicInteger());
+                    m.mmio.add(TestMachine.DEVICE, 0x1000, bell);
+                    // mov edi, 0x8000000; mov [rdi], ax; mov [rdi], ax; mov [rdi], eax; hlt
+                    m.start(0, "bf000000086689076689078907f4");
+                    assertThat(Runs.toHalt(m.vcpu(0))).isInstanceOf(VcpuExit.Halted.class);
+                    assertThat(bell.writes).hasValue(ringsDoorbells() ? 1 : 3);
+                    counter.add(bell.writes.get());
+                    assertThat(counter.take()).isEqualTo(3);
+                    m.mmio.remove(bell);
+                }
+            }
         }
     }
 

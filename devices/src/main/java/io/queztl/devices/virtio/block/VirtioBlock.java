@@ -218,6 +218,11 @@ public final class VirtioBlock extends VirtioDevice implements Snapshottable<Vir
     }
 
     @Override
+    protected boolean hasOneWorker(int queue) {
+        return false;
+    }
+
+    @Override
     protected boolean quick(int queue) {
         return !lanes[queue].slow();
     }
