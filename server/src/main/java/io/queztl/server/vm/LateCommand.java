@@ -77,16 +77,23 @@ final class LateCommand {
 
     private final Guest.Image image;
     private final VmSpec spec;
+
+    /** The size of the guest's console, if that is the command's terminal. */
     private final Terminal.@Nullable Size terminal;
+
+    /** The size of a terminal that the agent makes and carries, as it does pipes. */
+    private final Terminal.@Nullable Size carried;
 
     /**
      * @param spec the VM that is wanted
-     * @param terminal the size of the one that the guest's console is to be on, or null
      */
-    LateCommand(Guest.Image image, VmSpec spec, Terminal.@Nullable Size terminal) {
+    LateCommand(Guest.Image image, VmSpec spec, Attachment attachment) {
         this.image = image;
         this.spec = spec;
-        this.terminal = terminal == null && spec.tty() ? HostIo.USUAL_SIZE : terminal;
+        Terminal.Size size = attachment.io().size();
+        Terminal.Size wanted = size == null && spec.tty() ? HostIo.USUAL_SIZE : size;
+        terminal = attachment.piped() ? null : wanted;
+        carried = attachment.piped() ? wanted : null;
     }
 
     /**
@@ -107,26 +114,26 @@ final class LateCommand {
                         config,
                         account,
                         hostName == null ? ImageGuest.HOST_NAME : hostName,
-                        terminal == null
-                                ? ContainerStart.Streams.PIPES
-                                : ContainerStart.Streams.CONSOLE);
+                        streams());
+        boolean reads = carried != null || terminal == null && spec.interactive();
         String first = first(config);
         if (first.isEmpty()) {
             return new GuestProgram(
-                    words,
-                    variables,
-                    config.workingFolder(),
-                    account.numbers(),
-                    null,
-                    spec.interactive());
+                    words, variables, config.workingFolder(), account.numbers(), carried, reads);
         }
         List<String> all = new ArrayList<>(List.of(SHELL, "-c", BEGIN.formatted(first)));
         all.add("sh");
         all.addAll(variables);
         all.addAll(List.of("/dev/.queztl/agent", "-t", "-u", account.numbers(), "--"));
         all.addAll(words);
-        return new GuestProgram(
-                all, variables, "", "", null, terminal == null && spec.interactive());
+        return new GuestProgram(all, variables, "", "", carried, reads);
+    }
+
+    private ContainerStart.Streams streams() {
+        if (carried != null) {
+            return ContainerStart.Streams.TERMINAL;
+        }
+        return terminal == null ? ContainerStart.Streams.PIPES : ContainerStart.Streams.CONSOLE;
     }
 
     /** Whether a shell prepares the guest first, and says so on the {@link StatusPort}. */

@@ -190,7 +190,7 @@ final class Preparation implements AutoCloseable {
 
     /** What the agent of such a guest is to run. */
     GuestProgram program(Guest.Image image) throws IOException {
-        return new LateCommand(image, spec, attachment.io().size()).program(cache, files);
+        return new LateCommand(image, spec, attachment).program(cache, files);
     }
 
     private ImageGuest imageGuest(Guest.Image image) {
