@@ -200,7 +200,8 @@ class OciImageTest {
         try {
             Queztl.Result result = Queztl.run("run", name);
             assertThat(result.out())
-                    .startsWith("uid=1000(app) gid=1000(app) groups=77(extra)\nit's \"so\"\n")
+                    .startsWith(
+                            "uid=1000(app) gid=1000(app) groups=77(extra),1000(app)\nit's \"so\"\n")
                     .contains("dir", "link")
                     .doesNotContain("gone", ".queztl");
             assertThat(result.status()).as(result.err()).isEqualTo(3);

@@ -217,8 +217,14 @@ final class ArchiveRoutes {
             changes = DiskChanges.between(first, now);
         }
         List<Object> answer = new ArrayList<>();
+        List<String> inEtc =
+                changes.stream()
+                        .map(DiskChanges.Change::path)
+                        .filter(path -> path.startsWith("/etc/"))
+                        .toList();
+        boolean engineAlone = !inEtc.isEmpty() && OF_ENGINE.containsAll(inEtc);
         for (DiskChanges.Change each : changes) {
-            if (!OF_ENGINE.contains(each.path())) {
+            if (!OF_ENGINE.contains(each.path()) && !(engineAlone && each.path().equals("/etc"))) {
                 answer.add(Map.of("Path", each.path(), "Kind", each.kind().ordinal()));
             }
         }

@@ -222,12 +222,19 @@ final class NetworkRoutes {
                     DockerException.UNKNOWN_HERE,
                     "a network between containers is of the driver 'bridge', for IPv4.");
         }
+        String name = body.text("Name");
+        if (store().list().stream().anyMatch(each -> each.name().equals(name))) {
+            // Scripts look for Docker's words, here and below.
+            throw new DockerException(
+                    DockerException.CONFLICT,
+                    "network with name %s already exists".formatted(name));
+        }
         List<Fields> addresses = body.object("IPAM").objects("Config");
         Fields first = addresses.isEmpty() ? new Fields(Map.of()) : addresses.getFirst();
         Network made =
                 store().create(
                                 new NetworkRequest(
-                                        body.text("Name"),
+                                        name,
                                         orNull(first.text("Subnet")),
                                         orNull(first.text("Gateway")),
                                         body.flag("Internal"),
@@ -240,7 +247,14 @@ final class NetworkRoutes {
     }
 
     private static void remove(Call call) throws DockerException, IOException {
-        store().remove(get(call));
+        Network network = get(call);
+        if (!store().members(network).isEmpty()) {
+            throw new DockerException(
+                    DockerException.CONFLICT,
+                    "error while removing network: network %s id %s has active endpoints"
+                            .formatted(network.name(), network.id()));
+        }
+        store().remove(network);
         call.nothing(204);
     }
 

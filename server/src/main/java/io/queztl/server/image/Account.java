@@ -124,6 +124,10 @@ public record Account(int user, int group, List<Integer> groups, String home) {
     /** Its numbers: {@code USER:GROUP[:GROUP...]}. */
     public String numbers() {
         StringBuilder text = new StringBuilder().append(user).append(':').append(group);
+        // As after a login: a set-group-ID program does not rid the user of the first group.
+        if (!groups.contains(group) && groups.size() < MAX_GROUPS) {
+            text.append(':').append(group);
+        }
         groups.forEach(each -> text.append(':').append(each));
         return text.toString();
     }
