@@ -16,7 +16,7 @@ image() {
 }
 
 # The packages' own scripts make a database, which the image is to make when it starts.
-mmdebstrap --quiet --variant=minbase --include=postgresql-15,redis-server,nginx-light \
+mmdebstrap --quiet --variant=minbase --include=postgresql-15,redis-server,nginx-light,socat \
     --dpkgopt='path-exclude=/usr/share/man/*' --dpkgopt='path-exclude=/usr/share/doc/*' \
     --customize-hook='rm -rf "$1"/var/lib/postgresql/15 "$1"/var/cache/apt/* "$1"/var/lib/apt/lists/*' \
     bookworm files.tar
@@ -25,6 +25,7 @@ buildah add -q "$container" files.tar / >/dev/null
 buildah copy -q "$container" "$here/postgres.sh" /usr/local/bin/docker-entrypoint.sh >/dev/null
 paths=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin
 
+image socat:1 "$1" --cmd '["socat"]'
 image redis:7 "$1" --port 6379 --cmd '["redis-server","--protected-mode","no","--bind","0.0.0.0"]'
 image nginx:1 "$1" --port 6379- --port 80 --stop-signal SIGQUIT \
     --cmd '["nginx","-g","daemon off;"]'

@@ -15,6 +15,8 @@ import java.net.http.HttpClient;
 import java.net.http.HttpRequest;
 import java.net.http.HttpResponse;
 import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.sql.Connection;
 import java.sql.DriverManager;
 import java.sql.ResultSet;
@@ -23,7 +25,9 @@ import java.sql.Statement;
 import java.time.Duration;
 import java.util.List;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
 import org.testcontainers.Testcontainers;
+import org.testcontainers.containers.DockerComposeContainer;
 import org.testcontainers.containers.GenericContainer;
 import org.testcontainers.containers.Network;
 import org.testcontainers.containers.wait.strategy.Wait;
@@ -163,6 +167,31 @@ class ContainersTest {
             assertEquals(
                     "hello\n",
                     client.execInContainer("bash", "-c", "cat <" + address).getStdout());
+        }
+    }
+
+    @Test
+    void reuse_findsTheContainerAgain() {
+        try (GenericContainer<?> first = redis().withReuse(true)) {
+            first.start();
+            GenericContainer<?> second = redis().withReuse(true);
+            second.start();
+            assertEquals(first.getContainerId(), second.getContainerId());
+        }
+    }
+
+    @Test
+    void compose_exposesAService(@TempDir Path folder) throws IOException {
+        String text = "version: '2.4'\nservices:\n  cache:\n    image: " + REGISTRY + "redis:7\n";
+        Path file = Files.writeString(folder.resolve("compose.yml"), text);
+        try (DockerComposeContainer<?> all = new DockerComposeContainer<>(file.toFile())) {
+            all.withExposedService("cache_1", 6379).start();
+            int port = all.getServicePort("cache_1", 6379);
+            try (Socket socket = new Socket(all.getServiceHost("cache_1", 6379), port)) {
+                socket.getOutputStream().write("PING\r\n".getBytes(StandardCharsets.US_ASCII));
+                byte[] answer = socket.getInputStream().readNBytes(5);
+                assertEquals("+PONG", new String(answer, StandardCharsets.US_ASCII));
+            }
         }
     }
 }

@@ -32,6 +32,18 @@ class DockerTest extends OwnFoldersFixture {
     /** Only the client of Debian's package: it is unpacked, and no Docker is installed. */
     private static final Path UNPACKED = Path.of("target", "docker").toAbsolutePath();
 
+    /** What Docker 20.10 says, and what this engine does. */
+    private static final Map<String, String> OTHER_WORDS =
+            Map.of(
+                    "Container ID is not running",
+                    "container ID is not running",
+                    "Cannot kill",
+                    "cannot kill",
+                    "You cannot remove a running container ID. Stop the container before attempting removal",
+                    "cannot remove container \"/site\": container is running: stop the container before removing",
+                    "web missing >/dev/null 2>&1\nstatus 126",
+                    "web missing >/dev/null 2>&1\nstatus 127");
+
     private String client = "";
     private String image = "";
     private Process daemon = new ProcessBuilder("true").start();
@@ -58,9 +70,10 @@ class DockerTest extends OwnFoldersFixture {
 
     private static String client() throws Exception {
         Path installed = Tool.find("docker");
-        if (Files.exists(installed)) {
-            return installed.toString();
-        }
+        return Files.exists(installed) ? installed.toString() : debiansClient();
+    }
+
+    private static String debiansClient() throws Exception {
         Path program = UNPACKED.resolve("usr/bin/docker");
         if (!Files.exists(program)) {
             Files.createDirectories(UNPACKED);
@@ -110,8 +123,40 @@ class DockerTest extends OwnFoldersFixture {
                         "typed\n", "run", "-i", "--rm", "-e", "A=b", "-w", "/tmp", image, "sh",
                         "-c", script);
         assertThat(result).isEqualTo(new Queztl.Result(3, "typed\nb in /tmp\n", "wrong\n"));
+        assertThat(done("run", "-t", "--rm", image, "sh", "-c", "echo $TERM >/dev/tty"))
+                .isEqualTo("xterm\r\n");
         assertThat(done("ps", "-aq")).isEmpty();
         assertThat(docker("", "ps", "--filter", "nonsense=1").err()).contains("nonsense");
+    }
+
+    @Test
+    @LongTest
+    void everydayCommands_printWhatTheyDoWithDocker() throws Exception {
+        assumeTrue(
+                Files.exists(Tool.find("docker-compose")),
+                "there is no docker-compose: ./dev deps");
+        Path client = Path.of(debiansClient());
+        assumeTrue(
+                Tool.run(client.toString(), "--version").contains(" 20.10."),
+                "the words to compare with are those of Debian 12's client");
+        Path here = Files.createDirectory(folder.resolve("everyday"));
+        OwnFolders alone = new OwnFolders(here);
+        ProcessBuilder builder = alone.builder("docker").directory(here.toFile());
+        // No images but its own.
+        builder.environment().put("XDG_CACHE_HOME", here.resolve("cache").toString());
+        builder.environment().put("DOCKER_CONFIG", here.resolve("config").toString());
+        builder.environment().merge("PATH", client.getParent() + ":", (old, first) -> first + old);
+        try {
+            builder.environment().put("DOCKER_HOST", Tool.run(builder).strip());
+            Path script = Path.of("containers/everyday.sh").toAbsolutePath();
+            String expected = Files.readString(script.resolveSibling("everyday.txt"));
+            for (Map.Entry<String, String> each : OTHER_WORDS.entrySet()) {
+                expected = expected.replace(each.getKey(), each.getValue());
+            }
+            assertThat(Tool.run(builder.command(script.toString()))).isEqualTo(expected);
+        } finally {
+            alone.stopAll();
+        }
     }
 
     @Test

@@ -91,8 +91,8 @@ class OutsideProjectTest {
         Path project = project("containers");
         try (LocalRegistry registry = LocalRegistry.start(folder)) {
             String _ = run(folder, project.resolve("images.sh").toString(), registry.host());
-            String said = maven(project, "test", "-DargLine=-Dregistry=" + registry.host());
-            assertThat(said).contains("Tests run: 5, Failures: 0, Errors: 0, Skipped: 0");
+            String said = maven(project, "test", "-Dregistry=" + registry.host());
+            assertThat(said).contains("Tests run: 7, Failures: 0, Errors: 0, Skipped: 0");
             tell(said, "started ");
         }
     }

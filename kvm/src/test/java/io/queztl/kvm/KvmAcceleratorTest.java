@@ -66,6 +66,13 @@ class KvmAcceleratorTest extends AcceleratorContract {
         assumeFalse(EMULATED && needed, "QEMU's emulation has no debug registers for guests");
     }
 
+    @BeforeEach
+    void hostFaultsAsTheManualsSay(TestInfo test) {
+        assumeFalse(
+                EMULATED && test.getDisplayName().startsWith("vectors_"),
+                "QEMU's CPU lets pass what must fault, and hangs of it; KVM_BED_QUEZTL runs these");
+    }
+
     @Override
     protected Accelerator accelerator() {
         Set<Feature> portable =

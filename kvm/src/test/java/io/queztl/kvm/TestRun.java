@@ -15,11 +15,11 @@ import org.junit.platform.launcher.listeners.SummaryGeneratingListener;
 final class TestRun {
     private TestRun() {}
 
-    /** Prints each test as it ends. */
+    /** Prints each test as it ends, and each group that is left out. */
     private static final class Progress implements TestExecutionListener {
         @Override
         public void executionFinished(TestIdentifier test, TestExecutionResult result) {
-            if (test.isTest()) {
+            if (test.isTest() || result.getStatus() != TestExecutionResult.Status.SUCCESSFUL) {
                 System.out.println(result.getStatus() + " " + test.getDisplayName());
             }
         }

@@ -7,6 +7,7 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
 import java.util.regex.Matcher;
@@ -65,7 +66,8 @@ final class Engine {
                 java(
                         System.getProperty(JAVA, System.getenv("QUEZTL_JAVA_HOME")),
                         Path.of(System.getProperty("java.home")),
-                        System.getenv());
+                        System.getenv(),
+                        installations());
         if (java == null) {
             throw new IOException(
                     "it needs a JDK %d or newer; name its folder in QUEZTL_JAVA_HOME."
@@ -89,14 +91,26 @@ final class Engine {
         return command;
     }
 
+    /** The folders into which JDKs are usually installed. */
+    private static List<Path> installations() {
+        String home = System.getProperty("user.home");
+        return List.of(
+                Path.of("/usr/lib/jvm"),
+                Path.of("/usr/java"),
+                Path.of("/opt/java"),
+                Path.of(home, ".sdkman/candidates/java"),
+                Path.of(home, ".jdks"));
+    }
+
     /**
-     * A Java that is new enough: the one that was named, that of this process, or what the
-     * environment has.
+     * A Java that is new enough: the one that was named, that of this process, what the environment
+     * has, or one in some folders.
      *
      * @param named null if none was
      * @return null if there is none
      */
-    static @Nullable Path java(@Nullable String named, Path own, Map<String, String> environment)
+    static @Nullable Path java(
+            @Nullable String named, Path own, Map<String, String> environment, List<Path> folders)
             throws IOException {
         List<Path> homes = new ArrayList<>();
         if (named != null) {
@@ -109,10 +123,16 @@ final class Engine {
                     homes.add(Path.of(value));
                 }
             });
+            for (Path folder : folders) {
+                File[] installed = folder.toFile().listFiles();
+                if (installed != null) {
+                    Arrays.stream(installed).sorted().map(File::toPath).forEach(homes::add);
+                }
+            }
         }
         for (Path home : homes) {
             Path release = home.resolve("release");
-            if (Files.isRegularFile(release)) {
+            if (Files.isRegularFile(release) && Files.isReadable(release)) {
                 Matcher version = VERSION.matcher(Files.readString(release));
                 if (version.find() && Integer.parseInt(version.group(1)) >= OLDEST) {
                     return home;

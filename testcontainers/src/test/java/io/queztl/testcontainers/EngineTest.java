@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -26,9 +27,11 @@ class EngineTest {
         Path fresh = jdk("25.0.1");
         Map<String, String> environment =
                 Map.of("JAVA_HOME", old.toString(), "JAVA_HOME_25_X64", fresh.toString());
-        assertThat(Engine.java(null, old, environment)).isEqualTo(fresh);
-        assertThat(Engine.java(null, fresh, Map.of())).isEqualTo(fresh);
-        assertThat(Engine.java(null, old, Map.of())).isNull();
-        assertThat(Engine.java(old.toString(), fresh, environment)).isNull();
+        assertThat(Engine.java(null, old, environment, List.of())).isEqualTo(fresh);
+        assertThat(Engine.java(null, fresh, Map.of(), List.of())).isEqualTo(fresh);
+        assertThat(Engine.java(null, old, Map.of(), List.of())).isNull();
+        List<Path> folders = List.of(fresh.resolve("missing"), fresh.resolve("..").normalize());
+        assertThat(Engine.java(null, old, Map.of(), folders)).isEqualTo(fresh);
+        assertThat(Engine.java(old.toString(), fresh, environment, List.of())).isNull();
     }
 }

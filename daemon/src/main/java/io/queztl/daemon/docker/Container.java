@@ -1,10 +1,13 @@
 package io.queztl.daemon.docker;
 
+import io.queztl.server.CommandException;
 import io.queztl.server.control.Json;
 import io.queztl.server.detached.StoredVm;
 import io.queztl.server.vm.Guest;
+import io.queztl.server.vm.VmConnections;
 import io.queztl.server.vm.VmSpec;
 import io.queztl.server.vm.VmSpecJson;
+import io.queztl.vmm.config.Membership;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -79,6 +82,24 @@ record Container(StoredVm vm, Fields about) {
 
     Fields host() throws DockerException {
         return about.object("HostConfig");
+    }
+
+    /** "bridge" or "none"; null if it was made for a network with a name. */
+    @Nullable String builtInNetwork() throws DockerException {
+        return switch (host().text("NetworkMode")) {
+            case "", "default", "bridge" -> "bridge";
+            case "none" -> "none";
+            default -> null;
+        };
+    }
+
+    /** The networks with names that it is in now, or will be at its next start. */
+    List<Membership> networks() {
+        try {
+            return VmConnections.networks(VmSpecJson.read(vm.description()));
+        } catch (CommandException e) {
+            return List.of(); // it is being deleted, which no list is to fail for
+        }
     }
 
     /** Whether its streams are one, as they are. */

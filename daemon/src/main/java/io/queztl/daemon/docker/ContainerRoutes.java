@@ -16,6 +16,7 @@ import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.regex.Pattern;
 import java.util.regex.PatternSyntaxException;
 import org.jspecify.annotations.Nullable;
@@ -112,8 +113,11 @@ final class ContainerRoutes {
         }
         int status = Views.status(container.vm().run());
         boolean ended = !container.vm().running() && container.vm().run() != null;
-        String mode = container.host().text("NetworkMode");
-        String network = mode.matches("|default") ? "bridge" : mode;
+        List<String> networks = new ArrayList<>();
+        if (!filters.values("network").isEmpty()) {
+            container.networks().forEach(each -> networks.add(each.network()));
+            Optional.ofNullable(container.builtInNetwork()).ifPresent(networks::add);
+        }
         return filters.any("id", container.id()::startsWith)
                 && filters.any("name", word -> named(name, word))
                 && filters.any(
@@ -128,7 +132,11 @@ final class ContainerRoutes {
                 && filters.any("exited", word -> ended && word.equals(String.valueOf(status)))
                 && filters.any(
                         "network",
-                        word -> word.equals(network) || word.equals(NetworkRoutes.id(network)))
+                        word ->
+                                networks.contains(word)
+                                        || networks.stream()
+                                                .map(NetworkRoutes::id)
+                                                .anyMatch(word::equals))
                 && filters.labels(container.labels());
     }
 

@@ -5,6 +5,7 @@ import io.queztl.server.guest.VolumeStore;
 import io.queztl.server.network.Network;
 import io.queztl.server.network.NetworkStore;
 import io.queztl.server.vm.Vms;
+import io.queztl.vmm.config.Membership;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
@@ -144,26 +145,19 @@ final class Views {
      */
     private static Map<String, Object> networks(Container container, boolean addresses)
             throws DockerException {
-        String mode = mode(container);
-        Network first = mode.matches("default|bridge|none") ? null : find(mode);
-        if (first == null) {
-            String name = mode.equals("default") ? "bridge" : mode;
-            return Map.of(name, endpoint(NetworkRoutes.id(name), "", null));
-        }
         Map<String, Object> all = new LinkedHashMap<>();
-        List<String> names = new ArrayList<>(List.of(mode));
-        Fields asked = container.about().object("NetworkingConfig").object("EndpointsConfig");
-        names.addAll(asked.members().keySet());
-        for (String name : names) {
-            Network network = find(name);
-            if (network != null && !all.containsKey(network.name())) {
-                all.put(
-                        network.name(),
-                        endpoint(
-                                network.id(),
-                                addresses ? NetworkRoutes.address(network, container) : "",
-                                network));
-            }
+        String builtIn = container.builtInNetwork();
+        if (builtIn != null) {
+            all.put(builtIn, endpoint(NetworkRoutes.id(builtIn), "", null));
+        }
+        for (Membership each : container.networks()) {
+            Network network = find(each.network());
+            String address =
+                    addresses && network != null ? NetworkRoutes.address(network, container) : "";
+            Map<String, @Nullable Object> endpoint =
+                    endpoint(NetworkRoutes.id(each.network()), address, network);
+            endpoint.put("Aliases", each.aliases());
+            all.put(each.network(), endpoint);
         }
         return all;
     }

@@ -24,7 +24,8 @@ public final class PrivateListener implements Closeable {
     /** The longest path of a Unix socket, in bytes ({@code unix(7)}). */
     public static final int MAX_PATH = 107;
 
-    private static final int BACKLOG = 16;
+    /** Clients that connect without waiting, as Docker's do, are refused where this is full. */
+    private static final int BACKLOG = 4096;
 
     private final Path path;
     private final ServerSocketChannel channel;

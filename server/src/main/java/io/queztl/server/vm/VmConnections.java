@@ -94,7 +94,7 @@ public final class VmConnections {
     }
 
     /** Those that a VM is to be in. */
-    static List<Membership> networks(VmSpec spec) {
+    public static List<Membership> networks(VmSpec spec) {
         return spec.devices().stream().flatMap(device -> networks(device).stream()).toList();
     }
 
