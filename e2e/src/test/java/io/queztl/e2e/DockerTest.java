@@ -251,10 +251,8 @@ class DockerTest extends OwnFoldersFixture {
             TimeUnit.MILLISECONDS.sleep(100);
         }
         done("exec", "b", "ping", "-c", "1", "a");
-        String[] linked = {
-            "--rm", "--network", "lab", "--link", "a:db", image, "ping", "-c1", "db"
-        };
-        done(Stream.concat(Stream.of("run"), Stream.of(linked)).toArray(String[]::new));
+        // The image has no ping: only programs of exec find the guest's tools.
+        done("run", "--rm", "--net=lab", "--link=a:db", image, "/bin/busybox", "ping", "-c1", "db");
         assertThat(docker("", "exec", "b", "ping", "-c", "1", "db").status()).isOne();
         assertThat(docker("", "rename", "a", "b").status()).isOne();
         done("rename", "a", "c");
