@@ -12,6 +12,9 @@ public final class Part {
     /** {@link #carry} if no way to it has told. */
     static final int NOT_TOLD = -2;
 
+    private static final int[] NOWHERE = {};
+    private static final boolean[] NONE = {};
+
     /** Distance of its first byte from the start of the region's first page, in bytes. */
     final int distance;
 
@@ -21,17 +24,20 @@ public final class Part {
     /** Length in bytes. */
     final int bytes;
 
+    private final int target;
+    private final boolean fallsThrough;
+
     /** Index of its first instruction in the region. */
     int first;
 
     /** Distances that a jump to a computed address at its end is likely to go to. */
-    int[] targets = {};
+    int[] targets = NOWHERE;
 
     /** For each instruction whether the flags after it can be seen. */
-    boolean[] flagsSeen = {};
+    boolean[] flagsSeen = NONE;
 
     /** For each instruction whether it takes a condition from what set the flags. */
-    boolean[] direct = {};
+    boolean[] direct = NONE;
 
     /** Whether the flags on entry can be seen. */
     boolean flagsSeenOnEntry;
@@ -64,6 +70,10 @@ public final class Part {
         this.distance = distance;
         this.insns = insns;
         this.bytes = bytes;
+        Insn last = last();
+        long to = next() + last.immediate;
+        target = Control.direct(last) && (int) to == to ? (int) to : UNKNOWN;
+        fallsThrough = Control.fallsThrough(last);
     }
 
     /** True if a block ends with a jump to an address that it computes. */
@@ -118,12 +128,7 @@ public final class Part {
 
     /** Distance of the target of the direct branch or call that ends it, or {@link #UNKNOWN}. */
     public int target() {
-        Insn i = last();
-        if (!Control.direct(i)) {
-            return UNKNOWN;
-        }
-        long t = next() + i.immediate;
-        return (int) t == t ? (int) t : UNKNOWN;
+        return target;
     }
 
     /** True if it ends with a jump inside the code, not a call. */
@@ -138,6 +143,6 @@ public final class Part {
 
     /** True if execution may go on behind it. */
     public boolean fallsThrough() {
-        return Control.fallsThrough(last());
+        return fallsThrough;
     }
 }

@@ -16,7 +16,7 @@ public final class Decoder {
     /** The instruction is longer than 15 bytes: #GP(0). */
     public static final int TOO_LONG = -2;
 
-    private static final Row INVALID_ROW = Row.parse("0F 0B | UD | | insn | Operands.ud | end");
+    private static final Row INVALID_ROW = Row.parse(0, "0F 0B | UD | | insn | Operands.ud | end");
 
     private static final int MAX_LENGTH = 15;
 
@@ -278,9 +278,9 @@ public final class Decoder {
         i.modrm = (short) m;
         i.reg = (byte) (m >> 3 & 7 | (i.rex & 4) << 1);
         // MOV to and from control and debug registers takes any mod for 3.
-        int mod = i.row.registerOnly ? 3 : m >> 6;
+        int mod = i.row.registersOnly ? 3 : m >> 6;
         int rm = m & 7;
-        if (mod == 3 || i.row.registersOnly) {
+        if (mod == 3) {
             i.rm = (byte) (rm | (i.rex & 1) << 3);
             if (segment >= 0) {
                 i.segment = (byte) segment;

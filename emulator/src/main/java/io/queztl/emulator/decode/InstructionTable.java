@@ -43,7 +43,7 @@ public final class InstructionTable {
         String line;
         while ((line = reader.readLine()) != null) {
             if (!line.isBlank() && !line.startsWith("#")) {
-                Row row = Row.parse(line);
+                Row row = Row.parse(rows.size() + 1, line);
                 rows.add(row);
                 Row[][] space = row.vex ? vex : legacy;
                 int count = row.plusR ? 8 : 1;

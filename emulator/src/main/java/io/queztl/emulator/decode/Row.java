@@ -3,11 +3,11 @@ package io.queztl.emulator.decode;
 import io.queztl.emulator.ops.AvxLanes;
 import io.queztl.emulator.ops.Semantics;
 import io.queztl.machine.cpu.Feature;
-import java.util.Arrays;
 import java.util.EnumSet;
 import java.util.List;
 import java.util.Locale;
 import java.util.Set;
+import java.util.StringTokenizer;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -52,6 +52,9 @@ public final class Row {
             this.shape = shape;
         }
     }
+
+    /** Its place in the table, from 1; 0 for the row of what is no instruction. */
+    public final int number;
 
     /** The row as written, for listings. */
     public final String text;
@@ -146,9 +149,6 @@ public final class Row {
     /** Of kind {@link Kind#INSN}, with an operand that can only be memory. */
     public final boolean memoryOnly;
 
-    /** ModRM.mod is ignored: the operand is a register always. */
-    public final boolean registerOnly;
-
     /** ModRM.mod is ignored, r/m is a register: moves to and from control and debug registers. */
     public final boolean registersOnly;
 
@@ -157,7 +157,8 @@ public final class Row {
     /** Executors by form, filled by the interpreter. */
     public final Semantics.@Nullable Exec[] executors = new Semantics.Exec[16];
 
-    private Row(String line) {
+    private Row(int number, String line) {
+        this.number = number;
         text = line;
         String[] columns = line.split("\\|", -1);
         if (columns.length < 5) {
@@ -165,14 +166,17 @@ public final class Row {
         }
         encoding = columns[0].strip();
         mnemonic = columns[1].strip();
-        String operandText = columns[2].strip();
-        operands =
-                operandText.isEmpty()
-                        ? List.of()
-                        : Arrays.stream(operandText.split("\\s+")).map(Operand::parse).toList();
-        operandArray = operands.toArray(new Operand[0]);
+        String[] operandWords = words(columns[2]);
+        operandArray = new Operand[operandWords.length];
+        boolean modrm = false;
+        for (int n = 0; n < operandArray.length; n++) {
+            operandArray[n] = Operand.parse(operandWords[n]);
+            modrm |= operandArray[n].needsModrm();
+        }
+        operands = List.of(operandArray);
         kind = Kind.valueOf(columns[3].strip().toUpperCase(Locale.ROOT));
-        semantics = columns[4].strip();
+        // The decoder compares it with constants, for each instruction.
+        semantics = columns[4].strip().intern();
         boolean lock = false;
         boolean end = false;
         boolean no64 = false;
@@ -182,9 +186,8 @@ public final class Row {
         boolean vsib = false;
         EnumSet<Feature> features = EnumSet.noneOf(Feature.class);
         if (columns.length > 5) {
-            for (String a : columns[5].strip().split("\\s+")) {
+            for (String a : words(columns[5])) {
                 switch (a) {
-                    case "" -> {}
                     case "lock" -> lock = true;
                     case "end" -> end = true;
                     case "no64" -> no64 = true;
@@ -216,8 +219,7 @@ public final class Row {
         boolean vex = false;
         int vexL = -1;
         boolean lig = false;
-        boolean modrm = false;
-        for (String t : encoding.split("\\s+")) {
+        for (String t : words(encoding)) {
             if (t.startsWith("VEX.")) {
                 vex = true;
                 prefix = Prefix.NONE;
@@ -306,30 +308,37 @@ public final class Row {
         this.vex = vex;
         this.vexL = vexL;
         this.vexLig = lig;
-        this.hasVvvv =
-                operands.stream()
-                        .anyMatch(o ->
-                                o.kind() == Operand.Kind.VVVV || o.kind() == Operand.Kind.VEC_VVVV);
-        this.registersOnly =
-                operands.stream()
-                        .anyMatch(o ->
-                                o.kind() == Operand.Kind.CONTROL || o.kind() == Operand.Kind.DEBUG);
-        this.registerOnly =
-                operands.stream()
-                        .anyMatch(o ->
-                                o.kind() == Operand.Kind.CONTROL || o.kind() == Operand.Kind.DEBUG);
-        this.memoryOnly =
-                kind == Kind.INSN
-                        && operands.stream().anyMatch(o -> o.kind() == Operand.Kind.MEMORY);
+        this.hasVvvv = has(Operand.Kind.VVVV) || has(Operand.Kind.VEC_VVVV);
+        this.registersOnly = has(Operand.Kind.CONTROL) || has(Operand.Kind.DEBUG);
+        this.memoryOnly = kind == Kind.INSN && has(Operand.Kind.MEMORY);
         int group = opcode >> 4;
         boolean conditional = map == 0 ? group == 7 : map == 1 && (group == 4 || group >> 1 == 4);
         this.condition = conditional && !vex ? opcode & 15 : -1;
-        this.hasModrm = modrm || operands.stream().anyMatch(Operand::needsModrm);
+        this.hasModrm = modrm;
     }
 
-    static Row parse(String line) {
+    /** Without a regular expression, which would be most of the time that the table takes. */
+    private static String[] words(String text) {
+        StringTokenizer tokens = new StringTokenizer(text);
+        String[] words = new String[tokens.countTokens()];
+        for (int n = 0; n < words.length; n++) {
+            words[n] = tokens.nextToken();
+        }
+        return words;
+    }
+
+    private boolean has(Operand.Kind wanted) {
+        for (Operand o : operandArray) {
+            if (o.kind() == wanted) {
+                return true;
+            }
+        }
+        return false;
+    }
+
+    static Row parse(int number, String line) {
         try {
-            return new Row(line);
+            return new Row(number, line);
         } catch (IllegalArgumentException e) {
             throw new IllegalArgumentException("instruction table row: " + line, e);
         }

@@ -6,9 +6,7 @@ import io.queztl.emulator.bytecode.Translated;
 import io.queztl.emulator.decode.Insn;
 import io.queztl.emulator.instrumentation.InvalidationReason;
 import io.queztl.emulator.instrumentation.Sight;
-import java.util.ArrayList;
 import java.util.Arrays;
-import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -32,6 +30,7 @@ final class Block {
     private static final int MAX_TARGETS = 64;
 
     private static final int[] NOWHERE = {};
+    private static final Translated[] UNUSED = {};
 
     /** Physical address of the first byte, times 4, plus the code size (0: 2, 1: 4, 2: 8). */
     final long key;
@@ -64,7 +63,7 @@ final class Block {
     @Nullable HostEntry host;
 
     /** All translated code that this block is part of. */
-    private final List<Translated> users = new ArrayList<>(1);
+    private Translated[] users = UNUSED; // guarded by this
 
     /** It ends with a jump to an address that it computes. */
     final boolean indirect;
@@ -128,11 +127,13 @@ final class Block {
     /** Returns true if translated code was invalidated with it. */
     boolean invalidate(Sight sight, InvalidationReason reason) {
         boolean used;
-        synchronized (users) {
+        synchronized (this) {
             valid = false;
-            used = !users.isEmpty();
-            users.forEach(r -> r.invalidate(sight, reason));
-            users.clear();
+            used = users.length != 0;
+            for (Translated r : users) {
+                r.invalidate(sight, reason);
+            }
+            users = UNUSED;
         }
         entry = null;
         host = null;
@@ -142,9 +143,8 @@ final class Block {
 
     /** Invalidates the block if it is part of no translated code; true if it is not valid now. */
     boolean dropIfCold() {
-        synchronized (users) {
-            users.removeIf(u -> !u.valid());
-            if (!users.isEmpty()) {
+        synchronized (this) {
+            if (keepValidUsers(0) != 0) {
                 return false;
             }
             valid = false;
@@ -177,14 +177,26 @@ final class Block {
     }
 
     /** Has a region invalidated with this block; false if that happened before. */
-    boolean use(Translated r) {
-        synchronized (users) {
-            if (valid) {
-                users.removeIf(u -> !u.valid());
-                users.add(r);
-            }
-            return valid;
+    synchronized boolean use(Translated r) {
+        if (valid) {
+            int count = keepValidUsers(1);
+            users[count] = r;
         }
+        return valid;
+    }
+
+    /** Returns how many they are; behind them is room for {@code more}. */
+    private int keepValidUsers(int more) {
+        int count = 0;
+        for (Translated u : users) {
+            if (u.valid()) {
+                users[count++] = u;
+            }
+        }
+        if (users.length != count + more) {
+            users = Arrays.copyOf(users, count + more);
+        }
+        return count;
     }
 
     /** The code size in the form that keys hold. */

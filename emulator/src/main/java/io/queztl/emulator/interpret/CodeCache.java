@@ -9,11 +9,7 @@ import io.queztl.emulator.machinecode.HostCode;
 import io.queztl.machine.memory.GuestMemory;
 import io.queztl.machine.memory.SecondStage;
 import java.lang.foreign.MemorySegment;
-import java.util.ArrayList;
 import java.util.Arrays;
-import java.util.HashMap;
-import java.util.List;
-import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.jspecify.annotations.Nullable;
 
@@ -27,80 +23,32 @@ import org.jspecify.annotations.Nullable;
  * page and the adding of the block shows in the page's generation; such a block runs once, as on a
  * CPU that had fetched it before the write, and is not kept.
  *
- * <p>Lock order: this (for trimming), a page. Nothing else is locked with a page's lock held.
+ * <p>Lock order: this (for trimming), a page, then a block or the table of pages.
  */
 public final class CodeCache {
-    private static final int MAX_INSTRUCTIONS = 64;
-
     /** Instructions kept at most, in all pages; one takes some 100 bytes of heap. */
     private static final int MAX_KEPT = 1 << 21;
 
     /** Pages with blocks at most, so that a guest that jumps everywhere costs no more either. */
     private static final int MAX_PAGES = 1 << 17;
 
-    private final class Page {
-        /** Blocks that start here, by key. */
-        final HashMap<Long, Block> blocks = new HashMap<>();
+    /** What one vCPU decodes with. */
+    static final class Workspace {
+        private static final int MAX_INSTRUCTIONS = 64;
 
-        /** Blocks that start in another page and end here. */
-        final List<Block> tails = new ArrayList<>();
+        private final Decoder decoder;
+        private final Insn[] insns = new Insn[MAX_INSTRUCTIONS];
 
-        /** Changes when the page is written. */
-        long generation;
+        /** As many as a block can have, and an instruction's from the next page. */
+        private final byte[] bytes = new byte[15 * MAX_INSTRUCTIONS + 16];
 
-        /** A bit for each byte that may be part of a block; others can be written at no cost. */
-        final long[] code = new long[SecondStage.PAGE_SIZE / Long.SIZE];
-
-        /** True if no block has a byte of the range, which lies in the page. */
-        boolean isFree(long start, long bytes) {
-            int first = (int) start & SecondStage.PAGE_SIZE - 1;
-            int last = (int) Math.min(first + bytes, SecondStage.PAGE_SIZE) - 1;
-            for (int word = first >> 6; word <= last >> 6; word++) {
-                if ((code[word] & mask(word, first, last)) != 0) {
-                    return false;
-                }
-            }
-            return true;
+        Workspace(Decoder decoder) {
+            this.decoder = decoder;
         }
-
-        void mark(int first, int last) {
-            for (int word = first >> 6; word <= last >> 6; word++) {
-                code[word] |= mask(word, first, last);
-            }
-        }
-
-        /** The bits of a word that stand for bytes from first to last. */
-        private static long mask(int word, int first, int last) {
-            long from = word == first >> 6 ? -1L << (first & 63) : -1L;
-            long to = word == last >> 6 ? -1L >>> 63 - (last & 63) : -1L;
-            return from & to;
-        }
-
-        /** Marks the bytes of a block that starts here. */
-        void markHead(Block b) {
-            int first = (int) b.physical() & SecondStage.PAGE_SIZE - 1;
-            mark(first, Math.min(first + b.bytes, SecondStage.PAGE_SIZE) - 1);
-        }
-
-        /** Marks the bytes of a block that ends here. */
-        void markTail(Block b) {
-            int first = (int) b.physical() & SecondStage.PAGE_SIZE - 1;
-            mark(0, first + b.bytes - SecondStage.PAGE_SIZE - 1);
-        }
-
-        /** After blocks went: marks what is left. */
-        void markAgain() {
-            Arrays.fill(code, 0);
-            blocks.values().forEach(this::markHead);
-            tails.forEach(this::markTail);
-        }
-
-        /** No longer in {@link #pages}. */
-        boolean dropped;
     }
 
     private final Shared shared;
-    private final ConcurrentHashMap<Long, Page> pages = new ConcurrentHashMap<>();
+    private final CodePages pages = new CodePages();
     private final AtomicInteger kept = new AtomicInteger();
 
     /** How often translated code was invalidated. */
@@ -153,22 +101,21 @@ public final class CodeCache {
      * @return true if translated code was among them; vCPUs that run it are asked to leave
      */
     public boolean written(long physical, long bytes) {
-        Page page = pages.get(physical >>> 12);
+        CodePage page = pages.find(physical);
         if (page == null) {
             return false;
         }
         int before = translated.get();
         synchronized (page) {
             page.generation++;
-            boolean empty = page.blocks.isEmpty() && page.tails.isEmpty();
-            if (!empty && page.isFree(physical, bytes)) {
+            if (!page.isEmpty() && page.isFree(physical, bytes)) {
                 return false;
             }
             long end = physical + bytes;
-            page.blocks.values().removeIf(b -> forget(b, dropIfWritten(b, physical, end)));
+            page.removeIf(b -> forget(b, dropIfWritten(b, physical, end)));
             page.tails.removeIf(b -> dropIfWritten(b, physical, end));
             page.markAgain();
-            if (page.blocks.isEmpty() && page.tails.isEmpty()) {
+            if (page.isEmpty()) {
                 shared.memory.secondStage().clear(physical, SecondStage.CODE);
             }
         }
@@ -211,12 +158,12 @@ public final class CodeCache {
 
     /** Finds a block, or null. */
     @Nullable Block find(long key) {
-        Page page = pages.get(key >>> 14);
+        CodePage page = pages.find(key >>> 2);
         if (page == null) {
             return null;
         }
         synchronized (page) {
-            Block b = page.blocks.get(key);
+            Block b = page.find(key);
             return b != null && b.valid ? b : null;
         }
     }
@@ -227,11 +174,13 @@ public final class CodeCache {
      * @param physical where its first byte is
      * @param limit most instructions to take; with 1 the block is not cached
      */
-    Block decode(Cpu c, Decoder decoder, byte[] buffer, long linear, long physical, int limit) {
+    Block decode(Cpu c, Workspace workspace, long linear, long physical, int limit) {
+        Decoder decoder = workspace.decoder;
+        byte[] buffer = workspace.bytes;
         int codeSize = c.codeSize;
         boolean keep = limit > 1 && shared.memory.secondStage().ramPage(physical) >= 0;
-        Page page = null;
-        Page second = null;
+        CodePage page = null;
+        CodePage second = null;
         long generation = 0;
         long secondGeneration = 0;
         if (keep) {
@@ -242,12 +191,13 @@ public final class CodeCache {
         int first = SecondStage.PAGE_SIZE - ((int) physical & 0xfff);
         int available = Math.min(first, buffer.length - 16);
         read(physical, buffer, 0, available);
-        ArrayList<Insn> list = new ArrayList<>();
+        Insn[] list = workspace.insns;
+        int count = 0;
         int at = 0;
         long secondPage = -1;
-        while (list.size() < Math.min(limit, MAX_INSTRUCTIONS)) {
+        while (count < Math.min(limit, list.length)) {
             Insn i = decoder.decode(buffer, at, available, codeSize);
-            if (i == null && !list.isEmpty()) {
+            if (i == null && count != 0) {
                 break;
             }
             if (i == null && decoder.status() == Decoder.TRUNCATED) {
@@ -272,14 +222,14 @@ public final class CodeCache {
                 i.displacement += i.end;
             }
             Executors.bind(i);
-            list.add(i);
+            list[count++] = i;
             at = i.end;
             if (i.row.end || at >= first) {
                 break;
             }
         }
         long key = physical << 2 | Block.sizeCode(codeSize);
-        Block b = new Block(key, list.toArray(new Insn[0]), at, secondPage);
+        Block b = new Block(key, Arrays.copyOf(list, count), at, secondPage);
         if (!keep || page == null || !add(b, page, generation, second, secondGeneration)) {
             b.valid = false; // run once
         } else {
@@ -321,14 +271,14 @@ public final class CodeCache {
         }
     }
 
-    private Page page(long physical) {
+    private CodePage page(long physical) {
         if (kept.get() > MAX_KEPT || pages.size() > MAX_PAGES) {
             trim();
         }
-        return pages.computeIfAbsent(physical >>> 12, k -> new Page());
+        return pages.obtain(physical);
     }
 
-    private static long generation(Page page) {
+    private static long generation(CodePage page) {
         synchronized (page) {
             return page.generation;
         }
@@ -342,18 +292,17 @@ public final class CodeCache {
 
     /** Drops everything. */
     synchronized void dropAll() {
-        pages.forEach((number, page) -> {
+        for (CodePage page : pages.all()) {
             synchronized (page) {
                 page.dropped = true;
-                page.blocks.values().forEach(b -> forget(b, true));
-                page.blocks.values().forEach(b -> invalidate(b, InvalidationReason.TRIMMED));
+                page.forEach(b -> invalidate(b, InvalidationReason.TRIMMED));
+                page.removeIf(b -> forget(b, true));
                 page.tails.forEach(b -> invalidate(b, InvalidationReason.TRIMMED));
-                page.blocks.clear();
                 page.tails.clear();
-                shared.memory.secondStage().clear(number << 12, SecondStage.CODE);
-                pages.remove(number, page);
+                shared.memory.secondStage().clear(page.physical, SecondStage.CODE);
+                pages.remove(page);
             }
-        });
+        }
     }
 
     /**
@@ -361,17 +310,17 @@ public final class CodeCache {
      * and whoever comes by one later decodes it again. Any thread may call.
      */
     public void dropCold() {
-        for (Page page : pages.values()) {
+        for (CodePage page : pages.all()) {
             synchronized (page) {
-                page.blocks.values().removeIf(b -> forget(b, b.dropIfCold()));
+                page.removeIf(b -> forget(b, b.dropIfCold()));
                 page.tails.removeIf(b -> !b.valid);
                 page.markAgain();
             }
         }
-        for (Page page : pages.values()) {
+        for (CodePage page : pages.all()) {
             synchronized (page) {
                 page.tails.removeIf(b -> !b.valid);
-                page.blocks.values().forEach(Block::forgetDead);
+                page.forEach(Block::forgetDead);
             }
         }
     }
@@ -382,7 +331,11 @@ public final class CodeCache {
      * @return false if one of its pages was written since its generation was asked for
      */
     private boolean add(
-            Block b, Page page, long generation, @Nullable Page second, long secondGeneration) {
+            Block b,
+            CodePage page,
+            long generation,
+            @Nullable CodePage second,
+            long secondGeneration) {
         // The tail first: once it is there, a write to either page finds the block.
         if (second != null) {
             synchronized (second) {
@@ -398,8 +351,7 @@ public final class CodeCache {
             if (page.dropped || page.generation != generation || !b.valid) {
                 return false;
             }
-            Block old = page.blocks.put(b.key, b);
-            page.markHead(b);
+            Block old = page.put(b);
             if (old != null && forget(old, true)) {
                 invalidate(old, InvalidationReason.REPLACED);
             }

@@ -2,7 +2,6 @@ package io.queztl.emulator.interpret;
 
 import io.queztl.emulator.decode.Insn;
 import io.queztl.emulator.decode.Operand;
-import java.util.List;
 
 /**
  * The forms of instructions that {@link BlockLoop} knows: moves, arithmetic and branches of 64-bit
@@ -115,26 +114,6 @@ final class Forms {
     /** In place of the instructions of an invalidated block. */
     static final int STOP = 127;
 
-    /** Conditional jumps by condition code. */
-    private static final List<String> JUMPS =
-            List.of(
-                    "Branch.jo",
-                    "Branch.jno",
-                    "Branch.jb",
-                    "Branch.jae",
-                    "Branch.je",
-                    "Branch.jne",
-                    "Branch.jbe",
-                    "Branch.ja",
-                    "Branch.js",
-                    "Branch.jns",
-                    "Branch.jp",
-                    "Branch.jnp",
-                    "Branch.jl",
-                    "Branch.jge",
-                    "Branch.jle",
-                    "Branch.jg");
-
     private static final int PARITY = 5;
 
     private static final int REGISTER = 0;
@@ -150,7 +129,7 @@ final class Forms {
         if (i.lock || i.mem && (!i.mode64 || i.addressSize != 8) || !Words.fits(i)) {
             return GENERAL;
         }
-        return switch (i.row.operands.size()) {
+        return switch (i.row.operandArray.length) {
             case 0 -> i.row.semantics.equals("Branch.ret") && i.operandSize == 8 ? RET : GENERAL;
             case 1 -> one(i);
             case 2 -> two(i);
@@ -158,13 +137,8 @@ final class Forms {
         };
     }
 
-    /** The condition code of a conditional jump, or -1. */
-    static int condition(Insn i) {
-        return JUMPS.indexOf(i.row.semantics);
-    }
-
     private static int one(Insn i) {
-        if (i.row.semantics.startsWith("Branch.")) {
+        if (i.row.end) {
             return i.operandSize == 8 ? branch(i) : GENERAL;
         }
         return switch (i.row.semantics) {
@@ -182,15 +156,15 @@ final class Forms {
             case "Branch.jmp" -> JMP;
             case "Branch.jmpIndirect" -> JMP_INDIRECT;
             default -> {
-                int condition = condition(i);
+                int condition = i.row.condition;
                 yield condition >= 0 && condition >> 1 != PARITY ? JCC : GENERAL;
             }
         };
     }
 
     private static int two(Insn i) {
-        Operand.Kind first = i.row.operands.get(0).kind();
-        Operand.Kind second = i.row.operands.get(1).kind();
+        Operand.Kind first = i.row.operandArray[0].kind();
+        Operand.Kind second = i.row.operandArray[1].kind();
         boolean immediate = second == Operand.Kind.IMMEDIATE;
         boolean toMemory = i.mem && first == Operand.Kind.RM;
         boolean fromMemory = i.mem && second == Operand.Kind.RM;

@@ -10,9 +10,8 @@ import io.queztl.emulator.machinecode.HostCode;
 import io.queztl.emulator.machinecode.HostRegion;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
-import java.util.LinkedHashMap;
+import java.util.BitSet;
 import java.util.List;
-import java.util.Map;
 import java.util.concurrent.locks.ReentrantLock;
 import org.jspecify.annotations.Nullable;
 
@@ -40,6 +39,13 @@ final class HotMachineCode {
 
     /** Nobody waits for it: a vCPU that does could not stand still for another. */
     private final ReentrantLock lock = new ReentrantLock();
+
+    // The region that is being made, guarded by that lock: its blocks, the same as parts, where in
+    // the page they begin, and where they lead.
+    private final List<Block> blocks = new ArrayList<>();
+    private final List<Part> parts = new ArrayList<>();
+    private final BitSet taken = new BitSet(PAGE);
+    private final ArrayDeque<Integer> open = new ArrayDeque<>();
 
     HotMachineCode(CodeCache codeCache, Shared shared, HostCode code) {
         this.codeCache = codeCache;
@@ -83,10 +89,7 @@ final class HotMachineCode {
     }
 
     private void translate(Block hot, long linear) {
-        Map<Integer, Block> blocks = gather(hot);
-        List<Part> parts = new ArrayList<>();
-        blocks.forEach((distance, b) -> parts.add(new Part(distance, b.decoded, b.bytes)));
-        int size = parts.stream().mapToInt(p -> p.insns().length).sum();
+        int size = gather(hot);
         Translation sight = shared.sight.translation(linear, hot.physical(), size);
         long page = linear - parts.getFirst().distance();
         HostRegion region =
@@ -97,46 +100,64 @@ final class HotMachineCode {
                         hot.physical() & -PAGE,
                         shared.sight.dump());
         sight.written(region.bytes());
-        for (Block b : blocks.values()) {
+        for (Block b : blocks) {
             if (!b.use(region)) {
                 region.invalidate(shared.sight, InvalidationReason.WRITTEN);
                 sight.end(Translation.Outcome.OVERTAKEN);
                 return;
             }
         }
-        blocks.forEach((distance, b) -> {
+        for (int part = 0; part < blocks.size(); part++) {
+            Block b = blocks.get(part);
             if (call(b) != 0) {
-                return; // the host's CPU expects returns at the entry that it has
+                continue; // the host's CPU expects returns at the entry that it has
             }
             HostEntry before = b.host;
-            HostEntry now = new HostEntry(region, region.part(distance));
-            b.host = now;
+            b.host = new HostEntry(region, part);
             if (before != null) {
-                code.replace(before.region(), before.part(), region, now.part());
+                code.replace(before.region(), before.part(), region, part);
             }
-        });
+        }
         sight.end(Translation.Outcome.PUBLISHED);
     }
 
-    /** The hot block and those it leads to in the same page, by distance from that. */
-    private Map<Integer, Block> gather(Block hot) {
-        Map<Integer, Block> blocks = new LinkedHashMap<>();
+    /**
+     * Takes the hot block and those it leads to in the same page.
+     *
+     * @return how many instructions that are
+     */
+    private int gather(Block hot) {
+        blocks.clear();
+        parts.clear();
+        taken.clear();
+        open.clear();
         int first = (int) hot.physical() & PAGE - 1;
-        blocks.put(first, hot);
         if (hot.secondPage >= 0) {
             // Whoever comes here has looked where the second page lies.
-            return blocks;
+            return take(hot, first).size();
         }
-        ArrayDeque<Integer> open = new ArrayDeque<>();
-        int count = follow(hot, first, blocks, open);
+        int count = follow(hot, first);
         while (!open.isEmpty() && count < MAX_SIZE) {
             int d = open.remove();
-            Block b = blocks.containsKey(d) ? null : neighbour(hot, d);
+            Block b = isFree(d) ? neighbour(hot, d) : null;
             if (b != null) {
-                count += follow(b, d, blocks, open);
+                count += follow(b, d);
             }
         }
-        return blocks;
+        return count;
+    }
+
+    private Part take(Block b, int distance) {
+        Part p = new Part(distance, b.decoded, b.bytes);
+        blocks.add(b);
+        parts.add(p);
+        taken.set(distance);
+        return p;
+    }
+
+    /** Whether a distance is in the page, and no block that begins there is taken. */
+    private boolean isFree(int distance) {
+        return distance >= 0 && distance < PAGE && !taken.get(distance);
     }
 
     /**
@@ -145,27 +166,25 @@ final class HotMachineCode {
      *
      * @return how many instructions that are
      */
-    private int follow(
-            Block first, int distance, Map<Integer, Block> blocks, ArrayDeque<Integer> open) {
+    private int follow(Block first, int distance) {
         int count = 0;
         Block b = first;
         int d = distance;
         while (true) {
-            blocks.put(d, b);
-            count += b.decoded.length;
-            Part p = new Part(d, b.decoded, b.bytes);
+            Part p = take(b, d);
+            count += p.size();
             d = p.next();
             if (!p.calls() || p.target() == d) {
-                if (p.fallsThrough()) {
+                if (p.fallsThrough() && isFree(d)) {
                     open.add(d);
                 }
-                if (p.jumps() && p.target() != Part.UNKNOWN) {
+                if (p.jumps() && isFree(p.target())) {
                     open.add(p.target());
                 }
                 return count;
             }
-            b = neighbour(b, d);
-            if (b == null || call(b) != 0 || blocks.containsKey(d) || count > MAX_SIZE) {
+            b = isFree(d) ? neighbour(b, d) : null;
+            if (b == null || call(b) != 0 || count > MAX_SIZE) {
                 return count;
             }
         }

@@ -40,12 +40,11 @@ public final class Interpreter {
     private static final VcpuExit DEBUG = new VcpuExit.Debug();
 
     private final Cpu c;
-    private Decoder decoder;
+    private CodeCache.Workspace workspace;
     private final CodeCache codeCache;
     private final @Nullable Block[] cache = new Block[CACHE];
     private final int threshold;
     private int patience = PATIENCE;
-    private final byte[] buffer = new byte[4096 + 16];
 
     /** Breakpoints of the debugger. */
     private volatile long[] breakpoints = new long[0];
@@ -68,7 +67,7 @@ public final class Interpreter {
     /** Makes the interpreter of a vCPU. */
     public Interpreter(Cpu c) {
         this.c = c;
-        this.decoder = new Decoder(c.cpuid.features());
+        this.workspace = new CodeCache.Workspace(new Decoder(c.cpuid.features()));
         this.codeCache = c.shared.codeCache;
         HotMachineCode host = codeCache.hotMachineCode;
         HostCode code = c.shared.hostCode;
@@ -122,7 +121,7 @@ public final class Interpreter {
 
     /** After the CPU has got other features, while no vCPU runs: decodes all code anew. */
     public void decodeAnew() {
-        decoder = new Decoder(c.cpuid.features());
+        workspace = new CodeCache.Workspace(new Decoder(c.cpuid.features()));
         codeCache.dropAll();
     }
 
@@ -214,7 +213,7 @@ public final class Interpreter {
             }
         }
         if (b == null) {
-            b = codeCache.decode(c, decoder, buffer, linear, physical, Integer.MAX_VALUE);
+            b = codeCache.decode(c, workspace, linear, physical, Integer.MAX_VALUE);
         }
         cache[x] = b;
         return b;
@@ -645,7 +644,7 @@ public final class Interpreter {
         if (!c.mode64 && Long.compareUnsigned(c.rip, c.limit[Cpu.CS] & 0xffff_ffffL) > 0) {
             throw c.gp(0);
         }
-        Block b = codeCache.decode(c, decoder, buffer, linear, c.mem.fetch(linear), 1);
+        Block b = codeCache.decode(c, workspace, linear, c.mem.fetch(linear), 1);
         run(b, c.rip);
         // No trap after an instruction that faulted or was an interrupt itself, and none for MOV
         // SS:

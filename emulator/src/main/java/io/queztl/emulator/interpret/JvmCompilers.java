@@ -18,7 +18,7 @@ public final class JvmCompilers {
     private static final long BOOT = 4_000_000;
 
     /** All instructions of some seconds, whoever runs them: there may be others to do a lot. */
-    private static final long SECONDS = 1_000_000_000;
+    private static final long SECONDS = 2_000_000_000;
 
     /** Interpreted instructions of one vCPU from which on C2 pays for the interpreter's loop. */
     private static final long MANY = 30_000_000;

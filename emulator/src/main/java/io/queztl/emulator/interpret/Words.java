@@ -25,6 +25,15 @@ final class Words {
     private static final int SF = 4;
     private static final int OF = 8;
 
+    /** By condition code. */
+    private static final long[] CONDITIONS = new long[16];
+
+    static {
+        for (int code = 0; code < CONDITIONS.length; code++) {
+            CONDITIONS[code] = conditions(code);
+        }
+    }
+
     private Words() {}
 
     /** The words of a block's instructions. */
@@ -39,7 +48,7 @@ final class Words {
 
     private static long first(Insn i) {
         if (i.form == Forms.JCC) {
-            return i.form | conditions(Forms.condition(i)) << 16;
+            return i.form | CONDITIONS[i.row.condition] << 16;
         }
         return i.form
                 | (long) i.r1 << 8

@@ -81,8 +81,9 @@ final class Assembler {
     }
 
     void int32(int value) {
-        int16(value);
-        int16(value >> 16);
+        int8(value); // which makes room for more
+        length += 3;
+        int32At(length - 4, value);
     }
 
     void int64(long value) {
@@ -91,9 +92,11 @@ final class Assembler {
     }
 
     private void int32At(int at, int value) {
-        for (int k = 0; k < 4; k++) {
-            code[at + k] = (byte) (value >> 8 * k);
-        }
+        byte[] c = code;
+        c[at] = (byte) value;
+        c[at + 1] = (byte) (value >> 8);
+        c[at + 2] = (byte) (value >> 16);
+        c[at + 3] = (byte) (value >> 24);
     }
 
     /** Fills up to a multiple of 8 with what never runs. */

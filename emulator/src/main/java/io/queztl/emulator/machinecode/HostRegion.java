@@ -102,16 +102,6 @@ public final class HostRegion implements Translated {
         return bytes;
     }
 
-    /** Number of the part that begins at a distance from the page, or -1. */
-    public int part(int bytes) {
-        for (int k = 0; k < entryDistance.length; k++) {
-            if (entryDistance[k] == bytes) {
-                return k;
-            }
-        }
-        return -1;
-    }
-
     /**
      * Address of the host's call by which all calls go that return to a part, or 0. It knows
      * nothing of the guest's code, so it serves as long as the memory does.

@@ -5,17 +5,18 @@ import io.queztl.emulator.cpu.X87;
 import io.queztl.emulator.decode.Insn;
 import io.queztl.machine.cpu.Feature;
 import java.util.ArrayList;
-import java.util.HashMap;
 import java.util.List;
-import java.util.Map;
 import java.util.Set;
 import java.util.function.IntUnaryOperator;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Turns basic blocks of one guest page into machine code. Each can be entered from outside, with
  * the flags in the frame and the RIP in rax, or in the region's page.
  */
 final class RegionWriter {
+    private static final int PAGE = 4096;
+
     private final Rule.Book rules;
 
     /** Whether whoever interrupts the code finds the flags that nothing behind it reads, too. */
@@ -29,7 +30,12 @@ final class RegionWriter {
     /** For each instruction of the region where its code begins. */
     private int[] starts = {};
 
-    private final Map<Integer, Section> sections = new HashMap<>();
+    /** The region's parts, by distance modulo a page. */
+    private final @Nullable Section[] sections = new Section[PAGE];
+
+    /** The same in their order. */
+    private final List<Section> order = new ArrayList<>();
+
     private final List<Detour> detours = new ArrayList<>();
 
     private IntUnaryOperator calls = distance -> 0;
@@ -103,18 +109,22 @@ final class RegionWriter {
      * @param owner what will hold it
      * @param number its number
      * @param position where it will be, counted as the {@link Routines} are
+     * @param parts less than a page apart
      * @param calls for a distance the position of another region's {@link HostRegion#call}, or 0
      */
     HostRegion write(
             HostCode owner, int number, int position, List<Part> parts, IntUnaryOperator calls) {
         this.calls = calls;
         d.start(number, position, parts.getFirst().insns()[0].mode64);
-        sections.clear();
+        for (Section s : order) {
+            sections[s.part.distance() & PAGE - 1] = null;
+        }
+        order.clear();
         detours.clear();
-        List<Section> order = new ArrayList<>();
         for (Part p : parts) {
-            Section s = new Section(p);
-            if (sections.putIfAbsent(p.distance(), s) == null) {
+            if (at(p.distance()) == null) {
+                Section s = new Section(p);
+                sections[p.distance() & PAGE - 1] = s;
                 order.add(s);
             }
         }
@@ -122,14 +132,17 @@ final class RegionWriter {
         int count = 0;
         int part = 0;
         int lowest = 0;
-        int highest = 2 * 4096;
+        int highest = 2 * PAGE;
         for (Section s : order) {
             s.number = part++;
             s.first = count;
             count += s.insns.length;
             s.label = a.label();
-            s.head = leadsBack(s);
-            Section next = sections.get(s.part.next());
+            Section back = s.part.target() <= s.part.distance() ? at(s.part.target()) : null;
+            if (back != null) {
+                back.head = true;
+            }
+            Section next = at(s.part.next());
             if (next != null && calls(s) && calls.applyAsInt(s.part.next()) == 0) {
                 next.call = a.label();
             }
@@ -139,7 +152,7 @@ final class RegionWriter {
                 highest = Math.max(highest, target);
             }
         }
-        findFlags(order);
+        findFlags();
         starts = new int[count];
         HostRegion region = new HostRegion(owner, number, count, order.size());
         region.lowest = lowest;
@@ -176,23 +189,15 @@ final class RegionWriter {
         return a.length();
     }
 
-    /**
-     * Whether another part, or this one, may jump back to it, so that it could be a loop's head.
-     */
-    private boolean leadsBack(Section s) {
-        for (Section from : sections.values()) {
-            Part p = from.part;
-            if (p.target() == s.part.distance() && p.distance() >= s.part.distance()) {
-                return true;
-            }
-        }
-        return false;
+    private @Nullable Section at(int distance) {
+        Section s = sections[distance & PAGE - 1];
+        return s != null && s.part.distance() == distance ? s : null;
     }
 
     // ---- flags
 
     /** Finds backwards where the flags can be seen. */
-    private void findFlags(List<Section> order) {
+    private void findFlags() {
         boolean changed = true;
         while (changed) {
             changed = false;
@@ -228,7 +233,7 @@ final class RegionWriter {
     }
 
     private boolean seenAt(int distance) {
-        Section s = sections.get(distance);
+        Section s = at(distance);
         return s == null || s.seen[0];
     }
 
@@ -236,7 +241,7 @@ final class RegionWriter {
 
     /** As {@link Branches.Targets#label}. */
     private int label(int distance) {
-        Section s = sections.get(distance);
+        Section s = at(distance);
         if (s == null) {
             return Assembler.NONE;
         }
@@ -257,7 +262,7 @@ final class RegionWriter {
         while (true) {
             part(s, region);
             int next = s.part.next();
-            Section n = sections.get(next);
+            Section n = at(next);
             if (calls(s)) {
                 if (n == null || n.call == Assembler.NONE) {
                     callElsewhere(next);
@@ -520,7 +525,7 @@ final class RegionWriter {
         if (r.way != Rule.Way.SET_INTERRUPTS) {
             return false;
         }
-        Section next = sections.get(s.part.next());
+        Section next = at(s.part.next());
         return next == null || rules.of(next.insns[0]).way == Rule.Way.INTERPRET;
     }
 

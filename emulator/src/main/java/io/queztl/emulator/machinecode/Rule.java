@@ -1,15 +1,15 @@
 package io.queztl.emulator.machinecode;
 
 import io.queztl.emulator.decode.Insn;
+import io.queztl.emulator.decode.InstructionTable;
 import io.queztl.emulator.decode.Operand;
 import io.queztl.emulator.decode.Row;
 import io.queztl.machine.cpu.Feature;
 import java.util.EnumSet;
-import java.util.IdentityHashMap;
 import java.util.Locale;
-import java.util.Map;
 import java.util.Set;
 import java.util.regex.Pattern;
+import org.jspecify.annotations.Nullable;
 
 /**
  * How the instructions of a table row become machine code. Most are written as they are, with other
@@ -413,7 +413,7 @@ final class Rule {
 
     /** The rules of all rows for one host; for one thread at a time. */
     static final class Book {
-        private final Map<Row, Rule> rules = new IdentityHashMap<>();
+        private final @Nullable Rule[] rules = new Rule[InstructionTable.get().rows().size() + 1];
         private final Set<Feature> host;
 
         Book(Set<Feature> host) {
@@ -421,17 +421,17 @@ final class Rule {
         }
 
         Rule of(Insn i) {
-            Rule r = rules.get(i.row);
+            Rule r = rules[i.row.number];
             if (r == null) {
                 r = new Rule(i.row, host);
-                rules.put(i.row, r);
+                rules[i.row.number] = r;
             }
             return r;
         }
     }
 
     /** A feature by its name in {@code /proc/cpuinfo}, or null. */
-    static @org.jspecify.annotations.Nullable Feature feature(String name) {
+    static @Nullable Feature feature(String name) {
         try {
             return Feature.valueOf(name.toUpperCase(Locale.ROOT));
         } catch (IllegalArgumentException e) {

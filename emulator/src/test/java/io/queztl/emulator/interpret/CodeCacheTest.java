@@ -69,7 +69,7 @@ final class CodeCacheTest {
     private Block decode(Cpu c) {
         // As two vCPUs do that look for the same block at the same time.
         Decoder decoder = new Decoder(c.cpuid.features());
-        return shared.codeCache.decode(c, decoder, new byte[4096 + 16], CODE, CODE, 64);
+        return shared.codeCache.decode(c, new CodeCache.Workspace(decoder), CODE, CODE, 64);
     }
 
     @Test

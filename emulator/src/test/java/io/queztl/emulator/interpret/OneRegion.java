@@ -53,7 +53,7 @@ public final class OneRegion {
         c.mem.forgetHostCode();
         HostRegion r = code.write(parts, distance -> 0, 0, 0, null);
         HostCpu cpu = new HostCpu(c, code);
-        int part = r.part(entry.distance());
+        int part = parts.stream().map(Part::distance).distinct().toList().indexOf(entry.distance());
         return new OneRegion(c, x -> cpu.run(r, part, -1), null);
     }
 

@@ -33,8 +33,7 @@ public final class OwnRegion {
             Block b =
                     c.shared.codeCache.decode(
                             c,
-                            new Decoder(c.cpuid.features()),
-                            new byte[PAGE + 16],
+                            new CodeCache.Workspace(new Decoder(c.cpuid.features())),
                             a,
                             a,
                             Integer.MAX_VALUE);
