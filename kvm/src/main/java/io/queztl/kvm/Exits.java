@@ -22,7 +22,8 @@ final class Exits {
         TASK_PRIORITY(11, "taskPriority"),
         INTERNAL_ERROR(17, "internalErrors"),
         SYSTEM_EVENT(24, "failure"),
-        END_OF_INTERRUPT(26, "endsOfInterrupt");
+        END_OF_INTERRUPT(26, "endsOfInterrupt"),
+        DIRTY_RING_FULL(31, "dirtyRingsFull");
 
         private static final @Nullable Reason[] ALL = new Reason[64];
 
@@ -93,6 +94,10 @@ final class Exits {
             }
             case END_OF_INTERRUPT -> {
                 vm.apics().ended(page.byteAt(0));
+                yield null;
+            }
+            case DIRTY_RING_FULL -> {
+                vm.ringIsFull();
                 yield null;
             }
             // Whoever calls looks what there is to do.

@@ -110,6 +110,11 @@ final class GuestDebug {
         active = wanted;
     }
 
+    /** Whether {@link #arm} has found anything to do. */
+    boolean isActive() {
+        return active;
+    }
+
     /** The vCPU has come to an instruction without KVM's help; null if the guest is to go on. */
     @Nullable VcpuExit stepped(long rip) {
         return active ? stopped(rip, 0) : null;

@@ -19,6 +19,10 @@ final class KvmAccelerator implements Accelerator {
 
     private static final String DEVICE = "/dev/kvm";
 
+    /** From so much memory on written pages are noted in rings: its bitmap would have 512 KiB. */
+    private static final long LARGE = 16L << 30;
+
+    private final long ringsFrom;
     private final Cpuid cpuid;
     private final List<CpuModel> models;
     private final @Nullable SpareCpu spare;
@@ -32,6 +36,12 @@ final class KvmAccelerator implements Accelerator {
      * @throws LinuxException if there is no KVM, or this user may not use it
      */
     KvmAccelerator(Set<Feature> portable, @Nullable SpareCpu spare) {
+        this(portable, spare, LARGE);
+    }
+
+    /** The same, with {@link DirtyRings} for VMs that have at least so many bytes of memory. */
+    KvmAccelerator(Set<Feature> portable, @Nullable SpareCpu spare, long ringsFrom) {
+        this.ringsFrom = ringsFrom;
         this.spare = spare;
         try (DeviceFile kvm = DeviceFile.open(DEVICE)) {
             cpuid = new Cpuid(kvm);
@@ -75,7 +85,8 @@ final class KvmAccelerator implements Accelerator {
         }
         Handles handles = new Handles();
         try (DeviceFile kvm = DeviceFile.open(DEVICE)) {
-            return new KvmCpus(kvm, cpuid, parameters, handles, spare);
+            boolean large = parameters.memory().ramBytes() >= ringsFrom;
+            return new KvmCpus(kvm, cpuid, parameters, handles, spare, large);
         } catch (LinuxException e) {
             handles.close();
             throw Refusal.of(e);

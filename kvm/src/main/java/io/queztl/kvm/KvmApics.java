@@ -3,6 +3,7 @@ package io.queztl.kvm;
 import static java.lang.foreign.ValueLayout.JAVA_INT;
 
 import io.queztl.linux.DeviceFile;
+import io.queztl.linux.EventCounter;
 import io.queztl.machine.irq.ExternalInterrupts;
 import io.queztl.machine.irq.LocalApicState;
 import io.queztl.machine.irq.LocalApics;
@@ -11,9 +12,7 @@ import io.queztl.machine.time.Clock;
 import java.lang.foreign.Arena;
 import java.lang.foreign.MemorySegment;
 import java.util.ArrayList;
-import java.util.LinkedHashSet;
 import java.util.List;
-import java.util.SequencedSet;
 import java.util.function.IntConsumer;
 import org.jspecify.annotations.Nullable;
 
@@ -22,30 +21,20 @@ import org.jspecify.annotations.Nullable;
  * interrupts never leave the kernel. The 8259 and the I/O APIC are ours ("split" in KVM's words).
  */
 final class KvmApics implements LocalApics {
-    /**
-     * The most routes KVM looks at for ends of interrupts, an input of the I/O APIC each in its
-     * view.
-     */
-    static final int ROUTES = 24;
-
     private static final long MESSAGES = 0xfee0_0000L;
     private static final int LEVEL = 0x8000, ASSERT = 0x4000;
-    private static final int ROUTE_HEADER = 8, ROUTE_BYTES = 48, ROUTE_MSI = 2;
-
-    private record Message(long address, int data) {}
 
     private final DeviceFile vm;
+    private final Routes routes;
     private final GuestTime time;
     private final Clock clock;
     private List<KvmVcpu> vcpus = List.of();
     private volatile @Nullable ExternalInterrupts external;
     private volatile IntConsumer endOfInterrupt = vector -> {};
 
-    /** Level-triggered messages, the latest last: only of these KVM tells the ends. */
-    private final SequencedSet<Message> level = new LinkedHashSet<>(); // guarded by itself
-
-    KvmApics(DeviceFile vm, GuestTime time, Clock clock) {
+    KvmApics(DeviceFile vm, Routes routes, GuestTime time, Clock clock) {
         this.vm = vm;
+        this.routes = routes;
         this.time = time;
         this.clock = clock;
     }
@@ -60,45 +49,32 @@ final class KvmApics implements LocalApics {
         if (address >>> 20 != MESSAGES >>> 20) {
             return false; // an ordinary memory write, which is not for us
         }
+        Routes.Message message = new Routes.Message(address, data);
         if ((data & LEVEL) != 0) {
             if ((data & ASSERT) == 0) {
                 return false;
             }
-            announce(new Message(address, data));
+            routes.announce(message);
+            return signal(message);
         }
-        try (Arena local = Arena.ofConfined()) {
-            MemorySegment message = local.allocate(Request.SIGNAL_MSI.bytes, 8);
-            message.set(JAVA_INT, 0, (int) address);
-            message.set(JAVA_INT, 8, data);
-            return Request.SIGNAL_MSI.attempt(vm, message) > 0;
+        EventCounter descriptor = routes.descriptor(message);
+        if (descriptor != null) {
+            descriptor.add(1);
+            return true;
         }
+        boolean taken = signal(message);
+        if (taken) {
+            routes.taken(message);
+        }
+        return taken;
     }
 
-    /** KVM must know a level-triggered message before it comes. */
-    private void announce(Message message) {
-        synchronized (level) {
-            boolean known = level.contains(message);
-            level.addLast(message);
-            if (known) {
-                return;
-            }
-            if (level.size() > ROUTES) {
-                level.removeFirst();
-            }
-            try (Arena local = Arena.ofConfined()) {
-                long bytes = ROUTE_HEADER + (long) ROUTE_BYTES * level.size();
-                MemorySegment table = local.allocate(bytes, 8);
-                table.set(JAVA_INT, 0, level.size());
-                int number = 0;
-                for (Message m : level) {
-                    long at = ROUTE_HEADER + (long) ROUTE_BYTES * number;
-                    table.set(JAVA_INT, at, number++);
-                    table.set(JAVA_INT, at + 4, ROUTE_MSI);
-                    table.set(JAVA_INT, at + 16, (int) m.address);
-                    table.set(JAVA_INT, at + 24, m.data);
-                }
-                int _ = Request.SET_GSI_ROUTING.attempt(vm, table);
-            }
+    private boolean signal(Routes.Message message) {
+        try (Arena local = Arena.ofConfined()) {
+            MemorySegment request = local.allocate(Request.SIGNAL_MSI.bytes, 8);
+            request.set(JAVA_INT, 0, (int) message.address());
+            request.set(JAVA_INT, 8, message.data());
+            return Request.SIGNAL_MSI.attempt(vm, request) > 0;
         }
     }
 
@@ -171,7 +147,8 @@ final class KvmApics implements LocalApics {
             int word = vector / Integer.SIZE;
             int open = s.tmr().get(word) & (s.isr().get(word) | s.irr().get(word));
             if ((open >>> vector & 1) != 0) {
-                announce(new Message(MESSAGES | (long) index << 12, LEVEL | ASSERT | vector));
+                routes.announce(
+                        new Routes.Message(MESSAGES | (long) index << 12, LEVEL | ASSERT | vector));
             }
         }
     }

@@ -1,6 +1,5 @@
 package io.queztl.kvm;
 
-import static java.lang.foreign.ValueLayout.JAVA_INT;
 import static java.lang.foreign.ValueLayout.JAVA_LONG;
 
 import io.queztl.linux.DeviceFile;
@@ -36,12 +35,13 @@ final class KvmCpus implements VmCpus {
     private final Handles handles;
     private final MemorySlots slots;
     private final GuestTime time;
+    private final Routes routes;
     private final KvmApics apics;
     private final Fallback fallback;
     private final Doorbells doorbells;
     private final List<KvmVcpu> vcpus = new ArrayList<>();
 
-    /** Guest memory gets another shape, and no vCPU may be inside. */
+    /** Guest memory gets another shape, or its rings are read, and no vCPU may be inside. */
     private volatile boolean changesMemory;
 
     /**
@@ -49,6 +49,7 @@ final class KvmCpus implements VmCpus {
      *
      * @param handles closed with it, or by the caller if this fails
      * @param spare runs instructions that KVM does not know; null if there is none
+     * @param wantsRings whether written pages are to be noted in {@link DirtyRings}, if KVM can
      * @throws io.queztl.linux.LinuxException when KVM refuses
      */
     KvmCpus(
@@ -56,24 +57,35 @@ final class KvmCpus implements VmCpus {
             Cpuid cpuid,
             VmParameters parameters,
             Handles handles,
-            @Nullable SpareCpu spare) {
+            @Nullable SpareCpu spare,
+            boolean wantsRings) {
         fallback = new Fallback(spare, parameters);
         this.parameters = parameters;
         this.cpuid = cpuid;
         this.handles = handles;
         DeviceFile vm = handles.make(Request.CREATE_VM, kvm, 0);
         prepare(kvm, vm);
-        slots = new MemorySlots(vm, parameters.memory());
+        int ringBytes = wantsRings ? Request.CHECK_EXTENSION.on(kvm, Capability.DIRTY_LOG_RING) : 0;
+        DirtyRings rings =
+                ringBytes == 0
+                        ? null
+                        : new DirtyRings(vm, ringBytes, parameters.memory().ramBytes());
+        slots = new MemorySlots(vm, parameters.memory(), rings);
         doorbells = new Doorbells(vm, parameters.mmio());
         List<DeviceFile> files = new ArrayList<>();
         for (int n = 0; n < parameters.cpus(); n++) {
             files.add(handles.make(Request.CREATE_VCPU, vm, n));
         }
         time = new GuestTime(vm, files, parameters.timers().clock());
-        apics = new KvmApics(vm, time, parameters.timers().clock());
+        routes = new Routes(vm);
+        apics = new KvmApics(vm, routes, time, parameters.timers().clock());
         int bytes = Request.GET_VCPU_MMAP_SIZE.on(kvm, 0);
+        int shared = Request.CHECK_EXTENSION.on(kvm, Capability.SYNC_REGS);
         for (int n = 0; n < files.size(); n++) {
-            RunPage page = new RunPage(files.get(n), bytes, handles.arena);
+            RunPage page = new RunPage(files.get(n), bytes, shared, handles.arena);
+            if (rings != null) {
+                rings.add(files.get(n), handles.arena);
+            }
             vcpus.add(vcpu(n, files.get(n), page));
         }
         apics.attach(vcpus);
@@ -87,23 +99,14 @@ final class KvmCpus implements VmCpus {
             Request.SET_IDENTITY_MAP_ADDR.on(vm, address);
         }
         Request.SET_TSS_ADDR.on(vm, TASK_STATE);
-        enable(vm, Capability.SPLIT_IRQCHIP, KvmApics.ROUTES);
+        Capability.enable(vm, Capability.SPLIT_IRQCHIP, Routes.PINS);
         // No CPU model has any, and a guest that relied on them could go nowhere else.
         if ((Request.CHECK_EXTENSION.on(kvm, Capability.PMU_CAPABILITY) & DISABLE_COUNTERS) != 0) {
-            enable(vm, Capability.PMU_CAPABILITY, DISABLE_COUNTERS);
+            Capability.enable(vm, Capability.PMU_CAPABILITY, DISABLE_COUNTERS);
         }
         // Else programs, unlike kernels, would get a fault for an instruction KVM does not know.
         if (Request.CHECK_EXTENSION.on(kvm, Capability.EXIT_ON_EMULATION_FAILURE) != 0) {
-            enable(vm, Capability.EXIT_ON_EMULATION_FAILURE, 1);
-        }
-    }
-
-    private static void enable(DeviceFile vm, int capability, long argument) {
-        try (Arena local = Arena.ofConfined()) {
-            MemorySegment c = local.allocate(Request.ENABLE_CAP.bytes, 8);
-            c.set(JAVA_INT, 0, capability);
-            c.set(JAVA_LONG, 8, argument);
-            Request.ENABLE_CAP.on(vm, c);
+            Capability.enable(vm, Capability.EXIT_ON_EMULATION_FAILURE, 1);
         }
     }
 
@@ -153,7 +156,11 @@ final class KvmCpus implements VmCpus {
 
     // ---- memory
 
-    private synchronized void remapped(long guestPhysical, long bytes) {
+    private void remapped(long guestPhysical, long bytes) {
+        whileOutside(() -> slots.remapped(guestPhysical, bytes));
+    }
+
+    private synchronized void whileOutside(Runnable change) {
         changesMemory = true;
         try {
             for (KvmVcpu vcpu : vcpus) {
@@ -161,7 +168,7 @@ final class KvmCpus implements VmCpus {
                     LockSupport.parkNanos(LOOK_NANOS);
                 }
             }
-            slots.remapped(guestPhysical, bytes);
+            change.run();
         } finally {
             changesMemory = false;
         }
@@ -188,8 +195,18 @@ final class KvmCpus implements VmCpus {
 
     @Override
     public void gatherWrites() {
-        slots.gather();
+        if (slots.hasRings()) {
+            // Intel's CPUs keep the latest pages to themselves until the guest is left.
+            whileOutside(slots::gather);
+        } else {
+            slots.gather();
+        }
         fallback.gatherWrites();
+    }
+
+    /** A vCPU cannot go on before its ring of written pages is emptied. */
+    void ringIsFull() {
+        slots.gather();
     }
 
     @Override
@@ -198,6 +215,7 @@ final class KvmCpus implements VmCpus {
         vcpus.forEach(vcpu -> vcpu.exits().addTo(exits));
         Map<String, Map<String, Number>> all = new LinkedHashMap<>();
         all.put("exits", exits);
+        all.put("interrupts", Map.of("descriptors", routes.descriptors()));
         all.put("softwareCpu", Map.of("instructions", fallback.instructions()));
         return all;
     }
@@ -205,6 +223,7 @@ final class KvmCpus implements VmCpus {
     @Override
     public void close() {
         time.end();
+        routes.close();
         handles.close();
     }
 }

@@ -85,6 +85,9 @@ final class KvmVcpu implements Vcpu {
     /** Whether {@link RunPage#interruptible} is of the state that the vCPU is in. */
     private boolean asked;
 
+    /** Whether the page has the registers of that state, too: only a debugger needs them often. */
+    private boolean shared;
+
     private List<CpuidLeaf> cpuid = List.of();
 
     KvmVcpu(int index, DeviceFile file, RunPage page, KvmCpus vm) {
@@ -212,6 +215,9 @@ final class KvmVcpu implements Vcpu {
     private int enter(DeviceFile.Use use) {
         page.immediateExit(kicked || !asked);
         asked = true;
+        if (shared || debug.isActive()) {
+            shared = page.shareRegisters(debug.isActive());
+        }
         inside = true;
         try {
             while (vm.changesMemory()) {
@@ -261,6 +267,9 @@ final class KvmVcpu implements Vcpu {
 
     /** Where it stands; its thread may ask. */
     long rip() {
+        if (shared && asked) {
+            return page.rip();
+        }
         try (Arena local = Arena.ofConfined()) {
             return new Registers(file, local).rip();
         }

@@ -12,6 +12,7 @@ import java.lang.foreign.MemorySegment;
 import java.util.ArrayList;
 import java.util.BitSet;
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Guest memory as KVM knows it: slots, each a run of guest-physical pages with memory of this
@@ -33,6 +34,7 @@ final class MemorySlots {
 
     private final DeviceFile vm;
     private final GuestMemory memory;
+    private final @Nullable DirtyRings rings;
 
     // guarded by this
     private final List<Slot> slots = new ArrayList<>();
@@ -42,9 +44,11 @@ final class MemorySlots {
     /**
      * Gives KVM all of the memory.
      *
+     * @param rings null if it notes written pages in a bitmap for each slot
      * @throws io.queztl.linux.LinuxException when KVM refuses
      */
-    MemorySlots(DeviceFile vm, GuestMemory memory) {
+    MemorySlots(DeviceFile vm, GuestMemory memory, @Nullable DirtyRings rings) {
+        this.rings = rings;
         this.vm = vm;
         this.memory = memory;
         long rom = memory.rom().byteSize();
@@ -91,9 +95,10 @@ final class MemorySlots {
      */
     synchronized void remapped(long start, long bytes) {
         long end = start + bytes;
+        gatherRings();
         for (Slot slot : List.copyOf(slots)) {
             if (slot.start < end && start < slot.end()) {
-                gather(slot);
+                gatherBitmap(slot);
                 set(slot, 0);
                 slots.remove(slot);
                 numbers.clear(slot.number);
@@ -133,6 +138,7 @@ final class MemorySlots {
         if (logging != on) {
             logging = on;
             slots.stream().filter(slot -> !slot.readOnly).forEach(slot -> set(slot, slot.bytes));
+            gatherRings();
         } else if (on) {
             gather();
         }
@@ -140,11 +146,30 @@ final class MemorySlots {
 
     /** Marks the pages as dirty that were written since the last call. */
     synchronized void gather() {
-        slots.forEach(this::gather);
+        gatherRings();
+        slots.forEach(this::gatherBitmap);
     }
 
-    private void gather(Slot slot) {
-        if (!logging || slot.readOnly) {
+    boolean hasRings() {
+        return rings != null;
+    }
+
+    private void gatherRings() {
+        if (rings != null) {
+            rings.take(this::written);
+        }
+    }
+
+    private void written(int number, long page) {
+        for (Slot slot : slots) {
+            if (logging && slot.number == number && page < slot.bytes / PAGE) {
+                memory.secondStage().set(slot.start + page * PAGE, SecondStage.DIRTY);
+            }
+        }
+    }
+
+    private void gatherBitmap(Slot slot) {
+        if (!logging || slot.readOnly || rings != null) {
             return;
         }
         long words = (slot.bytes / PAGE + Long.SIZE - 1) / Long.SIZE;

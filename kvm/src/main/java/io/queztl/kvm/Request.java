@@ -20,10 +20,12 @@ enum Request {
     SET_TSS_ADDR(0x47),
     SET_IDENTITY_MAP_ADDR(0x48, Direction.TO_KERNEL, 8),
     SET_GSI_ROUTING(0x6a, Direction.TO_KERNEL, 8),
+    IRQFD(0x76, Direction.TO_KERNEL, 32),
     IOEVENTFD(0x79, Direction.TO_KERNEL, 64),
     SET_CLOCK(0x7b, Direction.TO_KERNEL, 48),
     ENABLE_CAP(0xa3, Direction.TO_KERNEL, 104),
     SIGNAL_MSI(0xa5, Direction.TO_KERNEL, 32),
+    RESET_DIRTY_RINGS(0xc7),
 
     RUN(0x80),
     GET_REGS(0x81, Direction.FROM_KERNEL, 144),

@@ -18,6 +18,7 @@ import java.lang.foreign.MemorySegment;
  * <pre>
  *   0 request_interrupt_window   1 immediate_exit   8 exit_reason
  *  12 ready_for_interrupt_injection                32 what depends on the reason
+ * 288 kvm_valid_regs             304 kvm_regs
  * </pre>
  */
 final class RunPage {
@@ -26,10 +27,31 @@ final class RunPage {
 
     private static final long REASON = 32;
 
-    private final MemorySegment page;
+    private static final long VALID_REGISTERS = 288, RIP = 304 + 128;
+    private static final int GENERAL = 1;
 
-    RunPage(DeviceFile vcpu, int bytes, Arena arena) {
+    private final MemorySegment page;
+    private final boolean canShare;
+
+    /**
+     * Maps it.
+     *
+     * @param shared what KVM answers for {@link Capability#SYNC_REGS}
+     */
+    RunPage(DeviceFile vcpu, int bytes, int shared, Arena arena) {
         page = vcpu.map(bytes, arena);
+        canShare = (shared & GENERAL) != 0;
+    }
+
+    /** Whether KVM is to leave the general registers here whenever it returns; true if it will. */
+    boolean shareRegisters(boolean on) {
+        page.set(JAVA_LONG, VALID_REGISTERS, on && canShare ? GENERAL : 0);
+        return on && canShare;
+    }
+
+    /** Of the registers that KVM has left here. */
+    long rip() {
+        return page.get(JAVA_LONG, RIP);
     }
 
     /** Whether KVM is to return once the guest can take an interrupt from outside. */

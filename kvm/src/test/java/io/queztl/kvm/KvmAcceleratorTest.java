@@ -29,7 +29,7 @@ import org.junit.jupiter.api.TestInfo;
 
 /** KVM keeps the contract, on hosts that have one. */
 class KvmAcceleratorTest extends AcceleratorContract {
-    private static final String OF_VMS = ".*(kvm|memfd).*";
+    private static final String OF_VMS = ".*(kvm|memfd|eventfd).*";
 
     /** The host is QEMU's emulation of SVM; see {@code scripts/kvm-bed.sh}. */
     private static final boolean EMULATED = Boolean.getBoolean("queztl.kvm.emulated");
@@ -73,12 +73,22 @@ class KvmAcceleratorTest extends AcceleratorContract {
                 "QEMU's CPU lets pass what must fault, and hangs of it; KVM_BED_QUEZTL runs these");
     }
 
-    @Override
-    protected Accelerator accelerator() {
+    /** What guests are offered. */
+    static Set<Feature> portable() {
         Set<Feature> portable =
                 EnumSet.copyOf(new SoftwareAccelerator().cpuModels().getLast().features());
         portable.removeAll(XSAVE);
-        return new KvmAccelerator(portable, SoftwareAccelerator::spare);
+        return portable;
+    }
+
+    @Override
+    protected Accelerator accelerator() {
+        return new KvmAccelerator(portable(), SoftwareAccelerator::spare);
+    }
+
+    @Override
+    protected void checkAfterMessages(VmCpus cpus) {
+        assertThat(cpus.statistics().get("interrupts")).containsEntry("descriptors", 1);
     }
 
     @Override

@@ -51,7 +51,12 @@ class KvmBedTest {
                         .run(
                                 KvmBed.isQemu() ? "-Dqueztl.kvm.emulated=true" : "",
                                 TestRun.class,
-                                KvmAcceleratorTest.class.getName());
+                                KvmAcceleratorTest.class.getName(),
+                                DirtyRingsTest.class.getName());
         assertThat(result.status()).as(result.printed()).isZero();
+        result.printed()
+                .lines()
+                .filter(line -> line.contains(" tests passed"))
+                .forEach(System.out::println);
     }
 }

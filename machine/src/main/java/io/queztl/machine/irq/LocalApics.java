@@ -13,7 +13,8 @@ public interface LocalApics extends MsiSink, Snapshottable<LocalApicsState> {
     /**
      * Delivers a message, as {@link #send}. The I/O APIC's are of the same form.
      *
-     * @return true if a local APIC has taken it, or several
+     * @return true if a local APIC has taken it, or several; of an edge that was taken before, an
+     *     accelerator may say so without asking
      */
     boolean deliver(long address, int data);
 

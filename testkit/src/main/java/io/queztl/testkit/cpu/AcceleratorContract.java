@@ -10,6 +10,7 @@ import io.queztl.machine.cpu.CpuState;
 import io.queztl.machine.cpu.Feature;
 import io.queztl.machine.cpu.GeneralRegisters;
 import io.queztl.machine.cpu.VcpuExit;
+import io.queztl.machine.cpu.VmCpus;
 import io.queztl.machine.cpu.Watchpoint;
 import io.queztl.machine.irq.ExternalInterrupts;
 import io.queztl.testkit.vector.Vector;
@@ -476,6 +477,9 @@ public abstract class AcceleratorContract extends WrittenPagesContract {
     private static final long OTHERS = 0xd008;
     private static final long MESSAGES = 0xfee0_0000L;
 
+    /** For what else is known of a VM that has had one edge often, and other messages once. */
+    protected void checkAfterMessages(VmCpus cpus) {}
+
     @Test
     void messages_wakeAHaltedVcpu_andLevelTriggeredOnesSayWhenTheyEnd() throws Exception {
         try (TestMachine m = new TestMachine(accelerator(), 1)) {
@@ -506,6 +510,7 @@ public abstract class AcceleratorContract extends WrittenPagesContract {
             });
             assertThat(ended).containsExactly(0x50);
             assertThat(m.cpus.apics().deliver(MESSAGES | 7 << 12, 0x40)).as("nobody").isFalse();
+            checkAfterMessages(m.cpus);
         }
     }
 
@@ -540,7 +545,13 @@ public abstract class AcceleratorContract extends WrittenPagesContract {
         m.start(0, WAIT);
         VcpuRunner runner = m.run(0);
         await(() -> m.cpus.apics().deliver(MESSAGES, 0x40));
-        await(() -> m.memory.read64(COUNTER) == 1);
+        // Often enough for an accelerator to learn a shorter way.
+        for (int n = 1; n < 50; n++) {
+            int before = n;
+            await(() -> m.memory.read64(COUNTER) == before);
+            assertThat(m.cpus.apics().deliver(MESSAGES, 0x40)).isTrue();
+        }
+        await(() -> m.memory.read64(COUNTER) == 50);
         runner.close();
     }
 

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.queztl.machine.cpu.Accelerator;
 import io.queztl.machine.cpu.GeneralRegisters;
 import io.queztl.machine.cpu.VcpuExit;
+import io.queztl.machine.cpu.VmCpus;
 import io.queztl.machine.memory.GuestMemory;
 import io.queztl.machine.memory.RamRegion;
 import io.queztl.machine.memory.SecondStage;
@@ -13,6 +14,7 @@ import java.util.HashSet;
 import java.util.Set;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.BooleanSupplier;
+import java.util.stream.LongStream;
 import org.junit.jupiter.api.Test;
 
 /** The part of {@link AcceleratorContract} that is about which pages were written. */
@@ -112,6 +114,30 @@ public abstract class WrittenPagesContract {
             }
         }
         return pages;
+    }
+
+    /** For what else is known of a VM that has written thousands of pages unasked. */
+    protected void checkAfterManyPages(VmCpus cpus) {}
+
+    @Test
+    void manyPages_betweenTwoLooks_areAllDirty() {
+        try (TestMachine m = new TestMachine(accelerator(), 1)) {
+            int pages = 4096;
+            long[] registers = new long[GeneralRegisters.COUNT];
+            registers[1] = pages;
+            registers[7] = TestMachine.FREE;
+            // l: mov [rdi], rdi; add rdi, 0x1000; dec ecx; jnz l; hlt
+            m.start(0, "48893f4881c700100000ffc975f2f4", registers);
+            m.cpus.watchWrites(true);
+            assertThat(Runs.toHalt(m.vcpu(0))).isInstanceOf(VcpuExit.Halted.class);
+            m.cpus.gatherWrites();
+            Set<Long> dirty = dirty(m.memory);
+            assertThat(
+                            LongStream.range(0, pages)
+                                    .map(n -> TestMachine.FREE + n * SecondStage.PAGE_SIZE))
+                    .allMatch(dirty::contains);
+            checkAfterManyPages(m.cpus);
+        }
     }
 
     @Test
