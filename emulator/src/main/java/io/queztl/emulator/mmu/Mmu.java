@@ -49,6 +49,9 @@ public final class Mmu {
     /** All guest RAM, by RAM offset. */
     public final MemorySegment ram;
 
+    /** What the CPU itself reads and writes. */
+    public final SystemAccess system;
+
     /** Where RAM begins in the host's memory. */
     final long host;
 
@@ -61,7 +64,7 @@ public final class Mmu {
     private volatile @Nullable Translations inner;
 
     /** One of the two: that of the world which runs. */
-    private Translations now;
+    Translations now;
 
     /** The TLB of reads in the present context: (tag, addend) pairs. */
     public long[] readTlb;
@@ -94,6 +97,7 @@ public final class Mmu {
         this.smp = c.shared.smp;
         this.walker = new PageWalker(c);
         this.devices = new DeviceAccess(c);
+        this.system = new SystemAccess(c, this);
         this.stage = c.shared.memory.secondStage();
         this.ram = c.shared.memory.ram();
         this.host = ram.address();
@@ -382,63 +386,7 @@ public final class Mmu {
     /** Of a linear address shifted right by 8: the offset of its TLB entry, in bytes. */
     public static final long ENTRY_MASK = Tlb.ENTRIES - 1 << 4;
 
-    // ---- supervisor accesses of the CPU itself
-
-    private int systemContext() {
-        return (c.cr4 & 1 << 21) != 0 ? Translations.SUPERVISOR_SMAP : Translations.SUPERVISOR;
-    }
-
-    /** Reads as the CPU itself does (descriptor tables, TSS), whatever the CPL. */
-    public long loadSystem(long va, int size) {
-        int k = systemContext();
-        long[] t = now.reads[k].pairs;
-        int x = slot(va);
-        return t[x] == (va + size - 1 & PAGE)
-                ? ramLoad(va + t[x + 1], size)
-                : loadSlow(va, size, k);
-    }
-
-    /** Writes as the CPU itself does, whatever the CPL. */
-    public void storeSystem(long va, int size, long value) {
-        int k = systemContext();
-        long[] t = now.writes[k].pairs;
-        int x = slot(va);
-        if (t[x] == (va + size - 1 & PAGE)) {
-            ramStore(va + t[x + 1], size, value);
-        } else {
-            storeSlow(va, size, value, k);
-        }
-    }
-
-    /**
-     * Sets and clears bits of a byte as the CPU itself does, atomically: accessed and busy bits of
-     * descriptors. Faults as a write.
-     *
-     * @return the byte as it was
-     */
-    public int changeSystem8(long va, int set, int clear) {
-        int k = systemContext();
-        check(va, 1, PageWalker.WRITE, k);
-        long[] t = now.writes[k].pairs;
-        int x = slot(va);
-        if (smp && t[x] == (va & PAGE)) {
-            long offset = va + t[x + 1];
-            while (true) {
-                long old = ramLoad(offset, 1);
-                if (compareAndSet(offset, 1, old, old & ~clear | set)) {
-                    return (int) old;
-                }
-            }
-        }
-        c.shared.exclusive.begin(c);
-        try {
-            long old = loadSystem(va, 1);
-            storeSystem(va, 1, old & ~clear | set);
-            return (int) old;
-        } finally {
-            c.shared.exclusive.end(c);
-        }
-    }
+    // ---- page tables
 
     /** An entry of page tables, as the guest knows where it is; -1 if there is no memory. */
     public long tableEntry(long physical) {
@@ -451,11 +399,6 @@ public final class Mmu {
     /** Loads the page-directory-pointer entries of PAE paging, which the CPU keeps from then on. */
     public void latchPdptes(long cr3) {
         walker.latchPdptes(cr3);
-    }
-
-    /** Raises the fault that a supervisor write of the CPU itself to the range would raise. */
-    public void checkSystemWrite(long va, int size) {
-        check(va, size, PageWalker.WRITE, systemContext());
     }
 
     // ---- checks and direct access

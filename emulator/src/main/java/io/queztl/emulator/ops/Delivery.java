@@ -184,7 +184,7 @@ public final class Delivery {
         if (vector * 4 + 3 > (c.idtLimit & 0xffff)) {
             throw c.gp(vector * 8 + 2);
         }
-        long entry = c.mem.loadSystem(c.idtBase + vector * 4L & 0xffff_ffffL, 4);
+        long entry = c.mem.system.load(c.idtBase + vector * 4L & 0xffff_ffffL, 4);
         pushReal(c, c.rflags());
         c.selector[Cpu.CS] = (int) (entry >>> 16);
         c.base[Cpu.CS] = entry >>> 16 << 4;
@@ -261,7 +261,7 @@ public final class Delivery {
         if (vector * 8 + 7 > (c.idtLimit & 0xffff)) {
             throw c.gp(gateError(vector));
         }
-        long gate = c.mem.loadSystem(c.idtBase + vector * 8L & 0xffff_ffffL, 8);
+        long gate = c.mem.system.load(c.idtBase + vector * 8L & 0xffff_ffffL, 8);
         int type = Descriptors.typeAndS(Descriptors.attributes(gate));
         if (type != Descriptors.TASK_GATE && (type & ~9) != Descriptors.INTERRUPT_GATE16) {
             throw c.gp(gateError(vector));
@@ -358,8 +358,8 @@ public final class Delivery {
         if (vector * 16 + 15 > (c.idtLimit & 0xffff)) {
             throw c.gp(gateError(vector));
         }
-        long gate = c.mem.loadSystem(c.idtBase + vector * 16L, 8);
-        long upper = c.mem.loadSystem(c.idtBase + vector * 16L + 8, 8);
+        long gate = c.mem.system.load(c.idtBase + vector * 16L, 8);
+        long upper = c.mem.system.load(c.idtBase + vector * 16L + 8, 8);
         int type = Descriptors.typeAndS(Descriptors.attributes(gate));
         if ((type & ~1) != Descriptors.INTERRUPT_GATE32) {
             throw c.gp(gateError(vector));

@@ -65,7 +65,7 @@ final class Descriptors {
         if (linear == -1) {
             throw c.fault(vector, selector & 0xfffc);
         }
-        return c.mem.loadSystem(linear, 8);
+        return c.mem.system.load(linear, 8);
     }
 
     /** The upper eight bytes of a 16-byte system descriptor. */
@@ -74,7 +74,7 @@ final class Descriptors {
         if (linear == -1) {
             throw c.fault(vector, selector & 0xfffc);
         }
-        return c.mem.loadSystem(linear + 8, 8);
+        return c.mem.system.load(linear + 8, 8);
     }
 
     static long base(long descriptor) {
@@ -132,19 +132,19 @@ final class Descriptors {
     /** Sets the accessed bit of a code or data descriptor in its table. */
     static long markAccessed(Cpu c, int selector, long descriptor) {
         if ((descriptor & 1L << 40) == 0) {
-            c.mem.changeSystem8(address(c, selector, 8) + 5, 1, 0);
+            c.mem.system.change8(address(c, selector, 8) + 5, 1, 0);
         }
         return descriptor | 1L << 40;
     }
 
     /** Sets the busy bit of a TSS descriptor in the GDT; false if it was set already. */
     static boolean markBusy(Cpu c, int selector) {
-        return (c.mem.changeSystem8(address(c, selector, 8) + 5, 2, 0) & 2) == 0;
+        return (c.mem.system.change8(address(c, selector, 8) + 5, 2, 0) & 2) == 0;
     }
 
     /** Clears the busy bit of a TSS descriptor in the GDT. */
     static void clearBusy(Cpu c, int selector) {
-        c.mem.changeSystem8(address(c, selector, 8) + 5, 0, 2);
+        c.mem.system.change8(address(c, selector, 8) + 5, 0, 2);
     }
 
     /** Loads the hidden part of a segment register; no checks, nothing else follows. */
@@ -211,10 +211,10 @@ final class Descriptors {
         }
         long linear = c.base[Cpu.TR] + offset & 0xffff_ffffL;
         return wide
-                ? c.mem.loadSystem(linear, 4) & 0xffff_ffffL
-                        | (c.mem.loadSystem(linear + 4, 2) & 0xffff) << 32
-                : c.mem.loadSystem(linear, 2) & 0xffff
-                        | (c.mem.loadSystem(linear + 2, 2) & 0xffff) << 32;
+                ? c.mem.system.load(linear, 4) & 0xffff_ffffL
+                        | (c.mem.system.load(linear + 4, 2) & 0xffff) << 32
+                : c.mem.system.load(linear, 2) & 0xffff
+                        | (c.mem.system.load(linear + 2, 2) & 0xffff) << 32;
     }
 
     /** A stack pointer of the 64-bit TSS, by its offset in it. */
@@ -222,7 +222,7 @@ final class Descriptors {
         if (offset + 7 > (c.limit[Cpu.TR] & 0xffff_ffffL)) {
             throw c.ts(c.selector[Cpu.TR] & 0xfffc);
         }
-        long rsp = c.mem.loadSystem(c.base[Cpu.TR] + offset, 8);
+        long rsp = c.mem.system.load(c.base[Cpu.TR] + offset, 8);
         if (!Segmentation.canonical(c, rsp)) {
             throw c.ss(0);
         }

@@ -212,7 +212,7 @@ public final class FarTransfer {
         if (!Segmentation.inLimit(Descriptors.limit(descriptor), a, sp, size)) {
             throw c.ss(ss & 0xfffc);
         }
-        c.mem.storeSystem(Descriptors.base(descriptor) + sp & 0xffff_ffffL, size, value);
+        c.mem.system.store(Descriptors.base(descriptor) + sp & 0xffff_ffffL, size, value);
         return sp;
     }
 
@@ -222,7 +222,7 @@ public final class FarTransfer {
         if (!Segmentation.canonical(c, sp) || !Segmentation.canonical(c, sp + 7)) {
             throw c.ss(0);
         }
-        c.mem.storeSystem(sp, 8, value);
+        c.mem.system.store(sp, 8, value);
         return sp;
     }
 

@@ -28,11 +28,11 @@ public final class IoPermission {
             return false;
         }
         long tss = c.base[Cpu.TR];
-        long offset = c.mem.loadSystem(tss + 0x66, 2) + (port >> 3);
+        long offset = c.mem.system.load(tss + 0x66, 2) + (port >> 3);
         if (offset + 1 > limit) {
             return false;
         }
-        int bits = (int) c.mem.loadSystem(tss + offset, 2);
+        int bits = (int) c.mem.system.load(tss + offset, 2);
         return (bits >> (port & 7) & (1 << size) - 1) == 0;
     }
 }

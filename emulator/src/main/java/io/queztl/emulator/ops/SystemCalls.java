@@ -195,11 +195,11 @@ public final class SystemCalls {
         if ((c.attributes[Cpu.TR] & 8) == 0 || limit < 0x67) {
             return false;
         }
-        long offset = c.mem.loadSystem(c.base[Cpu.TR] + 0x66, 2) - 32 + (vector >> 3);
+        long offset = c.mem.system.load(c.base[Cpu.TR] + 0x66, 2) - 32 + (vector >> 3);
         if (offset < 0 || offset > limit) {
             return false;
         }
-        return (c.mem.loadSystem(c.base[Cpu.TR] + offset, 1) >> (vector & 7) & 1) == 0;
+        return (c.mem.system.load(c.base[Cpu.TR] + offset, 1) >> (vector & 7) & 1) == 0;
     }
 
     /** INT3. */

@@ -29,7 +29,7 @@ final class TaskSwitch {
 
     /** IRET with RFLAGS.NT set: back to the task that this one is nested in. */
     static void returnToLink(Cpu c) {
-        int link = (int) c.mem.loadSystem(c.base[Cpu.TR], 2);
+        int link = (int) c.mem.system.load(c.base[Cpu.TR], 2);
         instruction(c, link, IRET, 10);
     }
 
@@ -100,7 +100,7 @@ final class TaskSwitch {
         save(c, oldWide, flags);
         int oldTask = c.selector[Cpu.TR];
         if (how == CALL) {
-            c.mem.storeSystem(base, 2, oldTask);
+            c.mem.system.store(base, 2, oldTask);
         }
         if (how != IRET) {
             Descriptors.markBusy(c, selector);
@@ -123,40 +123,40 @@ final class TaskSwitch {
 
     private static void checkRange(Cpu c, long base, int bytes, boolean write) {
         if (write) {
-            c.mem.checkSystemWrite(base, bytes);
+            c.mem.system.checkWrite(base, bytes);
         } else {
-            c.mem.loadSystem(base, 1);
-            c.mem.loadSystem(base + bytes - 1, 1);
+            c.mem.system.load(base, 1);
+            c.mem.system.load(base + bytes - 1, 1);
         }
     }
 
     private static void save(Cpu c, boolean wide, int flags) {
         long base = c.base[Cpu.TR];
         if (wide) {
-            c.mem.storeSystem(base + 0x20, 4, c.rip);
-            c.mem.storeSystem(base + 0x24, 4, flags);
+            c.mem.system.store(base + 0x20, 4, c.rip);
+            c.mem.system.store(base + 0x24, 4, flags);
             for (int k = 0; k < 8; k++) {
-                c.mem.storeSystem(base + 0x28 + k * 4, 4, c.r[k]);
+                c.mem.system.store(base + 0x28 + k * 4, 4, c.r[k]);
             }
             for (int s = 0; s < 6; s++) {
-                c.mem.storeSystem(base + 0x48 + s * 4, 2, c.selector[s]);
+                c.mem.system.store(base + 0x48 + s * 4, 2, c.selector[s]);
             }
         } else {
-            c.mem.storeSystem(base + 0x0e, 2, c.rip);
-            c.mem.storeSystem(base + 0x10, 2, flags);
+            c.mem.system.store(base + 0x0e, 2, c.rip);
+            c.mem.system.store(base + 0x10, 2, flags);
             for (int k = 0; k < 8; k++) {
-                c.mem.storeSystem(base + 0x12 + k * 2, 2, c.r[k]);
+                c.mem.system.store(base + 0x12 + k * 2, 2, c.r[k]);
             }
             for (int s = 0; s < 4; s++) {
-                c.mem.storeSystem(base + 0x22 + s * 2, 2, c.selector[s]);
+                c.mem.system.store(base + 0x22 + s * 2, 2, c.selector[s]);
             }
         }
     }
 
     private static int selectorAt(Cpu c, long base, boolean wide, int segment) {
         return wide
-                ? (int) c.mem.loadSystem(base + 0x48 + segment * 4, 2)
-                : segment >= 4 ? 0 : (int) c.mem.loadSystem(base + 0x22 + segment * 2, 2);
+                ? (int) c.mem.system.load(base + 0x48 + segment * 4, 2)
+                : segment >= 4 ? 0 : (int) c.mem.system.load(base + 0x22 + segment * 2, 2);
     }
 
     private static void load(Cpu c, long base, boolean wide, int how) {
@@ -172,26 +172,26 @@ final class TaskSwitch {
         int ldt;
         boolean trap = false;
         if (wide) {
-            rip = c.mem.loadSystem(base + 0x20, 4);
-            flags = (int) c.mem.loadSystem(base + 0x24, 4);
+            rip = c.mem.system.load(base + 0x20, 4);
+            flags = (int) c.mem.system.load(base + 0x24, 4);
             for (int k = 0; k < 8; k++) {
-                c.r[k] = c.mem.loadSystem(base + 0x28 + k * 4, 4);
+                c.r[k] = c.mem.system.load(base + 0x28 + k * 4, 4);
             }
-            ldt = (int) c.mem.loadSystem(base + 0x60, 2);
-            trap = (c.mem.loadSystem(base + 0x64, 2) & 1) != 0;
-            long cr3 = c.mem.loadSystem(base + 0x1c, 4);
+            ldt = (int) c.mem.system.load(base + 0x60, 2);
+            trap = (c.mem.system.load(base + 0x64, 2) & 1) != 0;
+            long cr3 = c.mem.system.load(base + 0x1c, 4);
             if ((c.cr0 & 1L << 31) != 0 && cr3 != c.cr3) {
                 c.cr3 = cr3;
                 c.mem.latchPdptes(cr3);
                 c.mem.flushNonGlobal();
             }
         } else {
-            rip = c.mem.loadSystem(base + 0x0e, 2);
-            flags = (int) c.mem.loadSystem(base + 0x10, 2);
+            rip = c.mem.system.load(base + 0x0e, 2);
+            flags = (int) c.mem.system.load(base + 0x10, 2);
             for (int k = 0; k < 8; k++) {
-                c.reg(k, 4, 0xffff_0000L | c.mem.loadSystem(base + 0x12 + k * 2, 2));
+                c.reg(k, 4, 0xffff_0000L | c.mem.system.load(base + 0x12 + k * 2, 2));
             }
-            ldt = (int) c.mem.loadSystem(base + 0x2a, 2);
+            ldt = (int) c.mem.system.load(base + 0x2a, 2);
         }
         if (how == CALL) {
             flags |= Flags.NT;

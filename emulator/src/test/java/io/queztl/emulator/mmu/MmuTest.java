@@ -150,7 +150,7 @@ final class MmuTest {
         faults(() -> c.mem.load8(VA), 1);
         c.systemFlag(Flags.AC, true);
         assertThat(c.mem.load8(VA)).isZero();
-        faults(() -> c.mem.loadSystem(VA, 1), 1);
+        faults(() -> c.mem.system.load(VA, 1), 1);
     }
 
     @Test
@@ -298,8 +298,8 @@ final class MmuTest {
                     Thread.ofPlatform()
                             .start(() -> {
                                 for (int x = 0; x < 20_000; x++) {
-                                    lost[k] += cpu.mem.changeSystem8(0x9005, bit, 0) & bit;
-                                    lost[k] += ~cpu.mem.changeSystem8(0x9005, 0, bit) & bit;
+                                    lost[k] += cpu.mem.system.change8(0x9005, bit, 0) & bit;
+                                    lost[k] += ~cpu.mem.system.change8(0x9005, 0, bit) & bit;
                                 }
                             });
         }
