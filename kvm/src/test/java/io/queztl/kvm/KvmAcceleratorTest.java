@@ -137,7 +137,9 @@ class KvmAcceleratorTest extends AcceleratorContract {
             makeAndClose();
         }
         List<Long> after = held();
-        assertThat(after.subList(0, 2)).isEqualTo(before.subList(0, 2));
+        assertThat(after.get(0)).isEqualTo(before.get(0));
+        // Those of the software CPU, which other tests have had, go with a garbage collection.
+        assertThat(after.get(1)).isLessThanOrEqualTo(before.get(1));
         // The JVM has some come and go.
         assertThat(after.get(2)).isLessThan(before.get(2) + 20);
     }
