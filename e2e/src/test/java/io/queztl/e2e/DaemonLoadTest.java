@@ -6,13 +6,9 @@ import io.queztl.testkit.LongTest;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Random;
-import java.util.concurrent.ExecutorService;
-import java.util.concurrent.Executors;
-import java.util.concurrent.Future;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
@@ -49,49 +45,11 @@ class DaemonLoadTest extends OwnFoldersFixture {
         return "{\"start\":%b,\"spec\":%s}".formatted(starts, spec.strip());
     }
 
-    private interface Work {
-        void run(int number) throws Exception;
-    }
-
-    /** Does it so often, some at a time. */
-    private static void atOnce(int times, Work work) throws Exception {
-        ExecutorService workers = Executors.newFixedThreadPool(AT_ONCE);
-        try (workers) {
-            List<Future<?>> all = new ArrayList<>();
-            for (int i = 0; i < times; i++) {
-                int number = i;
-                all.add(
-                        workers.submit(() -> {
-                            work.run(number);
-                            return null;
-                        }));
-            }
-            for (Future<?> each : all) {
-                each.get();
-            }
-        }
-    }
-
-    private long count(String what) throws IOException {
-        try (Stream<Path> files = Files.list(Path.of("/proc/" + daemon.pid(), what))) {
-            return files.count();
-        }
-    }
-
-    /** What the daemon's objects take, without garbage. */
-    private long heapBytes() throws Exception {
-        String jcmd = Path.of(System.getProperty("java.home"), "bin", "jcmd").toString();
-        String said = Tool.run(jcmd, "" + daemon.pid(), "GC.class_histogram");
-        String total = said.strip().lines().reduce("", (before, line) -> line);
-        assertThat(total).startsWith("Total ");
-        return Long.parseLong(total.split(" +")[2]);
-    }
-
     @Test
     void vmsMadeAndDeleted_leaveNothing() throws Exception {
         String body = body(true);
         Api api = daemon.api();
-        Work work =
+        AtOnce.Work work =
                 number -> {
                     String id =
                             api.done("POST", "/v1/vms?wait=600", body)
@@ -100,14 +58,10 @@ class DaemonLoadTest extends OwnFoldersFixture {
                                     .asString();
                     api.done("DELETE", "/v1/vms/" + id + "?force=true");
                 };
-        atOnce(AT_ONCE, work);
-        long files = count("fd");
-        long threads = count("task");
-        long bytes = heapBytes();
-        atOnce(REQUESTS, work);
-        assertThat(heapBytes()).isLessThanOrEqualTo(bytes + REQUESTS * KEPT_BYTES);
-        assertThat(count("fd")).isLessThanOrEqualTo(files + AT_ONCE);
-        assertThat(count("task")).isLessThanOrEqualTo(threads + AT_ONCE);
+        AtOnce.run(AT_ONCE, AT_ONCE, work);
+        Held before = Held.by(daemon.pid());
+        AtOnce.run(AT_ONCE, REQUESTS, work);
+        Held.by(daemon.pid()).checkBeside(before, REQUESTS * KEPT_BYTES, AT_ONCE);
         assertThat(api.done("GET", "/v1/vms?all=true").isEmpty()).isTrue();
         assertThat(ProcessHandle.current().descendants().filter(ProcessHandle::isAlive).count())
                 .isEqualTo(1); // the daemon
@@ -137,7 +91,8 @@ class DaemonLoadTest extends OwnFoldersFixture {
                                 over.set(true);
                                 daemon.kill();
                             });
-            atOnce(
+            AtOnce.run(
+                    AT_ONCE,
                     REQUESTS / KILLS,
                     number -> {
                         try {
@@ -154,7 +109,8 @@ class DaemonLoadTest extends OwnFoldersFixture {
             daemon = RunningDaemon.start(own);
         }
         Api api = daemon.api();
-        atOnce(
+        AtOnce.run(
+                AT_ONCE,
                 REQUESTS / KILLS,
                 number ->
                         api.ask("POST", "/v1/vms", body, Map.of("Idempotency-Key", "k" + number)));

@@ -3,35 +3,26 @@ package io.queztl.e2e;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
-import com.sun.net.httpserver.HttpServer;
 import io.queztl.server.image.DiskFolder;
 import io.queztl.server.image.TarAttributes;
 import io.queztl.testkit.LongTest;
 import java.io.IOException;
-import java.io.OutputStream;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
-import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
 import org.apache.commons.compress.archivers.tar.TarArchiveEntry;
 import org.apache.commons.compress.archivers.tar.TarArchiveOutputStream;
-import org.junit.jupiter.api.AfterEach;
-import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
 /** Docker's command line, as it is, with the engine of the daemon. */
 @Timeout(1800)
-class DockerTest extends OwnFoldersFixture {
-    /** Only the client of Debian's package: it is unpacked, and no Docker is installed. */
-    private static final Path UNPACKED = Path.of("target", "docker").toAbsolutePath();
-
+class DockerTest extends DockerFixture {
     /** What Docker 20.10 says, and what this engine does. */
     private static final Map<String, String> OTHER_WORDS =
             Map.of(
@@ -43,77 +34,6 @@ class DockerTest extends OwnFoldersFixture {
                     "cannot remove container \"/site\": container is running: stop the container before removing",
                     "web missing >/dev/null 2>&1\nstatus 126",
                     "web missing >/dev/null 2>&1\nstatus 127");
-
-    private String client = "";
-    private String image = "";
-    private Process daemon = new ProcessBuilder("true").start();
-    private HttpServer registry = HttpServer.create();
-
-    DockerTest() throws IOException {}
-
-    @BeforeEach
-    void start() throws Exception {
-        client = client();
-        registry = ExampleImages.serve(Path.of("/bin/busybox"));
-        image = "127.0.0.1:%d/example:1".formatted(registry.getAddress().getPort());
-        daemon = own.builder("daemon").redirectErrorStream(true).start();
-        assertThat(daemon.inputReader().readLine()).contains("queztld");
-        done("pull", "-q", image);
-    }
-
-    @AfterEach
-    void stop() throws Exception {
-        docker("", "rmi", "-f", image);
-        registry.stop(0);
-        daemon.destroyForcibly().onExit().join();
-    }
-
-    private static String client() throws Exception {
-        Path installed = Tool.find("docker");
-        return Files.exists(installed) ? installed.toString() : debiansClient();
-    }
-
-    private static String debiansClient() throws Exception {
-        Path program = UNPACKED.resolve("usr/bin/docker");
-        if (!Files.exists(program)) {
-            Files.createDirectories(UNPACKED);
-            int status =
-                    new ProcessBuilder(
-                                    "sh",
-                                    "-c",
-                                    "(apt-get download docker-cli || apt-get download docker.io) && dpkg-deb -x *.deb .")
-                            .directory(UNPACKED.toFile())
-                            .redirectErrorStream(true)
-                            .redirectOutput(UNPACKED.resolve("log").toFile())
-                            .start()
-                            .waitFor();
-            assumeTrue(status == 0, "there is no docker, and apt does not bring its client");
-        }
-        return program.toString();
-    }
-
-    private Queztl.Result docker(String input, String... arguments) throws Exception {
-        List<String> words = new ArrayList<>(List.of(client));
-        words.addAll(List.of(arguments));
-        Path err = Files.createTempFile(folder, "err", "");
-        ProcessBuilder builder = new ProcessBuilder(words).redirectError(err.toFile());
-        builder.environment().put("DOCKER_HOST", "unix://" + folder + "/queztl/docker-engine");
-        builder.environment().put("DOCKER_CONFIG", folder.resolve("config").toString());
-        builder.environment().put("DOCKER_BUILDKIT", "0");
-        Process process = builder.start();
-        try (OutputStream in = process.getOutputStream()) {
-            in.write(input.getBytes(StandardCharsets.UTF_8));
-        }
-        String out = new String(process.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
-        assertThat(process.waitFor(10, TimeUnit.MINUTES)).isTrue();
-        return new Queztl.Result(process.exitValue(), out, Files.readString(err));
-    }
-
-    private String done(String... arguments) throws Exception {
-        Queztl.Result result = docker("", arguments);
-        assertThat(result.status()).as(result.toString()).isZero();
-        return result.out();
-    }
 
     @Test
     void run_hasStreamsAndStatus() throws Exception {

@@ -1,0 +1,100 @@
+package io.queztl.e2e;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
+
+import com.sun.net.httpserver.HttpServer;
+import java.io.OutputStream;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+
+/** A daemon for each test, an image with busybox in it, and Docker's command line. */
+abstract class DockerFixture extends OwnFoldersFixture {
+    /** Only the client of Debian's package: it is unpacked, and no Docker is installed. */
+    private static final Path UNPACKED = Path.of("target", "docker").toAbsolutePath();
+
+    private String client = "";
+    String image = "";
+    Process daemon;
+    private HttpServer registry;
+
+    @BeforeEach
+    void start() throws Exception {
+        client = client();
+        registry = ExampleImages.serve(Path.of("/bin/busybox"));
+        image = "127.0.0.1:%d/example:1".formatted(registry.getAddress().getPort());
+        daemon = own.builder("daemon").redirectErrorStream(true).start();
+        assertThat(daemon.inputReader().readLine()).contains("queztld");
+        done("pull", "-q", image);
+    }
+
+    @AfterEach
+    void stop() throws Exception {
+        docker("", "rmi", "-f", image);
+        registry.stop(0);
+        daemon.destroyForcibly().onExit().join();
+    }
+
+    private static String client() throws Exception {
+        Path installed = Tool.find("docker");
+        return Files.exists(installed) ? installed.toString() : debiansClient();
+    }
+
+    static String debiansClient() throws Exception {
+        Path program = UNPACKED.resolve("usr/bin/docker");
+        if (!Files.exists(program)) {
+            Files.createDirectories(UNPACKED);
+            int status =
+                    new ProcessBuilder(
+                                    "sh",
+                                    "-c",
+                                    "(apt-get download docker-cli || apt-get download docker.io) && dpkg-deb -x *.deb .")
+                            .directory(UNPACKED.toFile())
+                            .redirectErrorStream(true)
+                            .redirectOutput(UNPACKED.resolve("log").toFile())
+                            .start()
+                            .waitFor();
+            assumeTrue(status == 0, "there is no docker, and apt does not bring its client");
+        }
+        return program.toString();
+    }
+
+    /** What DOCKER_HOST is. */
+    String host() {
+        return "unix://" + folder + "/queztl/docker-engine";
+    }
+
+    /** The client, for whoever has other streams for it. */
+    ProcessBuilder builder(String... arguments) {
+        List<String> words = new ArrayList<>(List.of(client));
+        words.addAll(List.of(arguments));
+        ProcessBuilder builder = new ProcessBuilder(words);
+        builder.environment().put("DOCKER_HOST", host());
+        builder.environment().put("DOCKER_CONFIG", folder.resolve("config").toString());
+        builder.environment().put("DOCKER_BUILDKIT", "0");
+        return builder;
+    }
+
+    Queztl.Result docker(String input, String... arguments) throws Exception {
+        Path err = Files.createTempFile(folder, "err", "");
+        Process process = builder(arguments).redirectError(err.toFile()).start();
+        try (OutputStream in = process.getOutputStream()) {
+            in.write(input.getBytes(StandardCharsets.UTF_8));
+        }
+        String out = new String(process.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
+        assertThat(process.waitFor(10, TimeUnit.MINUTES)).isTrue();
+        return new Queztl.Result(process.exitValue(), out, Files.readString(err));
+    }
+
+    String done(String... arguments) throws Exception {
+        Queztl.Result result = docker("", arguments);
+        assertThat(result.status()).as(result.toString()).isZero();
+        return result.out();
+    }
+}
