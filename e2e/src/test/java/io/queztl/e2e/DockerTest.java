@@ -11,9 +11,12 @@ import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.attribute.PosixFilePermissions;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
+import java.util.regex.MatchResult;
+import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import org.apache.commons.compress.archivers.tar.TarArchiveEntry;
 import org.apache.commons.compress.archivers.tar.TarArchiveOutputStream;
@@ -194,6 +197,36 @@ class DockerTest extends DockerFixture {
         done("rm", "-f", "b", "c");
         done("network", "rm", "lab");
         done("rmi", "copy:1", "again:1");
+    }
+
+    /** A client that is told another one sends its tests to strangers. */
+    @Test
+    @LongTest
+    void addresses_areOfLoopbackOrOfOwnNetworks_andTheSocketIsPrivate() throws Exception {
+        done("network", "create", "--subnet", "10.77.0.0/24", "lab");
+        done("run", "-d", "--name=a", "-p=80", image, "sleep", "1000");
+        done("run", "-d", "--name=b", "-p=80", "--net=lab", image, "sleep", "1000");
+        String told =
+                done("inspect", "a", "b")
+                        + done("network", "inspect", "bridge", "lab")
+                        + done("port", "a")
+                        + done("ps")
+                        + done("info", "--format", "{{json .}}");
+        assertThat(
+                        Pattern.compile("\\b\\d+(\\.\\d+){3}\\b")
+                                .matcher(told)
+                                .results()
+                                .map(MatchResult::group))
+                .contains("127.0.0.1", "10.77.0.1")
+                .allMatch(address -> address.matches("127\\..*|10\\.77\\.0\\..*"));
+        for (String place : List.of("queztl", "queztl/docker-engine")) {
+            assertThat(
+                            PosixFilePermissions.toString(
+                                    Files.getPosixFilePermissions(folder.resolve(place))))
+                    .endsWith("------");
+        }
+        done("rm", "-f", "a", "b");
+        done("network", "rm", "lab");
     }
 
     /** It is there at once, and goes on with its disk later. */

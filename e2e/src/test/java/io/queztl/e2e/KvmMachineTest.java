@@ -81,6 +81,11 @@ class KvmMachineTest {
                                 + script().replace("IMAGE", image));
 
         String printed = result.printed();
+        System.out.print(printed);
+        assertThat(printed)
+                .as("auto takes KVM")
+                .contains(" x86_64 GNU/Linux\n2\n", "\nexits\n")
+                .doesNotContain("takes the software CPU");
         assertThat(printed).contains("from the image\nstatus 3\n", "\nSSH-2.0", "software: active");
         KvmGuestTest.checkSteps(printed.substring(printed.indexOf("back: active")));
     }

@@ -1,4 +1,4 @@
-# An image and Debian under the KVM of this machine. Debian goes on under the software CPU, and comes back.
+# The stock guest, an image and Debian under the KVM of this machine. Debian goes on under the software CPU, and comes back.
 cd /job
 export XDG_CACHE_HOME=/job/cache XDG_DATA_HOME=/job/cache/data TMPDIR=/tmp
 mkdir cache
@@ -7,6 +7,8 @@ mkdir -p cache/data
 
 # Without AVX, which guests could switch on there behind KVM's back.
 kvm="--accel kvm --cpu x86-64-v2"
+queztl doctor
+queztl run --accel auto --cpu x86-64-v2 --stats -c 2 --exec 'uname -a; nproc'
 queztl run $kvm IMAGE sh -c 'echo from the image; exit 3'
 echo "status $?"
 
