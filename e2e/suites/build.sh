@@ -12,13 +12,19 @@ fi
 suite=$1
 shift
 . "$(dirname "$0")/lib.sh"
+if [ -z "$call" ] && command -v flock >/dev/null; then
+    # Tests that run at the same time have one cache.
+    mkdir -p "$cache"
+    exec 9>"$cache/lock"
+    flock 9
+fi
 . "$suites/$suite.sh"
 if [ -n "$call" ]; then
     "$@"
     exit 0
 fi
 # Its script has done it all.
-case $suite in debian-rootfs | cloud-image) exit 0 ;; esac
+case $suite in debian-rootfs | debian-i386 | cloud-image) exit 0 ;; esac
 need gcc make
 mkdir -p "$cache"
 

@@ -12,7 +12,7 @@
 set -eu
 . "$(dirname "$0")/lib.sh"
 
-release_name=debian-12
+release_name=debian-12${architecture:+-$architecture}
 include=systemd,systemd-sysv,udev,dbus,login,passwd,procps,iproute2,kmod,cron
 append=queztl.report
 memory=2G
@@ -24,15 +24,18 @@ rootfs() {
     [ -n "$source" ] || fail "this host's apt has no source of Debian 12 (bookworm)"
     mkdir -p "$cache/$release_name.packages"
     say "building Debian 12 with debootstrap from $source"
-    debootstrap --variant=minbase --include="$include" --cache-dir="$cache/$release_name.packages" \
-        bookworm "$1" "$source" >"$cache/$release_name.log" 2>&1 ||
+    debootstrap --arch="${architecture:-amd64}" --variant=minbase --include="$include" \
+        --cache-dir="$cache/$release_name.packages" bookworm "$1" "$source" >"$cache/$release_name.log" 2>&1 ||
         fail "debootstrap failed; see $cache/$release_name.log"
 }
 
-# The stock kernel of the cloud flavour, which 'queztl run' takes too, and its modules.
+# The stock kernel of the cloud flavour, which 'queztl run' takes too, and its modules; for i386,
+# which has none, the one with PAE.
 cloud_kernel() {
     apt_setup
-    package=$(apt-cache show --no-all-versions linux-image-cloud-amd64 |
+    flavour=cloud-amd64
+    [ "${architecture:-}" != i386 ] || flavour=686-pae
+    package=$(apt-cache show --no-all-versions "linux-image-$flavour" |
         sed -n 's/^Depends: \(linux-image-[^ ,]*\).*/\1/p')
     packages "$cache/cloud-kernel" "$package"
     release=${package#linux-image-}

@@ -22,8 +22,9 @@ need() {
 
 apt_setup() {
     need apt-get dpkg-deb
-    [ -z "${APT_CONFIG:-}" ] || [ "$APT_CONFIG" != "$cache/apt/apt.conf" ] || return 0
-    mkdir -p "$cache/apt/lists/partial" "$cache/apt/archives/partial" "$cache/download"
+    apt=$cache/apt${architecture:+-$architecture}
+    [ -z "${APT_CONFIG:-}" ] || [ "$APT_CONFIG" != "$apt/apt.conf" ] || return 0
+    mkdir -p "$apt/lists/partial" "$apt/archives/partial" "$cache/download"
     keyring=/usr/share/keyrings/debian-archive-keyring.gpg
     apt-get indextargets --format '$(SITE) $(RELEASE) $(COMPONENT)' 'Created-By: Packages' |
         grep debian | grep ' main$' | sort -u |
@@ -31,24 +32,24 @@ apt_setup() {
             for kind in deb deb-src; do
                 echo "$kind [signed-by=$keyring] $site $release $component"
             done
-        done >"$cache/apt/sources.list"
-    [ -s "$cache/apt/sources.list" ] || fail "this host's apt has no Debian sources"
-    : >"$cache/apt/status"
-    cat >"$cache/apt/apt.conf" <<CONF
-Dir::Etc::sourcelist "$cache/apt/sources.list";
+        done >"$apt/sources.list"
+    [ -s "$apt/sources.list" ] || fail "this host's apt has no Debian sources"
+    : >"$apt/status"
+    cat >"$apt/apt.conf" <<CONF
+Dir::Etc::sourcelist "$apt/sources.list";
 Dir::Etc::sourceparts "/dev/null";
-Dir::State::lists "$cache/apt/lists";
-Dir::State::status "$cache/apt/status";
-Dir::Cache "$cache/apt";
+Dir::State::lists "$apt/lists";
+Dir::State::status "$apt/status";
+Dir::Cache "$apt";
 APT::Sandbox::User "$(id -un)";
-APT::Architecture "amd64";
-APT::Architectures "amd64";
+APT::Architecture "${architecture:-amd64}";
+APT::Architectures "${architecture:-amd64}";
 Acquire::Languages "none";
 Acquire::Retries "2";
 Debug::NoLocking "1";
 CONF
-    export APT_CONFIG="$cache/apt/apt.conf"
-    apt-get -q update >"$cache/apt/update.log" 2>&1 || say "apt-get update failed; trying on"
+    export APT_CONFIG="$apt/apt.conf"
+    apt-get -q update >"$apt/update.log" 2>&1 || say "apt-get update failed; trying on"
 }
 
 # Downloads packages and unpacks them into folder $1.

@@ -9,7 +9,7 @@ import java.util.List;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.EnumSource;
+import org.junit.jupiter.params.provider.CsvSource;
 
 /** {@code queztl run --check}. */
 @Timeout(900)
@@ -25,17 +25,17 @@ class CheckTest {
 
     /** Debian 12 up to multi-user and down again; regions are made early, so that all are. */
     @ParameterizedTest
-    @EnumSource(names = {"AUTO", "MIXED"})
+    @CsvSource({"debian-rootfs, AUTO", "debian-i386, AUTO", "debian-rootfs, MIXED"})
     @LongTest
     @Timeout(5400)
-    void debian_showsNoDifference(ExecutionMode mode) throws Exception {
+    void debian_showsNoDifference(String system, ExecutionMode mode) throws Exception {
         assumeThat(System.getProperty("user.name")).as("debootstrap needs root").isEqualTo("root");
-        SuiteGuest guest = SuiteGuest.build("debian-rootfs");
+        SuiteGuest guest = SuiteGuest.build(system);
         String[] line = guest.arguments("--check", "-m", "2G", "--append", "queztl.report");
         List<String> command = Queztl.command(mode, line);
         command.add(1, "-Dqueztl.cpu.threshold=100");
         Queztl.Result result =
-                SuiteGuest.run(command, "debian-check." + mode + ".console", DEBIAN_MINUTES);
+                SuiteGuest.run(command, system + "-check." + mode + ".console", DEBIAN_MINUTES);
         System.out.print(result.err());
         assertThat(result.err()).contains("queztl: --check: ").doesNotContain(" differ");
         assertThat(result.out()).contains("QUEZTL-MULTI-USER");

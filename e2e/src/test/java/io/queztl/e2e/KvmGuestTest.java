@@ -3,21 +3,13 @@ package io.queztl.e2e;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
-import io.queztl.devices.virtio.VirtioDevice;
-import io.queztl.emulator.SoftwareAccelerator;
-import io.queztl.images.disk.DiskImage;
-import io.queztl.linux.LinuxException;
-import io.queztl.machine.cpu.Accelerator;
-import io.queztl.machine.cpu.AcceleratorProvider;
 import io.queztl.server.guest.CacheFolder;
 import io.queztl.server.guest.StockGuest;
 import io.queztl.testkit.KvmBed;
 import io.queztl.testkit.LongTest;
-import io.queztl.vmm.builder.VirtualMachine;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
-import java.util.ServiceLoader;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -30,19 +22,10 @@ class KvmGuestTest {
         StockGuest stock = StockGuest.obtain(CacheFolder.of(System.getenv()), line -> {});
         Files.copy(stock.kernel(), job.resolve("kernel"));
         StockMachine.config(stock, job.resolve("initrd"), KvmGuest.WORK, List.of());
-        Class<?> kvm = ServiceLoader.load(AcceleratorProvider.class).findFirst().get().getClass();
 
         KvmBed.Result result =
                 new KvmBed(job)
-                        .with(
-                                KvmGuest.class,
-                                kvm,
-                                VirtualMachine.class,
-                                VirtioDevice.class,
-                                DiskImage.class,
-                                SoftwareAccelerator.class,
-                                LinuxException.class,
-                                Accelerator.class)
+                        .withAll()
                         .run(
                                 "",
                                 KvmGuest.class,
