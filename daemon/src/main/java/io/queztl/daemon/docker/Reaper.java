@@ -33,6 +33,7 @@ final class Reaper implements StandIn {
     private static final int LONG = 12;
 
     private final Containers containers;
+    private final String name;
 
     private final ReentrantLock lock = new ReentrantLock();
     private final Condition changed = lock.newCondition();
@@ -43,8 +44,12 @@ final class Reaper implements StandIn {
     private boolean closed;
     private @Nullable ServerSocket listener;
 
-    Reaper(Containers containers) {
+    /**
+     * @param name of the container, which clients end with that of their session
+     */
+    Reaper(Containers containers, String name) {
         this.containers = containers;
+        this.name = name;
     }
 
     @Override
@@ -97,18 +102,29 @@ final class Reaper implements StandIn {
         }
     }
 
-    /** Lines of labels, as in the query of an address; each is answered once it is noted. */
+    /**
+     * Lines of labels, as in the query of an address; each is answered once it is noted. Other
+     * users of this host can connect, but do not know what a session is called. So a line must name
+     * one, until the client has named that of this container: then it may be a project of Compose,
+     * say.
+     */
     private void serve(Socket client) {
         try (client;
                 BufferedReader in =
                         new BufferedReader(
                                 new InputStreamReader(
                                         client.getInputStream(), StandardCharsets.UTF_8))) {
+            boolean owner = false;
             for (String line = line(in); line != null; line = line(in)) {
                 Map<String, String> labels = labels(line);
                 if (labels == null) {
                     return;
                 }
+                String session = StandIns.session(labels);
+                if (!owner && session.length() < LONG) {
+                    return;
+                }
+                owner |= name.endsWith("-" + session) || name.endsWith("_" + session);
                 lock.lock();
                 try {
                     doomed.add(labels);
@@ -137,8 +153,8 @@ final class Reaper implements StandIn {
         return line.toString().stripTrailing();
     }
 
-    /** What all that is deleted must have; null if that could be somebody else's. */
-    static @Nullable Map<String, String> labels(String line) {
+    /** What all that is deleted must have; null if the line says anything else. */
+    private static @Nullable Map<String, String> labels(String line) {
         Map<String, String> labels = new LinkedHashMap<>();
         if (line.length() > MAX_LINE) {
             return null;
@@ -158,8 +174,7 @@ final class Reaper implements StandIn {
             String value = text.substring(equals + 1);
             String _ = labels.put(label, value);
         }
-        // Other users of this host can connect, but do not know what a session is called.
-        return StandIns.session(labels).length() >= LONG ? labels : null;
+        return labels;
     }
 
     private void await() {

@@ -42,13 +42,13 @@ final class StandIns {
     private enum Kind {
         RYUK("ryuk", "8080/tcp") {
             @Override
-            StandIn make(Fields order, Containers containers) {
-                return new Reaper(containers);
+            StandIn make(String name, Fields order, Containers containers) {
+                return new Reaper(containers, name);
             }
         },
         SSHD("sshd", "22/tcp") {
             @Override
-            StandIn make(Fields order, Containers containers) throws DockerException {
+            StandIn make(String name, Fields order, Containers containers) throws DockerException {
                 return new PortForwarder(order, containers);
             }
         };
@@ -63,7 +63,8 @@ final class StandIns {
             this.port = port;
         }
 
-        abstract StandIn make(Fields order, Containers containers) throws DockerException;
+        abstract StandIn make(String name, Fields order, Containers containers)
+                throws DockerException;
 
         static @Nullable Kind of(String image) {
             for (Kind each : values()) {
@@ -202,7 +203,7 @@ final class StandIns {
                         !each.part.runs()
                                 && (each.name.equals(name) || each.created.isBefore(old)));
         String title = name.isEmpty() ? "testcontainers-" + id.substring(0, 12) : name;
-        StandIn part = kind.make(body, containers);
+        StandIn part = kind.make(title, body, containers);
         Played _ = all.put(id, new Played(id, title, kind, body, Instant.now(), part));
         call.json(201, Map.of("Id", id, "Warnings", List.of()));
         return true;

@@ -111,19 +111,4 @@ class DockerfileTest {
         assertThatThrownBy(() -> config.apply(wrong, wrong.text()))
                 .hasMessageContaining("isn't allowed");
     }
-
-    @ParameterizedTest
-    @CsvSource(
-            delimiter = '|',
-            textBlock =
-                    """
-                    label=org.testcontainers.sessionId%3D0123456789abcdef0&label=a%3Db | true
-                    label=org.testcontainers.session-id%3D0123456789ab                 | true
-                    label=org.testcontainers.sessionId%3D1                             | false
-                    label=org.testcontainers%3Dtrue                                    | false
-                    name=x&label=org.testcontainers.sessionId%3D0123456789abcdef0      | false
-                    """)
-    void reaper_deletesWhatIsOfASession(String line, boolean taken) {
-        assertThat(Reaper.labels(line) != null).isEqualTo(taken);
-    }
 }
