@@ -7,13 +7,17 @@ import io.queztl.server.image.DiskFolder;
 import io.queztl.server.image.TarAttributes;
 import io.queztl.testkit.LongTest;
 import java.io.IOException;
+import java.net.InetAddress;
+import java.net.Socket;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.util.List;
 import java.util.Map;
+import java.util.UUID;
 import java.util.concurrent.TimeUnit;
 import java.util.regex.MatchResult;
 import java.util.regex.Pattern;
@@ -50,6 +54,35 @@ class DockerTest extends DockerFixture {
                 .isEqualTo("xterm\r\n");
         assertThat(done("ps", "-aq")).isEmpty();
         assertThat(docker("", "ps", "--filter", "nonsense=1").err()).contains("nonsense");
+    }
+
+    @Test
+    @LongTest
+    void testsThatHaveEnded_leaveNeitherImagesNorProjects() throws Exception {
+        String session = "org.testcontainers.sessionId=" + UUID.randomUUID();
+        String project = "com.docker.compose.project=shop";
+        Path context = Files.createDirectory(folder.resolve("context"));
+        Files.writeString(context.resolve("Dockerfile"), "FROM " + image + "\n");
+        String built = done("build", "-q", "--label", session, context.toString()).strip();
+        done("create", "-l", session, built, "true");
+        done("create", "-l", project, image, "true");
+        String other = done("create", image, "true");
+        String ryuk = "testcontainers-ryuk-" + session.replaceFirst(".*=", "");
+        done("create", "--name", ryuk, "testcontainers/ryuk");
+        done("start", ryuk);
+        int port = Integer.parseInt(done("port", ryuk, "8080").strip().replaceFirst(".*:", ""));
+        try (Socket tests = new Socket(InetAddress.getLoopbackAddress(), port)) {
+            String lines = "label=%s\nlabel=%s\n".formatted(session, project);
+            tests.getOutputStream().write(lines.getBytes(StandardCharsets.US_ASCII));
+            assertThat(tests.getInputStream().readNBytes(8)).asString().isEqualTo("ACK\nACK\n");
+        }
+        while (done("inspect", "-f", "{{.State.Running}}", ryuk).contains("true")) {
+            TimeUnit.SECONDS.sleep(1);
+        }
+        assertThat(done("ps", "-aq", "--no-trunc")).isEqualTo(other);
+        assertThat(done("images", "-q", "--no-trunc")).doesNotContain(built);
+        assertThat(done("images", "-q", image)).isNotEmpty();
+        done("rm", other.strip());
     }
 
     @Test

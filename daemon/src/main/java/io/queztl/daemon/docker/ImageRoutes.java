@@ -282,13 +282,8 @@ final class ImageRoutes {
                 filters.values("label").isEmpty() && until.equals(Instant.MAX)
                         ? StoredImages.steps().clear()
                         : 0;
-        List<String> used =
-                containers.list().stream()
-                        .map(each -> StoredImages.idOf(each.vm().folder()))
-                        .toList();
-        for (StoredImages.Stored each : images.list()) {
+        for (StoredImages.Stored each : unused(containers)) {
             if ((all || each.isNameless())
-                    && !used.contains(each.id())
                     && created(each).isBefore(until)
                     && filters.labels(each.config().strings("Labels"))) {
                 for (String name : each.names()) {
@@ -300,5 +295,29 @@ final class ImageRoutes {
             }
         }
         call.json(200, Map.of("ImagesDeleted", done, "SpaceReclaimed", bytes));
+    }
+
+    /** Those that no container is made of. */
+    private static List<StoredImages.Stored> unused(Containers containers)
+            throws DockerException, IOException {
+        List<String> used =
+                containers.list().stream()
+                        .map(each -> StoredImages.idOf(each.vm().folder()))
+                        .toList();
+        return containers.images().list().stream()
+                .filter(each -> !used.contains(each.id()))
+                .toList();
+    }
+
+    /** Deletes those with labels, once their containers are gone. */
+    static void reap(Containers containers, Map<String, String> labels)
+            throws DockerException, IOException {
+        for (StoredImages.Stored each : unused(containers)) {
+            if (each.config().strings("Labels").entrySet().containsAll(labels.entrySet())) {
+                for (String name : each.names()) {
+                    boolean _ = StoredImages.store().remove(ImageReference.parse(name));
+                }
+            }
+        }
     }
 }

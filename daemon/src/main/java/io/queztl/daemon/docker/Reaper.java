@@ -221,6 +221,7 @@ final class Reaper implements StandIn {
                 }
                 NetworkRoutes.reap(labels);
                 VolumeRoutes.reap(labels);
+                ImageRoutes.reap(containers, labels);
             } catch (IOException | DockerException e) {
                 DebugLog.ended(Reaper.class, "what tests have left", e);
             }
