@@ -9,8 +9,11 @@ import io.queztl.testkit.LongTest;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.Socket;
+import java.net.UnixDomainSocketAddress;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
+import java.nio.channels.Channels;
+import java.nio.channels.SocketChannel;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -54,6 +57,24 @@ class DockerTest extends DockerFixture {
                 .isEqualTo("xterm\r\n");
         assertThat(done("ps", "-aq")).isEmpty();
         assertThat(docker("", "ps", "--filter", "nonsense=1").err()).contains("nonsense");
+    }
+
+    /** The answer to a request that the command line does not make. */
+    private String get(String path) throws IOException {
+        try (SocketChannel engine =
+                SocketChannel.open(
+                        UnixDomainSocketAddress.of(folder.resolve("queztl/docker-engine")))) {
+            String request = "GET %s HTTP/1.1\r\nConnection: close\r\n\r\n".formatted(path);
+            engine.write(StandardCharsets.US_ASCII.encode(request));
+            return new String(
+                    Channels.newInputStream(engine).readAllBytes(), StandardCharsets.UTF_8);
+        }
+    }
+
+    @Test
+    void images_byTheFilterOfOlderClients_areThoseOfThatName() throws Exception {
+        assertThat(get("/v1.32/images/json?filter=" + image)).contains(image);
+        assertThat(get("/v1.32/images/json?filter=missing")).endsWith("\r\n\r\n[]\n");
     }
 
     @Test

@@ -43,10 +43,13 @@ final class ImageRoutes {
 
     private void list(Call call) throws DockerException, IOException {
         Filters filters = Filters.of(call, "reference", "label", "dangling");
+        // How a name was asked for before version 1.41; docker-java does so with any.
+        String name = call.query("filter");
         List<StoredImages.Stored> wanted = new ArrayList<>();
         for (StoredImages.Stored each : images.list()) {
             boolean fits =
-                    filters.any("reference", pattern -> matches(each, pattern))
+                    (name.isEmpty() || matches(each, name))
+                            && filters.any("reference", pattern -> matches(each, pattern))
                             && filters.any(
                                     "dangling", word -> word.matches("true|1") == each.isNameless())
                             && filters.labels(each.config().strings("Labels"));
