@@ -159,7 +159,7 @@ final class Reaper implements StandIn {
         if (line.length() > MAX_LINE) {
             return null;
         }
-        for (String part : line.split("&")) {
+        for (String part : line.split("&", -1)) {
             String text;
             try {
                 text = URLDecoder.decode(part, StandardCharsets.UTF_8);

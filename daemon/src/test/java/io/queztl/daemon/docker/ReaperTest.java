@@ -69,5 +69,6 @@ class ReaperTest {
     @Test
     void lineWithoutLabels_isNeverTaken() throws IOException {
         assertThat(taken(SESSION + OWN, "")).isEqualTo(1);
+        assertThat(taken(SESSION + OWN, "&")).isEqualTo(1);
     }
 }
