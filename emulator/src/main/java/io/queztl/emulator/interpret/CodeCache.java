@@ -23,7 +23,8 @@ import org.jspecify.annotations.Nullable;
  * page and the adding of the block shows in the page's generation; such a block runs once, as on a
  * CPU that had fetched it before the write, and is not kept.
  *
- * <p>Lock order: this (for trimming), a page, then a block or the table of pages.
+ * <p>Lock order: this (for trimming), a page, then the table of pages, or a block and then the
+ * {@link HostCode}.
  */
 public final class CodeCache {
     /** Instructions kept at most, in all pages; one takes some 100 bytes of heap. */

@@ -92,13 +92,13 @@ final class HotMachineCode {
         int size = gather(hot);
         Translation sight = shared.sight.translation(linear, hot.physical(), size);
         long page = linear - parts.getFirst().distance();
+        long[] calls = new long[parts.size()];
+        for (int n = 0; n < calls.length; n++) {
+            Part p = parts.get(n);
+            calls[n] = p.calls() ? call(neighbour(hot, p.next())) : 0;
+        }
         HostRegion region =
-                code.write(
-                        parts,
-                        d -> call(neighbour(hot, d)),
-                        page,
-                        hot.physical() & -PAGE,
-                        shared.sight.dump());
+                code.write(parts, calls, page, hot.physical() & -PAGE, shared.sight.dump());
         sight.written(region.bytes());
         for (Block b : blocks) {
             if (!b.use(region)) {

@@ -18,13 +18,14 @@ import java.util.Arrays;
 import java.util.EnumSet;
 import java.util.List;
 import java.util.Set;
-import java.util.function.IntToLongFunction;
-import java.util.function.IntUnaryOperator;
 import org.jspecify.annotations.Nullable;
 
 /**
  * The machine code of a VM: one range of executable memory, at its start the {@link Routines}, then
  * regions one after the other. When it is full all of them go.
+ *
+ * <p>Regions are invalidated with the locks of their page and block held, so with this one's held
+ * nothing is asked of the decoded code.
  */
 public final class HostCode {
     /** Bytes for code unless the property says otherwise; the kernel provides what is used. */
@@ -153,22 +154,18 @@ public final class HostCode {
     /**
      * Writes machine code for basic blocks of one guest page.
      *
-     * @param calls for a distance from the page the {@link HostRegion#call} that there is, or 0
+     * @param calls for each part the {@link HostRegion#call} that there is for what follows it, or
+     *     0
      * @param linear guest-linear address of the page
      * @param physical guest-physical address of the page
      * @param dump where it is written to as well, or null
      */
     public synchronized HostRegion write(
-            List<Part> parts,
-            IntToLongFunction calls,
-            long linear,
-            long physical,
-            @Nullable RegionDump dump) {
-        IntUnaryOperator positions =
-                distance -> {
-                    long call = calls.applyAsLong(distance);
-                    return call == 0 ? 0 : (int) (call - address - used);
-                };
+            List<Part> parts, long[] calls, long linear, long physical, @Nullable RegionDump dump) {
+        int[] positions = new int[calls.length];
+        for (int n = 0; n < calls.length; n++) {
+            positions[n] = calls[n] == 0 ? 0 : (int) (calls[n] - address - used);
+        }
         HostRegion r = writer.write(this, count, used, parts, positions);
         r.address = address + used;
         r.physical = physical + r.entryDistance[0];

@@ -7,7 +7,6 @@ import io.queztl.machine.cpu.Feature;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
-import java.util.function.IntUnaryOperator;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -38,8 +37,6 @@ final class RegionWriter {
 
     private final List<Detour> detours = new ArrayList<>();
 
-    private IntUnaryOperator calls = distance -> 0;
-
     /** A part while it is written. */
     private final class Section {
         final Part part;
@@ -65,6 +62,9 @@ final class RegionWriter {
 
         /** Label of the host's call before its entry, if a call of the region returns to it. */
         int call = Assembler.NONE;
+
+        /** Position of another region's {@link HostRegion#call} for what follows it, or 0. */
+        int elsewhere;
 
         boolean written;
 
@@ -110,20 +110,20 @@ final class RegionWriter {
      * @param number its number
      * @param position where it will be, counted as the {@link Routines} are
      * @param parts less than a page apart
-     * @param calls for a distance the position of another region's {@link HostRegion#call}, or 0
+     * @param calls for each part where the {@link HostRegion#call} for what follows it is, or 0
      */
-    HostRegion write(
-            HostCode owner, int number, int position, List<Part> parts, IntUnaryOperator calls) {
-        this.calls = calls;
+    HostRegion write(HostCode owner, int number, int position, List<Part> parts, int[] calls) {
         d.start(number, position, parts.getFirst().insns()[0].mode64);
         for (Section s : order) {
             sections[s.part.distance() & PAGE - 1] = null;
         }
         order.clear();
         detours.clear();
-        for (Part p : parts) {
+        for (int n = 0; n < calls.length; n++) {
+            Part p = parts.get(n);
             if (at(p.distance()) == null) {
                 Section s = new Section(p);
+                s.elsewhere = calls[n];
                 sections[p.distance() & PAGE - 1] = s;
                 order.add(s);
             }
@@ -143,7 +143,7 @@ final class RegionWriter {
                 back.head = true;
             }
             Section next = at(s.part.next());
-            if (next != null && calls(s) && calls.applyAsInt(s.part.next()) == 0) {
+            if (next != null && calls(s) && s.elsewhere == 0) {
                 next.call = a.label();
             }
             int target = s.part.target();
@@ -265,7 +265,7 @@ final class RegionWriter {
             Section n = at(next);
             if (calls(s)) {
                 if (n == null || n.call == Assembler.NONE) {
-                    callElsewhere(next);
+                    callElsewhere(s.elsewhere);
                     return;
                 }
                 if (n.written) {
@@ -295,8 +295,7 @@ final class RegionWriter {
     }
 
     /** Ends a call that returns to another region, or to code that is not translated. */
-    private void callElsewhere(int returnsTo) {
-        int position = calls.applyAsInt(returnsTo);
+    private void callElsewhere(int position) {
         if (position != 0) {
             a.toRoutine(0xE9, position);
         } else {

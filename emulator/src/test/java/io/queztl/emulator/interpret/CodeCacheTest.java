@@ -1,6 +1,7 @@
 package io.queztl.emulator.interpret;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import io.queztl.emulator.ExecutionMode;
 import io.queztl.emulator.QuietInterrupts;
@@ -12,9 +13,11 @@ import io.queztl.emulator.ops.Reset;
 import io.queztl.machine.bus.Bus;
 import io.queztl.machine.memory.GuestMemory;
 import io.queztl.machine.time.VmClock;
+import java.util.Objects;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.params.ParameterizedClass;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
@@ -79,6 +82,37 @@ final class CodeCacheTest {
         assertThat(one.valid).isFalse();
         assertThat(two.valid).isTrue();
         assertThat(shared.codeCache.find(two.key)).isSameAs(two);
+    }
+
+    /**
+     * One holds the machine code and needs the page, if it asks too late; the other the reverse.
+     */
+    @Test
+    @Timeout(value = 300, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
+    void callThatIsTranslated_whileAnotherReplacesCode_blocksNobody() throws Exception {
+        HotMachineCode hot = shared.codeCache.hotMachineCode;
+        assumeTrue(hot != null, "this mode has no machine code");
+        Objects.requireNonNull(hot);
+        memory.write(CODE, new byte[] {0x66, (byte) 0xe8, 0, 1, 0, 0}); // call $+0x106
+        first.flat = true;
+        Block _ = decode(first);
+        Thread other =
+                Thread.ofPlatform()
+                        .daemon()
+                        .start(() -> {
+                            while (!done) {
+                                Block _ = decode(second);
+                            }
+                        });
+        int translated = 0;
+        while (translated < 5000) {
+            Block b = decode(first);
+            hot.hot(first, b);
+            translated += b.host == null ? 0 : 1;
+        }
+        done = true;
+        other.join();
+        assertThat(shared.codeCache.find(decode(first).key)).isNotNull();
     }
 
     @Test

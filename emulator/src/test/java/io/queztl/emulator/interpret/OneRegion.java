@@ -51,7 +51,7 @@ public final class OneRegion {
             code.empty(c.shared.sight);
         }
         c.mem.forgetHostCode();
-        HostRegion r = code.write(parts, distance -> 0, 0, 0, null);
+        HostRegion r = code.write(parts, new long[parts.size()], 0, 0, null);
         HostCpu cpu = new HostCpu(c, code);
         int part = parts.stream().map(Part::distance).distinct().toList().indexOf(entry.distance());
         return new OneRegion(c, x -> cpu.run(r, part, -1), null);
