@@ -93,26 +93,32 @@ final class CodeCacheTest {
         HotMachineCode hot = shared.codeCache.hotMachineCode;
         assumeTrue(hot != null, "this mode has no machine code");
         Objects.requireNonNull(hot);
-        memory.write(CODE, new byte[] {0x66, (byte) 0xe8, 0, 1, 0, 0}); // call $+0x106
+        int call = CODE + 0x100;
+        memory.write(call, new byte[] {0x66, (byte) 0xe8, 0, 1, 0, 0}); // call $+0x106
         first.flat = true;
-        Block _ = decode(first);
+        CodeCache cache = shared.codeCache;
+        CodeCache.Workspace workspace =
+                new CodeCache.Workspace(new Decoder(first.cpuid.features()));
+        Block caller = cache.decode(first, workspace, call, call, 64);
         Thread other =
                 Thread.ofPlatform()
                         .daemon()
                         .start(() -> {
                             while (!done) {
-                                Block _ = decode(second);
+                                Block b = cache.find(caller.key - 4 * (call - CODE));
+                                if (b != null && b.host != null) {
+                                    Block _ = decode(second);
+                                }
                             }
                         });
-        int translated = 0;
-        while (translated < 5000) {
-            Block b = decode(first);
+        for (int round = 0; round < 20_000; round++) {
+            Block b = cache.decode(first, workspace, call, call, 64);
+            hot.hot(first, decode(first));
             hot.hot(first, b);
-            translated += b.host == null ? 0 : 1;
+            assertThat(b.host).isNotNull();
         }
         done = true;
         other.join();
-        assertThat(shared.codeCache.find(decode(first).key)).isNotNull();
     }
 
     @Test
