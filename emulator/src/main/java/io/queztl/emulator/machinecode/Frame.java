@@ -46,12 +46,12 @@ public final class Frame {
 
     /**
      * Bits at {@link #INTERRUPTS}: CLI and STI are allowed; no interrupt waits for IF to be set;
-     * CPL is 0; SYSCALL, SYSRET, STAC and CLAC may go from frame to frame; {@link #TSC} is known;
-     * CR4 allows RDFSBASE and its like, and RDPKRU.
+     * CPL is 0; SYSCALL and SYSRET may go from frame to frame; {@link #TSC} is known; CR4 allows
+     * RDFSBASE and its like, and RDPKRU; STAC and CLAC may go from frame to frame.
      */
     static final int MAY_CLEAR = 1, MAY_SET = 2, SUPERVISOR = 4, GATES = 8, TIME = 64;
 
-    static final int BASES = 128, KEYS = 256;
+    static final int BASES = 128, KEYS = 256, ACCESS = 512;
 
     /** More of them: what {@link Cpu#open} says of FS and GS. */
     static final int OPEN_FS = 1 << Cpu.FS, OPEN_GS = 1 << Cpu.GS;
@@ -237,9 +237,14 @@ public final class Frame {
         }
     }
 
-    /** Whether 64-bit code may go from frame to frame and finds no other code there. */
-    boolean isWide() {
-        return all[0].codeSize + all[1].codeSize + all[2].codeSize == 3 * 8;
+    /** Whether 64-bit code may go to the frames of the kernel and finds no other code there. */
+    boolean isKernelWide() {
+        return all[1].codeSize + all[2].codeSize == 2 * 8;
+    }
+
+    /** The same for that of user mode. */
+    boolean isUserWide() {
+        return all[0].codeSize == 8;
     }
 
     /** No address that belongs in a place. */

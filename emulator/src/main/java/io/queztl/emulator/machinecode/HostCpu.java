@@ -308,7 +308,9 @@ public final class HostCpu {
         if ((system & Flags.IF) != 0 || !c.interruptWaits()) {
             interrupts |= Frame.MAY_SET;
         }
-        if (hasGates(f)) {
+        boolean switches = switchesFrames(f);
+        interrupts |= switches ? Frame.ACCESS : 0;
+        if (switches && (c.efer & 1) != 0 && f.isUserWide()) {
             interrupts |= Frame.GATES;
             int masked = (int) c.msrs.fmask;
             int kept = ~masked & Flags.ARITHMETIC;
@@ -337,14 +339,13 @@ public final class HostCpu {
         return v;
     }
 
-    /** Whether SYSCALL and its like may go on in machine code. */
-    private boolean hasGates(Frame f) {
+    /** Whether machine code may go on in another frame of the kernel's. */
+    private boolean switchesFrames(Frame f) {
         return c.mode64
                 && c.userMode == null
-                && (c.efer & 1) != 0
                 && (c.cr4 & SMAP) != 0
                 && (c.cpl == 0 || c.cpl == 3)
-                && f.isWide();
+                && f.isKernelWide();
     }
 
     /** Loads what {@code use} says, as far as it is allowed; returns that. */

@@ -135,7 +135,7 @@ final class PrivilegeBranches {
             return false;
         }
         d.clobber();
-        require(Frame.GATES);
+        require(Frame.ACCESS);
         require(Frame.SUPERVISOR);
         a.frame(0x81, 4, open ? 1 : 4, Frame.SYSTEM_FLAGS); // or, and
         a.int32(open ? Flags.AC : ~Flags.AC);

@@ -64,6 +64,29 @@ final class HostShortcutsTest {
     }
 
     @Test
+    void systemCallsOf32BitCode_haveStacAndClacWithoutTheInterpreter() {
+        for (int page = 0; page < 512; page++) {
+            g.memory.write64(Guest.PT + 8 * page, page * 4096L | 3);
+        }
+        map(Guest.USER_CODE, Guest.USER_CODE);
+        map(FIRST, FIRST);
+        c.cr4 |= 1 << 21;
+        c.msrs.cstar = Guest.SYSTEM_CALL;
+        c.updateMode();
+        // mov ecx, 0x2000; mov r11d, 0x202; sysretl
+        g.code(Guest.CODE, "b90020000041bb020200000f07");
+        // 1: syscall; jmp 1b
+        g.code(Guest.USER_CODE, "0f05ebfc");
+        // dec r14d; jz 1f; stac; 1: mov rax, [0x40000]; clac; add r15, rax; sysretl
+        g.code(Guest.SYSTEM_CALL, "41ffce74030f01cb488b0425000004000f01ca4901c70f07");
+        c.r[14] = ROUNDS + 1;
+        c.r[15] = 0;
+        assertThat(g.runToHandler()).as("the last time without STAC").isEqualTo(14);
+        assertThat(c.r[15]).isEqualTo(3 * ROUNDS);
+        assertThat(c.counters.interpreted).isLessThan(3 * ROUNDS);
+    }
+
+    @Test
     void twoPagesOfOneSlot_areReachedWithoutTheInterpreter() {
         assertThat(run(Guest.CODE)).isLessThan(ROUNDS / 2);
         assertThat(c.r[Cpu.RBX]).isEqualTo(3 * ROUNDS);
