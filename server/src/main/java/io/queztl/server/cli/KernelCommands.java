@@ -35,7 +35,7 @@ import picocli.CommandLine.Parameters;
         name = "kernel",
         description = {
             "Builds and chooses the kernel of guests that bring none: 'queztl run', images, Debian."
-                    + " One that is built here boots several times faster than Debian's stock kernel.",
+                    + " One that is built here boots twice as fast as Debian's stock kernel.",
         },
         mixinStandardHelpOptions = true,
         synopsisSubcommandLabel = "COMMAND")
