@@ -111,10 +111,12 @@ class DockerLoadTest extends DockerFixture {
         AtOnce.run(1, 6 * streams.length, vanish);
         assertThat(done("exec", "a", "sh", "-c", "echo here")).isEqualTo("here\n");
         // What a stream has goes when there is something to write to it again.
-        while (Held.by(daemon.pid()).files() > before.files()) {
+        for (int n = 0; n < 100 && Held.by(daemon.pid()).files() > before.files(); n++) {
             Thread.sleep(1000);
         }
-        Held.by(daemon.pid()).checkBeside(before, 4 << 20, AT_ONCE);
+        Held after = Held.by(daemon.pid());
+        assertThat(after.files()).isLessThanOrEqualTo(before.files());
+        after.checkBeside(before, 1 << 20, AT_ONCE);
         assertThat(done("top", "a")).doesNotContain("yes");
         done("rm", "-f", "a");
         checkNothingIsLeft();

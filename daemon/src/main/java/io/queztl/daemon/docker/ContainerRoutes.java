@@ -8,6 +8,7 @@ import io.queztl.server.vm.Ends;
 import io.queztl.server.vm.Operation;
 import io.queztl.server.vm.Operations;
 import io.queztl.server.vm.Vms;
+import java.io.Closeable;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.nio.charset.StandardCharsets;
@@ -295,7 +296,8 @@ final class ContainerRoutes {
                 };
         boolean over = condition.matches("|not-running") && !running;
         int status = Views.status(container.vm().run());
-        try (OutputStream out = call.stream("application/json")) {
+        try (OutputStream out = call.stream("application/json");
+                Closeable _ = call.interruptedWhenLeft()) {
             if (!over) {
                 status = containers.awaitEnd(container.vm(), before);
                 if (condition.equals("removed")) {

@@ -23,6 +23,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
@@ -307,7 +308,7 @@ final class Containers {
             }
             if (run != null && run.number() > before) {
                 if (vm.running()) { // else the number may be another process's by now
-                    ProcessHandle.of(run.pid()).ifPresent(process -> process.onExit().join());
+                    awaitExit(run.pid());
                 }
                 Integer now = run.status();
                 status = now == null ? status : now;
@@ -318,6 +319,17 @@ final class Containers {
             TimeUnit.MILLISECONDS.sleep(POLL_MILLIS);
         }
         return last.getOrDefault(vm.id(), status);
+    }
+
+    private static void awaitExit(long pid) throws InterruptedException {
+        ProcessHandle process = ProcessHandle.of(pid).orElse(null);
+        try {
+            if (process != null) {
+                ProcessHandle _ = process.onExit().get();
+            }
+        } catch (ExecutionException e) {
+            throw new IllegalStateException("waiting for a process", e);
+        }
     }
 
     /** Waits until one is no longer there. */

@@ -50,23 +50,6 @@ final class StreamRoutes {
         return new OutputReader(OutputLog.file(container.vm()));
     }
 
-    /** Says when a run after another one is over. */
-    private AtomicBoolean whenEnded(StoredVm vm, long before) {
-        AtomicBoolean over = new AtomicBoolean();
-        Thread _ =
-                Thread.ofVirtual()
-                        .name("queztl-docker-end")
-                        .start(() -> {
-                            try {
-                                int _ = containers.awaitEnd(vm, before);
-                            } catch (InterruptedException e) {
-                                Thread.currentThread().interrupt();
-                            }
-                            over.set(true);
-                        });
-        return over;
-    }
-
     /** Takes what a program prints. */
     interface Sink {
         void take(OutputLog.Frame frame) throws IOException;
@@ -106,16 +89,16 @@ final class StreamRoutes {
         Instant since = SystemRoutes.time(call, "since", Instant.MIN);
         Instant until = SystemRoutes.time(call, "until", Instant.MAX);
         String tail = call.query("tail");
-        AtomicBoolean over = new AtomicBoolean(true);
-        try (OutputReader reader = reader(container)) {
+        StoredVm vm = container.vm();
+        boolean follows = call.flag("follow") && vm.running();
+        try (OutputReader reader = reader(container);
+                EndWatch watch =
+                        follows ? new EndWatch(containers, vm, Containers.number(vm) - 1) : null) {
             long skipped =
                     tail.matches("[0-9]{1,15}")
                             ? LogLines.count(reader, since, output, errors) - Long.parseLong(tail)
                             : 0;
-            if (call.flag("follow") && container.vm().running()) {
-                over = whenEnded(container.vm(), Containers.number(container.vm()) - 1);
-            }
-            AtomicBoolean end = over;
+            AtomicBoolean end = watch == null ? new AtomicBoolean(true) : watch.over;
             try (OutputStream out =
                     call.stream(
                             "application/vnd.docker.%s-stream"
@@ -151,13 +134,15 @@ final class StreamRoutes {
         boolean terminal = container.terminal();
         boolean input = call.flag("stdin") && container.config().flag("OpenStdin");
         boolean once = container.config().flag("StdinOnce");
-        try (OutputReader reader = reader(container)) {
+        long before = Containers.before(container.vm());
+        try (OutputReader reader = reader(container);
+                EndWatch watch = new EndWatch(containers, container.vm(), before)) {
             if (!call.flag("logs")) {
                 while (reader.next() != null) {
                     // It was printed before.
                 }
             }
-            AtomicBoolean over = whenEnded(container.vm(), Containers.before(container.vm()));
+            AtomicBoolean over = watch.over;
             Wire wire = call.takeOver(terminal);
             Thread typing =
                     Thread.ofVirtual()
