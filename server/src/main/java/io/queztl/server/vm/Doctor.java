@@ -108,6 +108,10 @@ public final class Doctor {
     }
 
     private void debian() {
+        if (!isThere("apt-get")) {
+            add(State.LACKING, "run debian", "there is no apt-get to build it with");
+            return;
+        }
         boolean root = "root".equals(System.getProperty("user.name"));
         boolean maps = root || isThere("newuidmap");
         add(

@@ -1,0 +1,19 @@
+package io.queztl.server.vm;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.nio.file.Path;
+import java.util.Map;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+class DoctorTest {
+    @Test
+    void hostWithoutApt_hasNeitherStockKernelNorDebian(@TempDir Path folder) {
+        String empty = folder.toString();
+        assertThat(Doctor.look(Map.of("PATH", empty, "HOME", empty, "XDG_RUNTIME_DIR", empty)))
+                .filteredOn(finding -> finding.words().contains("no apt-get"))
+                .extracting(Doctor.Finding::what)
+                .containsExactly("stock kernel", "run debian");
+    }
+}
