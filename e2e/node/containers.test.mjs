@@ -73,10 +73,10 @@ test("an image is built", async () => {
   await box.stop();
 });
 
-test("a port of the tests is reached", async () => {
+test("a port of the tests is reached", async (context) => {
   const service = createServer((_, answer) => answer.end("from the host"));
   await new Promise((listens) => service.listen(0, "127.0.0.1", listens));
-  service.unref();
+  context.after(() => service.close());
   const { port } = service.address();
   await TestContainers.exposeHostPorts(port);
   const box = await container("exec sleep 1000").start();
