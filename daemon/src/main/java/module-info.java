@@ -20,6 +20,10 @@ module io.queztl.daemon {
     requires org.eclipse.jetty.unixdomain.server;
     requires org.eclipse.jetty.websocket.server;
 
+    // Jetty calls the methods of a WebSocket endpoint through a public lookup, which a qualified
+    // export does not satisfy.
+    exports io.queztl.daemon;
+
     provides DaemonService with
             Daemon;
 }
