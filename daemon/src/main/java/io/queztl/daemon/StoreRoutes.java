@@ -1,5 +1,6 @@
 package io.queztl.daemon;
 
+import io.queztl.server.CommandException;
 import io.queztl.server.control.ControlClient;
 import io.queztl.server.guest.CacheFolder;
 import io.queztl.server.image.ImageReference;
@@ -10,6 +11,7 @@ import io.queztl.server.vm.Operations;
 import io.queztl.server.vm.Snapshot;
 import io.queztl.server.vm.Vms;
 import java.io.IOException;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -56,7 +58,22 @@ final class StoreRoutes {
     }
 
     private void images(Exchange exchange, Map<String, String> path) throws IOException {
-        exchange.json(200, store(line -> {}).list().stream().map(StoreRoutes::members).toList());
+        ImageStore store = store(line -> {});
+        List<Map<String, Object>> all =
+                new ArrayList<>(store.list().stream().map(StoreRoutes::members).toList());
+        for (ImageStore.Damaged each : store.damaged()) {
+            all.add(
+                    Map.of(
+                            "image",
+                            each.reference(),
+                            "digest",
+                            each.digest(),
+                            "bytes",
+                            0,
+                            "damaged",
+                            each.reason()));
+        }
+        exchange.json(200, all);
     }
 
     private void pull(Exchange exchange, Map<String, String> path)
@@ -80,14 +97,23 @@ final class StoreRoutes {
     private void snapshots(Exchange exchange, Map<String, String> path) throws IOException {
         List<Map<String, @Nullable Object>> all = new ArrayList<>();
         for (String name : snapshots.names()) {
-            Snapshot snapshot = Snapshot.read(snapshots.folder(name));
             Map<String, @Nullable Object> members = new LinkedHashMap<>();
             members.put("name", name);
-            members.put("vm", snapshot.vm());
-            members.put("taken", snapshot.taken().toString());
+            try {
+                Snapshot snapshot = Snapshot.listed(snapshots.folder(name));
+                members.put("vm", snapshot.vm());
+                members.put("taken", snapshot.taken().toString());
+            } catch (CommandException e) {
+                members.put("vm", "");
+                members.put("taken", Instant.EPOCH.toString());
+                members.put("damaged", e.getMessage());
+            }
             members.put("bytes", snapshots.bytes(name));
-            all.add(members);
+            if (snapshots.has(name)) {
+                all.add(members);
+            }
         }
+
         exchange.json(200, all);
     }
 

@@ -6,9 +6,11 @@ import io.queztl.server.detached.StoredVm;
 import io.queztl.server.detached.VmFacts;
 import io.queztl.server.detached.VmRun;
 import io.queztl.server.detached.VmStore;
+import io.queztl.server.process.ServiceLoop;
 import java.io.IOException;
 import java.time.Duration;
 import java.time.Instant;
+import java.util.HashMap;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
@@ -30,6 +32,11 @@ final class Supervisor {
     private final ServiceLog log;
     private final Map<String, Duration> delays = new ConcurrentHashMap<>();
     private final Map<String, Thread> starting = new ConcurrentHashMap<>();
+
+    /** The revisions of VMs that need nothing until they change, by id. Of the looking thread. */
+    private Map<String, Object> dormant = Map.of();
+
+    private boolean booting;
     private volatile boolean needed;
 
     Supervisor(Starts starts, ServiceLog log) {
@@ -48,27 +55,39 @@ final class Supervisor {
      * @param boot whether VMs that are to run always start now, also after a stop
      */
     void run(boolean boot) {
-        boolean all = boot;
-        try {
-            while (true) {
-                boolean any = false;
-                for (StoredVm vm : store.list()) {
-                    try {
-                        any |= look(vm, all);
-                    } catch (CommandException e) {
-                        // It is being deleted, or damaged; whoever asks for it hears more.
-                        continue;
-                    }
-                }
-                needed = any;
-                all = false;
-                TimeUnit.MILLISECONDS.sleep(LOOK_MILLIS);
-            }
-        } catch (InterruptedException e) {
-            Thread.currentThread().interrupt();
-        }
+        booting = boot;
+        ServiceLoop.run(
+                "restarting VMs",
+                log::say,
+                () -> {
+                    lookAtAll();
+                    TimeUnit.MILLISECONDS.sleep(LOOK_MILLIS);
+                    return true;
+                });
     }
 
+    private void lookAtAll() {
+        boolean any = false;
+        Map<String, Object> now = new HashMap<>();
+        for (StoredVm vm : store.folders()) {
+            Object revision = vm.revision();
+            if (revision.equals(dormant.get(vm.id()))) {
+                now.put(vm.id(), revision);
+            } else if (look(vm, booting)) {
+                any = true;
+            } else if (vm.factsDamage() == null && vm.runDamage() == null) {
+                // A read that has failed may succeed next time.
+                now.put(vm.id(), revision);
+            }
+        }
+        dormant = now;
+        needed = any;
+        booting = false;
+    }
+
+    /**
+     * Starts a VM if it is due; returns whether it needs another look even if it does not change.
+     */
     private boolean look(StoredVm vm, boolean all) {
         VmFacts facts = vm.facts();
         if (facts.restart().equals(Restart.NO)) {
@@ -76,7 +95,7 @@ final class Supervisor {
         }
         boolean always = all && facts.restart().policy() == Restart.Policy.ALWAYS;
         if (vm.running() || starting.containsKey(vm.id())) {
-            return facts.wanted();
+            return true;
         }
         VmRun run = vm.run();
         if (run == null || run.status() == null) {
@@ -88,14 +107,15 @@ final class Supervisor {
             Thread starter =
                     Thread.ofVirtual()
                             .name("queztl-restart-" + vm.title())
-                            .unstarted(() -> start(vm, run));
+                            .unstarted(() -> start(vm, run, always));
             starting.put(vm.id(), starter);
             starter.start();
         }
         return again;
     }
 
-    private void start(StoredVm vm, VmRun last) {
+    private void start(StoredVm unnamed, VmRun last, boolean always) {
+        StoredVm vm = unnamed;
         Instant ended = last.ended();
         boolean good = ended != null && last.started().plus(GOOD).isBefore(ended);
         Duration delay = good ? FIRST_DELAY : delays.getOrDefault(vm.id(), FIRST_DELAY);
@@ -103,10 +123,14 @@ final class Supervisor {
         delays.put(vm.id(), next.compareTo(LONGEST_DELAY) > 0 ? LONGEST_DELAY : next);
         try {
             Thread.sleep(delay);
-            starts.start(vm, line -> {});
+            vm = store.get(vm.id());
+            // A stop during the delay counts.
+            if (always || vm.facts().wanted()) {
+                starts.start(vm, line -> {});
+            }
         } catch (CommandException e) {
             log.say(vm, "'%s' does not start again: %s".formatted(vm.title(), e.getMessage()));
-        } catch (IOException e) {
+        } catch (IOException | RuntimeException e) {
             log.say(vm, "'%s' does not start again: %s.".formatted(vm.title(), e));
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();

@@ -1,16 +1,17 @@
 package io.queztl.daemon.docker;
 
+import io.queztl.linux.DurableFiles;
 import io.queztl.server.CommandException;
 import io.queztl.server.control.Json;
 import io.queztl.server.detached.StoredVm;
 import io.queztl.server.vm.Guest;
 import io.queztl.server.vm.VmConnections;
+import io.queztl.server.vm.VmDamage;
 import io.queztl.server.vm.VmSpec;
 import io.queztl.server.vm.VmSpecJson;
 import io.queztl.vmm.config.Membership;
 import java.io.IOException;
 import java.nio.file.Files;
-import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -24,22 +25,40 @@ import org.jspecify.annotations.Nullable;
  *     HostConfig}
  */
 record Container(StoredVm vm, Fields about) {
-    private static final String FILE = "container.json";
+    private static final String FILE = VmDamage.CONTAINER;
 
-    /** The one that a VM is; null if it is of no image. */
-    static @Nullable Container of(StoredVm vm) throws IOException {
-        Path file = vm.folder().resolve(FILE);
-        if (Files.exists(file)) {
-            try {
-                return new Container(vm, Fields.of(Json.parse(Files.readString(file))));
-            } catch (Json.SyntaxException e) {
-                throw new IOException("%s is damaged".formatted(file), e);
+    /**
+     * The one that a VM is; null if it is of no image, or has just been deleted. A damaged VM is a
+     * container with what is still known of it, so that clients can list and remove it.
+     */
+    static @Nullable Container of(StoredVm vm) {
+        try {
+            Object about = Json.parse(Files.readString(vm.folder().resolve(FILE)));
+            if (about instanceof Map<?, ?> members && VmDamage.isKnown(members)) {
+                return new Container(vm, Fields.of(members));
             }
+        } catch (IOException | Json.SyntaxException e) {
+            // It was made by 'queztl run -d', or the file is damaged: the description says most.
         }
-        VmSpec spec = VmSpecJson.read(vm.description());
-        return spec.guest() instanceof Guest.Image image && !image.init()
-                ? new Container(vm, Fields.of(ofRun(spec, image)))
-                : null;
+        try {
+            VmSpec spec = VmSpecJson.read(vm.description());
+            return spec.guest() instanceof Guest.Image image && !image.init()
+                    ? new Container(vm, Fields.of(ofRun(spec, image)))
+                    : null;
+        } catch (CommandException e) {
+            return vm.exists()
+                    ? new Container(
+                            vm,
+                            Fields.of(
+                                    Map.of(
+                                            "Image",
+                                            "",
+                                            "Config",
+                                            Map.of("Labels", Map.of()),
+                                            "HostConfig",
+                                            Map.of())))
+                    : null;
+        }
     }
 
     /** What {@code queztl run -d} has made. */
@@ -64,7 +83,7 @@ record Container(StoredVm vm, Fields about) {
 
     /** Has it kept. */
     void keep() throws IOException {
-        Files.writeString(vm.folder().resolve(FILE), Json.write(about.members()) + "\n");
+        DurableFiles.write(vm.folder().resolve(FILE), Json.write(about.members()) + "\n");
     }
 
     String id() {

@@ -64,17 +64,12 @@ final class Containers {
     List<Container> list() throws IOException {
         List<Container> all = new ArrayList<>();
         for (StoredVm vm : vms.store().list()) {
-            try {
-                Container container = Container.of(vm);
-                if (container != null) {
-                    all.add(container);
-                }
-            } catch (IOException | CommandException e) {
-                if (Files.exists(vm.folder())) {
-                    throw e; // else it has just been deleted
-                }
+            Container container = Container.of(vm);
+            if (container != null) {
+                all.add(container);
             }
         }
+
         return all;
     }
 
@@ -161,12 +156,20 @@ final class Containers {
                                         false,
                                         labels,
                                         HealthRequest.check(request.health())),
-                                description);
+                                description,
+                                part -> {
+                                    disk.make(part.folder());
+                                    OutputLog.begin(part);
+                                    new Container(
+                                                    part,
+                                                    Fields.of(
+                                                            about(
+                                                                    part, image, request, body,
+                                                                    labels)))
+                                            .keep();
+                                });
         boolean made = false;
         try {
-            disk.make(vm.folder());
-            OutputLog.begin(vm);
-            new Container(vm, Fields.of(about(vm, image, request, body, labels))).keep();
             StoredVm named =
                     name.isEmpty()
                             ? vms.store().nameAnyhow(vm, running::contains)
@@ -270,7 +273,7 @@ final class Containers {
                 } else if (container.removes() && container.vm().run() != null) {
                     removeLater(container, number(container.vm()) - 1);
                 }
-            } catch (DockerException e) {
+            } catch (DockerException | CommandException | IOException e) {
                 DebugLog.ended(Containers.class, "a container with --rm", e);
             } catch (InterruptedException e) {
                 Thread.currentThread().interrupt();
@@ -300,12 +303,11 @@ final class Containers {
     int awaitEnd(StoredVm vm, long before) throws InterruptedException {
         int status = 0;
         while (Files.exists(vm.folder())) {
-            VmRun run;
-            try {
-                run = vm.run();
-            } catch (CommandException e) {
-                continue; // it is being deleted
+            VmRun run = vm.run();
+            if (run == null && vm.runDamage() != null && !vm.running()) {
+                break;
             }
+
             if (run != null && run.number() > before) {
                 if (vm.running()) { // else the number may be another process's by now
                     awaitExit(run.pid());

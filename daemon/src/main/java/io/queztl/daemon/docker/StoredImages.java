@@ -25,6 +25,9 @@ final class StoredImages {
     /** What the store calls images that have no name. */
     static final String UNNAMED = "(built|loaded)@.*";
 
+    /** The label of a damaged image, volume or network; its value says what is wrong. */
+    static final String DAMAGED = "io.queztl.damaged";
+
     /**
      * An image.
      *
@@ -93,8 +96,26 @@ final class StoredImages {
         }
     }
 
-    /** All images, each with all its names. */
+    /** All images, each with all its names; a damaged one has the label {@link #DAMAGED}. */
     List<Stored> list() throws IOException {
+        List<Stored> all = new ArrayList<>(whole());
+        for (ImageStore.Damaged each : store().damaged()) {
+            all.add(standIn(each));
+        }
+        return all;
+    }
+
+    private static Stored standIn(ImageStore.Damaged damaged) {
+
+        String id = id(damaged.reference().getBytes(StandardCharsets.UTF_8));
+        return new Stored(
+                id,
+                List.of(familiar(damaged.reference())),
+                damaged.placeholder(),
+                Fields.of(Map.of("config", Map.of("Labels", Map.of(DAMAGED, damaged.reason())))));
+    }
+
+    private static List<Stored> whole() {
         Map<String, Stored> byId = new LinkedHashMap<>();
         for (ImageStore.Image image : store().list()) {
             Stored one = stored(image);
@@ -113,26 +134,29 @@ final class StoredImages {
         return List.copyOf(byId.values());
     }
 
-    private static @Nullable Stored stored(ImageStore.Image image) throws IOException {
-        Path config = image.disk().resolveSibling("config.json");
-        if (!Files.exists(config)) {
-            return null; // it has just been deleted
-        }
-        byte[] bytes = Files.readAllBytes(config);
+    private static @Nullable Stored stored(ImageStore.Image image) {
         try {
+            byte[] bytes = Files.readAllBytes(image.disk().resolveSibling("config.json"));
             return new Stored(
                     id(bytes),
                     List.of(familiar(image.reference())),
                     image,
                     Fields.of(Json.parse(new String(bytes, StandardCharsets.UTF_8))));
-        } catch (Json.SyntaxException e) {
-            throw new IOException("%s is damaged".formatted(config), e);
+        } catch (IOException | Json.SyntaxException e) {
+            return null; // the store has just read it, so it has been deleted since
         }
     }
 
-    /** The one that a word means: a name, an id, or the beginning of one; null if there is none. */
+    /**
+     * The one that a word means: a name, an id, or the beginning of one; null if there is none, or
+     * it is damaged.
+     */
     @Nullable Stored find(String word) throws DockerException, IOException {
-        List<Stored> all = list();
+        return find(word, whole());
+    }
+
+    private static @Nullable Stored find(String word, List<Stored> all) throws DockerException {
+
         String name = reference(word);
         for (Stored each : all) {
             if (each.id().equals(word) || name != null && each.names().contains(familiar(name))) {
@@ -161,12 +185,33 @@ final class StoredImages {
     /** The same; one that is missing is an error that clients know. */
     Stored get(String word) throws DockerException, IOException {
         Stored found = find(word);
+        if (found != null) {
+            return found;
+        }
+        for (ImageStore.Damaged each : store().damaged()) {
+            // One in the cache counts as missing, so that the client pulls it again.
+            if (!each.cached() && find(word, List.of(standIn(each))) != null) {
+                throw new DockerException(
+                        DockerException.CONFLICT,
+                        "the image %s is damaged (%s); build or load it again, or remove it."
+                                .formatted(familiar(word), each.reason()));
+            }
+        }
+        throw missing(word);
+    }
+
+    /** The same for its removal: it may be damaged. */
+    Stored getAny(String word) throws DockerException, IOException {
+        Stored found = find(word, list());
         if (found == null) {
-            // Docker's clients pull it then.
-            throw new DockerException(
-                    DockerException.MISSING, "No such image: %s".formatted(familiar(word)));
+            throw missing(word);
         }
         return found;
+    }
+
+    private static DockerException missing(String word) { // Docker's clients pull it then.
+        return new DockerException(
+                DockerException.MISSING, "No such image: %s".formatted(familiar(word)));
     }
 
     private static @Nullable String reference(String word) {

@@ -23,7 +23,7 @@ import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
-/** {@code queztl image pull}, {@code ls} and {@code rm}: OCI images in the cache. */
+/** {@code queztl image pull}, {@code ls} and {@code rm}: OCI images on this host. */
 final class ImageStoreCommands {
     private ImageStoreCommands() {}
 
@@ -94,7 +94,7 @@ final class ImageStoreCommands {
     /** Lists images. */
     @Command(
             name = "ls",
-            description = "Lists the images that are in the cache: Debian and OCI images.",
+            description = "Lists the images on this host: Debian and OCI images.",
             mixinStandardHelpOptions = true)
     static final class Ls implements Callable<Integer> {
         private static final String FORMAT = "%-50s %-20s %12s%n";
@@ -111,6 +111,7 @@ final class ImageStoreCommands {
         public Integer call() {
             PrintStream out = io.lines();
             List<ImageStore.Image> images = store(io).list();
+            List<ImageStore.Damaged> damaged = store(io).damaged();
             DebianImage debian = DebianImage.cached(cache());
             if (form.json) {
                 List<Map<String, Object>> all = new ArrayList<>();
@@ -118,6 +119,11 @@ final class ImageStoreCommands {
                     all.add(fields(DebianImage.NAME, "", debian.bytes()));
                 }
                 images.forEach(i -> all.add(fields(i.reference(), i.digest(), i.bytes())));
+                for (ImageStore.Damaged each : damaged) {
+                    Map<String, Object> fields = fields(each.reference(), each.digest(), 0);
+                    fields.put("damaged", each.reason());
+                    all.add(fields);
+                }
                 out.println(Json.write(all));
                 return ExitStatus.OK;
             }
@@ -126,6 +132,7 @@ final class ImageStoreCommands {
                     out.println(DebianImage.NAME);
                 }
                 images.forEach(image -> out.println(image.reference()));
+                damaged.forEach(image -> out.println(image.reference()));
                 return ExitStatus.OK;
             }
             out.printf(FORMAT, "NAME", "DIGEST", "SIZE");
@@ -141,6 +148,8 @@ final class ImageStoreCommands {
                         image.digest().substring(0, 19),
                         "%d MiB".formatted(image.bytes() >> 20));
             }
+            damaged.forEach(
+                    each -> out.printf("%-50s damaged: %s%n", each.reference(), each.reason()));
             return ExitStatus.OK;
         }
 
@@ -154,10 +163,7 @@ final class ImageStoreCommands {
     }
 
     /** Removes images. */
-    @Command(
-            name = "rm",
-            description = "Removes images from the cache.",
-            mixinStandardHelpOptions = true)
+    @Command(name = "rm", description = "Removes images.", mixinStandardHelpOptions = true)
     static final class Rm implements Callable<Integer> {
         private final HostIo io;
 

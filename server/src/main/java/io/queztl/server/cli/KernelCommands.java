@@ -177,6 +177,7 @@ final class KernelCommands extends CommandGroup {
             List<OwnKernel> all = store().all();
             if (form.quiet) {
                 all.forEach(kernel -> out.println(kernel.name()));
+                store().damaged().forEach(out::println);
                 return ExitStatus.OK;
             }
             if (form.json) {
@@ -187,9 +188,17 @@ final class KernelCommands extends CommandGroup {
                     fields.put("release", kernel.release());
                     fields.put("used", kernel.name().equals(chosen));
                     fields.put("file", kernel.kernel().toString());
-                    fields.put("bytes", Files.size(kernel.kernel()));
+                    fields.put("bytes", kernel.kernel().toFile().length());
                     entries.add(fields);
                 }
+                store().damaged()
+                        .forEach(name ->
+                                entries.add(
+                                        Map.of(
+                                                "name",
+                                                name,
+                                                "damaged",
+                                                "its files are missing or cannot be read")));
                 out.println(Json.write(entries));
                 return ExitStatus.OK;
             }
@@ -207,8 +216,9 @@ final class KernelCommands extends CommandGroup {
                         kernel.name().equals(chosen) ? "*" : "",
                         kernel.name(),
                         kernel.release(),
-                        "%d MiB".formatted(Files.size(kernel.kernel()) >> 20));
+                        "%d MiB".formatted(kernel.kernel().toFile().length() >> 20));
             }
+            store().damaged().forEach(name -> out.printf(FORMAT, "", name, "damaged", ""));
             return ExitStatus.OK;
         }
     }

@@ -115,15 +115,21 @@ final class NetworkCommands extends CommandGroup {
         public Integer call() {
             PrintStream out = io.lines();
             List<Network> all = store().list();
+            Map<String, String> damaged = store().damaged();
             if (form.quiet) {
                 all.forEach(network -> out.println(network.name()));
+                damaged.keySet().forEach(out::println);
             } else if (form.json) {
-                out.println(Json.write(all.stream().map(VmFile::members).toList()));
+                List<Object> lines = new ArrayList<>(all.stream().map(VmFile::members).toList());
+                damaged.forEach(
+                        (name, reason) -> lines.add(Map.of("name", name, "damaged", reason)));
+                out.println(Json.write(lines));
             } else {
                 out.printf(FORMAT, "NAME", "ADDRESSES", "OUTSIDE");
                 for (Network each : all) {
                     out.printf(FORMAT, each.name(), each.subnet(), each.internal() ? "no" : "yes");
                 }
+                damaged.forEach((name, reason) -> out.printf(FORMAT, name, "damaged", reason));
             }
             return ExitStatus.OK;
         }
@@ -261,6 +267,10 @@ final class NetworkCommands extends CommandGroup {
                     io,
                     names,
                     name -> {
+                        if (store().removeDamaged(name)) {
+                            io.lines().println(name);
+                            return;
+                        }
                         Network network = store().get(name);
                         store().remove(network);
                         io.lines().println(network.name());

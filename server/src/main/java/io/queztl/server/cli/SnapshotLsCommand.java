@@ -17,6 +17,7 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.Set;
+import java.util.TreeMap;
 import java.util.concurrent.Callable;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
@@ -45,7 +46,8 @@ final class SnapshotLsCommand implements Callable<Integer> {
             store.names().forEach(out::println);
             return ExitStatus.OK;
         }
-        List<Entry> entries = entries(store);
+        Map<String, String> damaged = new TreeMap<>();
+        List<Entry> entries = entries(store, damaged);
         Map<String, Long> added = added(store, entries);
         Map<String, String> parents = store.parents();
         if (form.json) {
@@ -61,6 +63,8 @@ final class SnapshotLsCommand implements Callable<Integer> {
                 fields.put("parent", parents.get(each.name()));
                 all.add(fields);
             }
+            damaged.forEach((name, reason) ->
+                    all.add(new TreeMap<>(Map.of("name", name, "damaged", reason))));
             out.println(Json.write(all));
             return ExitStatus.OK;
         }
@@ -76,18 +80,22 @@ final class SnapshotLsCommand implements Callable<Integer> {
                     "%d MiB".formatted(added.getOrDefault(each.name(), 0L) >> 20),
                     parents.getOrDefault(each.name(), "-"));
         }
+        damaged.keySet().forEach(name -> out.printf("%-24s damaged%n", name));
         return ExitStatus.OK;
     }
 
-    private List<Entry> entries(SnapshotStore store) {
+    private List<Entry> entries(SnapshotStore store, Map<String, String> damaged) {
         List<Entry> entries = new ArrayList<>();
         for (String name : store.names()) {
             try {
-                Snapshot snapshot = Snapshot.read(store.folder(name));
+                Snapshot snapshot = Snapshot.listed(store.folder(name));
                 entries.add(new Entry(name, snapshot, store.sizes(name).size()));
             } catch (CommandException e) {
                 // One that cannot be used does not hide the others.
-                io.err().println("queztl: " + e.getMessage());
+                if (store.has(name)) {
+                    damaged.put(name, String.valueOf(e.getMessage()));
+                    io.err().println("queztl: " + e.getMessage());
+                }
             }
         }
         return entries;

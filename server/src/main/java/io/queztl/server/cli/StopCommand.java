@@ -3,10 +3,14 @@ package io.queztl.server.cli;
 import io.queztl.server.CommandException;
 import io.queztl.server.ExitStatus;
 import io.queztl.server.control.ControlClient;
+import io.queztl.server.detached.StoredVm;
 import io.queztl.server.process.HostIo;
+import io.queztl.server.vm.Ends;
 import io.queztl.server.vm.Operation;
 import io.queztl.server.vm.Operations;
 import io.queztl.server.vm.Vms;
+import java.io.IOException;
+import java.io.InterruptedIOException;
 import java.util.ArrayList;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
@@ -49,6 +53,28 @@ final class StopCommand extends VmCommand<Operation.Done> {
     @Override
     List<String> others() {
         return others;
+    }
+
+    @Override
+    int ask() throws IOException {
+        Vms vms = Vms.of(System.getenv());
+        StoredVm kept = vms.store().find(vm());
+        if (kept == null || vms.unreachable(kept) == null) {
+            return super.ask();
+        }
+        if (!force && patience == null) {
+            throw new CommandException(
+                    ExitStatus.REFUSED,
+                    "the control socket of the VM '%s' is gone; 'queztl stop --force %s' ends it."
+                            .formatted(vm(), vm()));
+        }
+        try {
+            Ends.stop(vms, kept, 0);
+            return ExitStatus.OK;
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+            throw new InterruptedIOException();
+        }
     }
 
     @Override

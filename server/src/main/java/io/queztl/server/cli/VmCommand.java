@@ -68,7 +68,8 @@ abstract class VmCommand<R extends Record> implements Callable<Integer> {
         return status;
     }
 
-    private int ask() throws IOException {
+    /** Does the command to {@link #vm}. */
+    int ask() throws IOException {
         try (ControlClient client = Vms.of(System.getenv()).connect(vm)) {
             return show(Operations.ask(client, operation()), client);
         }

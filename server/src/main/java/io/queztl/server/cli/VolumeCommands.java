@@ -1,5 +1,6 @@
 package io.queztl.server.cli;
 
+import io.queztl.server.CommandException;
 import io.queztl.server.ExitStatus;
 import io.queztl.server.control.Json;
 import io.queztl.server.guest.VolumeStore;
@@ -51,6 +52,9 @@ final class VolumeCommands extends CommandGroup {
         members.put("folder", volume.folder().toString());
         members.put("created", volume.created().toString());
         members.put("labels", volume.labels());
+        if (volume.damage() != null) {
+            members.put("damaged", volume.damage());
+        }
         return members;
     }
 
@@ -103,7 +107,13 @@ final class VolumeCommands extends CommandGroup {
                 out.println(Json.write(all.stream().map(VolumeCommands::members).toList()));
             } else {
                 out.printf("%-24s %s%n", "NAME", "FOLDER");
-                all.forEach(each -> out.printf("%-24s %s%n", each.name(), each.folder()));
+                all.forEach(each ->
+                        out.printf(
+                                "%-24s %s%n",
+                                each.name(),
+                                each.damage() == null
+                                        ? each.folder()
+                                        : each.folder() + "  damaged: " + each.damage()));
             }
             return ExitStatus.OK;
         }
@@ -139,7 +149,7 @@ final class VolumeCommands extends CommandGroup {
     /** Deletes volumes. */
     @Command(
             name = "rm",
-            description = "Deletes volumes that no VM of 'queztl run -d' has, with all in them.",
+            description = "Deletes volumes that no VM uses, with all in them.",
             mixinStandardHelpOptions = true)
     static final class Rm implements Callable<Integer> {
         private final HostIo io;
@@ -166,8 +176,7 @@ final class VolumeCommands extends CommandGroup {
     /** Deletes all that nobody has. */
     @Command(
             name = "prune",
-            description =
-                    "Deletes all volumes that no VM of 'queztl run -d' has, with all in them.",
+            description = "Deletes all volumes that no VM uses, with all in them.",
             mixinStandardHelpOptions = true)
     static final class Prune implements Callable<Integer> {
         private final HostIo io;
@@ -185,7 +194,9 @@ final class VolumeCommands extends CommandGroup {
         public Integer call() throws IOException {
             VolumeUse use = VolumeUse.of(System.getenv());
             List<VolumeStore.Kept> free =
-                    store().list().stream().filter(each -> use.by(each).isEmpty()).toList();
+                    store().list().stream()
+                            .filter(each -> each.damage() == null && use.by(each).isEmpty())
+                            .toList();
             String names = String.join(", ", free.stream().map(VolumeStore.Kept::name).toList());
             if (free.isEmpty()) {
                 return ExitStatus.OK;
@@ -195,8 +206,15 @@ final class VolumeCommands extends CommandGroup {
                 return ExitStatus.REFUSED;
             }
             for (VolumeStore.Kept volume : free) {
-                use.remove(volume);
-                io.lines().println(volume.name());
+                try {
+                    use.remove(volume);
+                    io.lines().println(volume.name());
+                } catch (CommandException e) {
+                    if (e.status() != ExitStatus.REFUSED) {
+                        throw e;
+                    }
+                    // A VM has begun to use it meanwhile.
+                }
             }
             return ExitStatus.OK;
         }

@@ -3,6 +3,7 @@ package io.queztl.server.debian;
 import io.queztl.images.tree.FileNode;
 import io.queztl.images.tree.FileTree;
 import io.queztl.images.tree.Spool;
+import io.queztl.linux.DurableFiles;
 import io.queztl.server.CommandException;
 import io.queztl.server.ExitStatus;
 import io.queztl.server.guest.CacheFolder;
@@ -13,7 +14,6 @@ import java.io.InputStream;
 import java.io.OutputStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.StandardCopyOption;
 import java.util.List;
 import java.util.Locale;
 import java.util.Properties;
@@ -101,7 +101,8 @@ public record DebianImage(Path disk, String release, long bytes) {
         boolean whole =
                 List.of(VERSION, WITHOUT_SHARES).contains(facts.getProperty("version", ""))
                         && facts.getProperty("bytes", "").matches("[0-9]{1,18}")
-                        && Files.exists(folder.resolve("disk.raw"));
+                        && Files.isRegularFile(folder.resolve("disk.raw"))
+                        && folder.resolve("disk.raw").toFile().length() > 0;
         return whole
                 ? new DebianImage(
                         folder.resolve("disk.raw"),
@@ -149,7 +150,7 @@ public record DebianImage(Path disk, String release, long bytes) {
                 facts.store(out, null);
             }
             CacheFolder.delete(folder);
-            Files.move(work, folder, StandardCopyOption.ATOMIC_MOVE);
+            DurableFiles.publishOver(work, folder);
         } finally {
             CacheFolder.delete(work);
         }

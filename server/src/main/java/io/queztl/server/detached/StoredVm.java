@@ -1,13 +1,16 @@
 package io.queztl.server.detached;
 
-import io.queztl.server.CommandException;
-import io.queztl.server.ExitStatus;
 import java.io.IOException;
 import java.nio.file.FileSystemException;
 import java.nio.file.Files;
+import java.nio.file.LinkOption;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
+import java.nio.file.attribute.BasicFileAttributes;
+import java.time.Instant;
+import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -41,13 +44,69 @@ public record StoredVm(String id, @Nullable String name, Path folder) {
         return folder.resolve("log");
     }
 
-    /** What is kept beside its description. */
+    /**
+     * What is kept beside its description. A VM that is damaged, or has just been deleted, has no
+     * labels and no restart policy, so that lists go on; {@link #factsDamage} tells why.
+     */
     public VmFacts facts() {
-        return read(FACTS, VmFacts.class);
+        try {
+            return VmFile.read(folder.resolve(FACTS), VmFacts.class);
+        } catch (IOException e) {
+            return new VmFacts(Instant.EPOCH, folder, Restart.NO, false, Map.of());
+        }
+    }
+
+    /** Whether it has not been deleted. A folder with a disk alone is a draft, and no VM yet. */
+    public boolean exists() {
+        return has(FACTS) || has(DESCRIPTION) || has(RUN);
+    }
+
+    private boolean has(String file) {
+        return Files.exists(folder.resolve(file), LinkOption.NOFOLLOW_LINKS);
+    }
+
+    /** Why {@link #facts} cannot be read; null if they can. */
+    public @Nullable String factsDamage() {
+        return damage(FACTS, VmFacts.class);
+    }
+
+    /** Why its last run cannot be read; null if it can, or there was none. */
+    public @Nullable String runDamage() {
+        return has(RUN) ? damage(RUN, VmRun.class) : null;
+    }
+
+    private @Nullable String damage(String file, Class<?> type) {
+        try {
+            VmFile.read(folder.resolve(file), type);
+            return null;
+        } catch (NoSuchFileException e) {
+            return file + " is missing";
+        } catch (IOException e) {
+            return file + " cannot be read: " + reason(e);
+        }
+    }
+
+    /** A value that changes whenever its facts are written, as at every start; costs one stat. */
+    public Object revision() {
+        try {
+            BasicFileAttributes file =
+                    Files.readAttributes(folder.resolve(FACTS), BasicFileAttributes.class);
+            return List.of(
+                    Objects.requireNonNullElse(file.fileKey(), ""),
+                    file.lastModifiedTime(),
+                    file.size());
+        } catch (IOException e) {
+            return List.of();
+        }
     }
 
     /** Keeps something else; others who do the same at that moment have to be kept out. */
     void facts(VmFacts facts) throws IOException {
+        String damage = factsDamage();
+        if (damage != null) {
+            // The file may be of a newer version, or worth repairing.
+            throw new FileSystemException(folder.toString(), null, damage);
+        }
         VmFile.write(folder.resolve(FACTS), facts);
     }
 
@@ -56,19 +115,32 @@ public record StoredVm(String id, @Nullable String name, Path folder) {
         return VmHold.exists(folder);
     }
 
-    /** Its last run; null if it has never been started. */
+    /** Its last run; null if it has never been started, or the record is damaged. */
     public @Nullable VmRun run() {
         if (!Files.exists(folder.resolve(RUN))) {
             return null;
         }
         // Asked first: a process says how its VM has ended before it lets go of it.
         boolean running = running();
-        VmRun run = read(RUN, VmRun.class);
-        return running ? run : run.killed();
+        try {
+            VmRun run = VmFile.read(folder.resolve(RUN), VmRun.class);
+            return running ? run : run.killed();
+        } catch (IOException e) {
+            return null;
+        }
     }
 
     void run(VmRun run) throws IOException {
         VmFile.write(folder.resolve(RUN), run);
+    }
+
+    /** Records the end of a run, even if the VM has ended because the disk is full. */
+    void ended(VmRun run) throws IOException {
+        try {
+            run(run);
+        } catch (IOException e) {
+            VmFile.overwrite(folder.resolve(RUN), run);
+        }
     }
 
     /** How it is in its last run; null if nobody has wanted to know. */
@@ -86,22 +158,12 @@ public record StoredVm(String id, @Nullable String name, Path folder) {
         VmFile.writeForNow(folder.resolve(HEALTH), health);
     }
 
-    private <T> T read(String file, Class<T> type) {
-        try {
-            return VmFile.read(folder.resolve(file), type);
-        } catch (IOException e) {
-            throw new CommandException(
-                    ExitStatus.HOST,
-                    "what is kept of the VM '%s' cannot be read: %s: %s."
-                            .formatted(title(), folder.resolve(file), reason(e)),
-                    e);
-        }
-    }
-
     static String reason(IOException e) {
         return e instanceof FileSystemException known && known.getReason() != null
                 ? known.getReason()
-                : e.getClass().getSimpleName();
+                : e.getClass() == IOException.class
+                        ? String.valueOf(e.getMessage())
+                        : e.getClass().getSimpleName();
     }
 
     /** Records as the members of JSON objects, as they are in the files. */

@@ -1,15 +1,14 @@
 package io.queztl.server.detached;
 
+import io.queztl.linux.DurableFiles;
+import io.queztl.server.CommandException;
 import io.queztl.server.control.Json;
 import io.queztl.server.control.RecordJson;
 import java.io.IOException;
-import java.nio.ByteBuffer;
-import java.nio.channels.FileChannel;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.FileSystemException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.StandardCopyOption;
 import java.nio.file.StandardOpenOption;
 import java.time.Instant;
 import java.time.format.DateTimeParseException;
@@ -22,7 +21,11 @@ import org.jspecify.annotations.Nullable;
 public final class VmFile {
     private static final long VERSION = 1;
     private static final String VERSION_NAME = "version";
-    private static final long MAX_BYTES = 1 << 20;
+
+    /** The most that is written. Earlier versions wrote up to what an API request can hold. */
+    private static final int MAX_WRITTEN = 1 << 20;
+
+    private static final int MAX_READ = 32 << 20;
 
     private static final RecordJson JSON =
             new RecordJson(
@@ -51,14 +54,35 @@ public final class VmFile {
         return JSON.write(record);
     }
 
-    /** Puts a record in the place of what the file has. */
+    /** Durably replaces the file by a record. */
     public static void write(Path file, Record record) throws IOException {
-        replace(file, text(record));
+        String text = text(record);
+        if (text.getBytes(StandardCharsets.UTF_8).length > MAX_READ) {
+            throw new FileSystemException(file.toString(), null, "it would be too long to read");
+        }
+        DurableFiles.write(file, text);
+    }
+
+    /**
+     * Refuses a new record that is too large.
+     *
+     * @param what its large parts, such as "the labels of the VM"
+     * @throws CommandException if its file would have more than 1 MiB
+     */
+    public static void checkSize(Record record, String what) {
+        if (text(record).getBytes(StandardCharsets.UTF_8).length > MAX_WRITTEN) {
+            throw CommandException.usage("%s exceed 1 MiB; shorten them.".formatted(what));
+        }
+    }
+
+    /** Overwrites a short file with a longer record in place, which works on a full disk. */
+    static void overwrite(Path file, Record record) throws IOException {
+        Files.writeString(file, text(record), StandardOpenOption.WRITE, StandardOpenOption.SYNC);
     }
 
     /** The same for what is of no use after a failure of the host. */
     static void writeForNow(Path file, Record record) throws IOException {
-        replace(file, text(record), false);
+        DurableFiles.writeUnsynced(file, text(record));
     }
 
     private static String text(Record record) {
@@ -68,33 +92,13 @@ public final class VmFile {
         return Json.write(members) + "\n";
     }
 
-    /** Puts a text in the place of another one, durably, for this user only. */
-    static void replace(Path file, String text) throws IOException {
-        replace(file, text, true);
-    }
-
-    private static void replace(Path file, String text, boolean durable) throws IOException {
-        // Only its owner may read what this makes.
-        Path part = Files.createTempFile(file.getParent(), ".part", "");
-        try (FileChannel channel = FileChannel.open(part, StandardOpenOption.WRITE)) {
-            ByteBuffer bytes = StandardCharsets.UTF_8.encode(text);
-            while (bytes.hasRemaining()) {
-                int _ = channel.write(bytes);
-            }
-            if (durable) {
-                channel.force(true);
-            }
-        }
-        Files.move(part, file, StandardCopyOption.ATOMIC_MOVE, StandardCopyOption.REPLACE_EXISTING);
-    }
-
     /**
      * Reads a record.
      *
      * @throws IOException if it is not there, or makes no sense
      */
     public static <T> T read(Path file, Class<T> type) throws IOException {
-        if (Files.size(file) > MAX_BYTES) {
+        if (Files.size(file) > MAX_READ) {
             throw new FileSystemException(file.toString(), null, "it is too long");
         }
         try {

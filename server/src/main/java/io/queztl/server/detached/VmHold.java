@@ -1,11 +1,16 @@
 package io.queztl.server.detached;
 
+import io.queztl.linux.DurableFiles;
 import io.queztl.server.CommandException;
 import io.queztl.server.DebugLog;
 import io.queztl.server.ExitStatus;
+import io.queztl.server.guest.CacheFolder;
 import java.io.IOException;
 import java.nio.channels.FileChannel;
+import java.nio.channels.FileLock;
 import java.nio.channels.OverlappingFileLockException;
+import java.nio.file.DirectoryIteratorException;
+import java.nio.file.DirectoryStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
@@ -18,11 +23,19 @@ import org.jspecify.annotations.Nullable;
 /**
  * A VM that this process runs. Others see it by a lock on a file, which ends with the process
  * whatever happens to that.
+ *
+ * <p>The lock has two ranges. The first byte says that the VM runs; the rest keeps other processes
+ * from taking it. The end of a VM is journaled after the first is released and before the second: a
+ * client that receives the event finds the VM stopped, and no later event overtakes it.
  */
 public final class VmHold implements AutoCloseable {
     private static final String LOCK = "running";
 
     private static final int LOOKS = 20;
+
+    /** How often to look while another process journals the end of the VM. */
+    private static final int ENDING_LOOKS = 1000;
+
     private static final int LOOK_MILLIS = 10;
 
     /**
@@ -32,14 +45,14 @@ public final class VmHold implements AutoCloseable {
     private static final Set<Path> HELD = new HashSet<>();
 
     private volatile StoredVm vm;
-    private final FileChannel channel;
+    private final FileLock running;
     private final VmRun begun;
     private boolean started;
-    private boolean ended;
+    private @Nullable Integer endStatus;
 
-    private VmHold(StoredVm vm, FileChannel channel) {
+    private VmHold(StoredVm vm, FileLock running) {
         this.vm = vm;
-        this.channel = channel;
+        this.running = running;
         begun = VmRun.after(vm.run());
     }
 
@@ -49,15 +62,18 @@ public final class VmHold implements AutoCloseable {
      * @throws CommandException if another process has it
      */
     public static VmHold take(StoredVm vm) {
+        repair(vm.folder());
         try {
-            for (int look = 0; look < LOOKS; look++) {
+            for (int look = 0, busy = 0; look < ENDING_LOOKS && busy < LOOKS; look++) {
                 synchronized (HELD) {
-                    FileChannel channel = lock(vm.folder());
-                    if (channel != null) {
+                    FileLock running = lock(vm.folder());
+                    if (running != null) {
                         HELD.add(vm.folder());
-                        return new VmHold(vm, channel);
+                        return new VmHold(vm, running);
                     }
+                    busy += exists(vm.folder()) ? 1 : 0;
                 }
+
                 // Who only looks whether somebody has it holds it for a moment, too.
                 TimeUnit.MILLISECONDS.sleep(LOOK_MILLIS);
             }
@@ -74,6 +90,13 @@ public final class VmHold implements AutoCloseable {
                 ExitStatus.REFUSED, "the VM '%s' is running already.".formatted(vm.title()));
     }
 
+    /** Deletes a folder that is in the place of the lock file: no process can have locked that. */
+    private static void repair(Path folder) {
+        if (Files.isDirectory(folder.resolve(LOCK))) {
+            CacheFolder.delete(folder.resolve(LOCK));
+        }
+    }
+
     /** Whether any process has the VM of a folder. */
     static boolean exists(Path folder) {
         synchronized (HELD) {
@@ -83,16 +106,42 @@ public final class VmHold implements AutoCloseable {
             if (!Files.exists(folder.resolve(LOCK))) {
                 return false;
             }
-            try (FileChannel channel = lock(folder)) {
-                return channel == null;
+            // Shared, so that two processes which look do not take each other for the VM.
+            try (FileChannel channel = FileChannel.open(folder.resolve(LOCK))) {
+                return channel.tryLock(0, 1, true) == null;
+            } catch (OverlappingFileLockException e) {
+                return true;
             } catch (IOException e) {
                 return false; // it is being deleted, or on file system without locks
             }
         }
     }
 
-    /** The locked file; null if another process has it. */
-    private static @Nullable FileChannel lock(Path folder) throws IOException {
+    /** Whether a process is the one that holds a VM: it has the lock file open. */
+    public static boolean isOpenIn(ProcessHandle process, StoredVm vm) {
+        Path descriptors = Path.of("/proc", String.valueOf(process.pid()), "fd");
+        try (DirectoryStream<Path> all = Files.newDirectoryStream(descriptors)) {
+            for (Path descriptor : all) {
+                if (isSame(descriptor, vm.folder().resolve(LOCK))) {
+                    return true;
+                }
+            }
+        } catch (IOException | DirectoryIteratorException e) {
+            // It has ended, or is another user's.
+        }
+        return false;
+    }
+
+    private static boolean isSame(Path descriptor, Path file) {
+        try {
+            return Files.isSameFile(descriptor, file);
+        } catch (IOException e) {
+            return false; // closed meanwhile
+        }
+    }
+
+    /** Locks both ranges and returns the first; null if another process has one. */
+    private static @Nullable FileLock lock(Path folder) throws IOException {
         if (HELD.contains(folder)) {
             return null;
         }
@@ -101,8 +150,12 @@ public final class VmHold implements AutoCloseable {
                         folder.resolve(LOCK), StandardOpenOption.CREATE, StandardOpenOption.WRITE);
         boolean done = false;
         try {
-            done = channel.tryLock() != null;
-            return done ? channel : null;
+            FileLock running =
+                    channel.tryLock(1, Long.MAX_VALUE - 1, false) == null
+                            ? null
+                            : channel.tryLock(0, 1, false);
+            done = running != null;
+            return running;
         } catch (OverlappingFileLockException e) {
             return null;
         } finally {
@@ -140,7 +193,7 @@ public final class VmHold implements AutoCloseable {
     /** It is to be another one at its next start. */
     public void describe(String description) {
         try {
-            VmFile.replace(vm.description(), description + "\n");
+            DurableFiles.write(vm.description(), description + "\n");
         } catch (IOException e) {
             DebugLog.ended(VmHold.class, "what is kept of a VM's change", e);
         }
@@ -195,19 +248,18 @@ public final class VmHold implements AutoCloseable {
      * @param commanded whether the status is that of the guest's command
      */
     public void ended(int status, String outcome, boolean commanded) {
-        ended = true;
+        endStatus = status;
         try {
-            vm.run(begun.ended(status, outcome, commanded));
+            vm.ended(begun.ended(status, outcome, commanded));
         } catch (IOException e) {
             // Others will say that its process was killed, which is no reason to hide its status.
             DebugLog.ended(VmHold.class, "what is kept of a VM's end", e);
         }
-        VmStore.of(vm).journal().note("end", vm, status);
     }
 
     /** It cannot go on; nothing is kept of that if it had not started, or had ended. */
     public void failed(int status) {
-        if (started && !ended) {
+        if (started && endStatus == null) {
             ended(status, "failed", false);
         }
     }
@@ -222,8 +274,11 @@ public final class VmHold implements AutoCloseable {
     public void close() {
         synchronized (HELD) {
             HELD.remove(vm.folder());
-            try {
-                channel.close();
+            try (FileChannel _ = running.channel()) {
+                running.release();
+                if (endStatus != null) {
+                    VmStore.of(vm).journal().note("end", vm, endStatus);
+                }
             } catch (IOException e) {
                 // It ends with this process.
             }

@@ -1,5 +1,6 @@
 package io.queztl.server.detached;
 
+import io.queztl.linux.DurableFiles;
 import io.queztl.server.CommandException;
 import io.queztl.server.ExitStatus;
 import io.queztl.server.control.RuntimeFolder;
@@ -7,11 +8,11 @@ import io.queztl.server.guest.CacheFolder;
 import io.queztl.server.guest.DataFolder;
 import io.queztl.server.guest.WorkFolder;
 import java.io.IOException;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.FileAlreadyExistsException;
 import java.nio.file.Files;
 import java.nio.file.LinkOption;
 import java.nio.file.Path;
-import java.nio.file.attribute.PosixFilePermissions;
 import java.security.SecureRandom;
 import java.time.Duration;
 import java.time.Instant;
@@ -31,15 +32,19 @@ import org.jspecify.annotations.Nullable;
 /**
  * The user's VMs, each a folder with its id: {@code $XDG_DATA_HOME/queztl/vms/ID}. Names are links
  * to those, so that no two VMs can have the same. A VM is there as a whole or not at all, whenever
- * a process is killed.
+ * a process is killed or the power fails.
  */
 public final class VmStore {
     private static final String NEW = ".new-";
     private static final String OLD = ".old-";
     private static final String NAMES = "names";
     private static final String LOGS = ".logs";
-    private static final String ID = "[0-9a-f]{64}";
+
     private static final int ID_BYTES = 32;
+
+    /** The largest description that is read back. */
+    private static final int MAX_DESCRIPTION = 16 << 20;
+
     private static final int MAX_DEFAULT_NAMES = 100_000;
 
     /** Younger ones may be about to be held. */
@@ -72,10 +77,8 @@ public final class VmStore {
     /** A folder for the output of VMs that are not here yet. */
     public Path logs() {
         try {
-            Files.createDirectories(
-                    root,
-                    PosixFilePermissions.asFileAttribute(
-                            PosixFilePermissions.fromString("rwx------")));
+            DataFolder.createPrivate(root);
+
             return Files.createDirectories(root.resolve(LOGS));
         } catch (IOException e) {
             throw failed("the folder of VMs cannot be made", e);
@@ -102,15 +105,38 @@ public final class VmStore {
 
     /** The same with an id that {@link #newId} has given before. */
     public StoredVm create(String id, VmFacts facts, String description) {
+        return create(id, facts, description, vm -> {});
+    }
+
+    /** Adds files to a VM that no other process can see yet. */
+    @FunctionalInterface
+    public interface Filling<E extends Exception> {
+        /** Adds them; the folder will move, so they must not hold its path. */
+        void fill(StoredVm vm) throws E, IOException;
+    }
+
+    /**
+     * The same with further files, which appear together with the VM.
+     *
+     * @throws CommandException if facts or description are too large, or cannot be written
+     */
+    public <E extends Exception> StoredVm create(
+            String id, VmFacts facts, String description, Filling<E> filling) throws E {
+        VmFile.checkSize(facts, "the labels and the health check of the VM");
+        if (description.getBytes(StandardCharsets.UTF_8).length >= MAX_DESCRIPTION) {
+            throw CommandException.usage(
+                    "the description of the VM exceeds 16 MiB; shorten its command or environment.");
+        }
         Path _ = logs();
         Path target = root.resolve(id);
         try {
             Path folder = WorkFolder.make(root, NEW);
             try {
                 Path part = Files.createDirectory(folder.resolve(id));
-                VmFile.replace(part.resolve(StoredVm.DESCRIPTION), description + "\n");
+                DurableFiles.write(part.resolve(StoredVm.DESCRIPTION), description + "\n");
                 VmFile.write(part.resolve(StoredVm.FACTS), facts);
-                Files.move(part, target);
+                filling.fill(new StoredVm(id, null, part));
+                DurableFiles.publish(part, target);
             } finally {
                 CacheFolder.delete(folder);
             }
@@ -131,10 +157,9 @@ public final class VmStore {
             for (Path folder : entries(root)) {
                 String id = String.valueOf(folder.getFileName());
                 boolean old =
-                        id.matches(ID)
-                                && !Files.exists(folder.resolve(StoredVm.FACTS))
-                                && Files.getLastModifiedTime(folder)
-                                        .toInstant()
+                        isId(id)
+                                && !new StoredVm(id, null, folder).exists()
+                                && Instant.ofEpochMilli(folder.toFile().lastModified())
                                         .isBefore(Instant.now().minus(OLD_DRAFT));
                 if (old && !VmHold.exists(folder)) {
                     CacheFolder.delete(folder);
@@ -154,6 +179,16 @@ public final class VmStore {
         return HexFormat.of().formatHex(bytes);
     }
 
+    private static boolean isId(String word) {
+        for (int i = 0; i < word.length(); i++) {
+            char c = word.charAt(i);
+            if ((c < '0' || c > '9') && (c < 'a' || c > 'f')) {
+                return false;
+            }
+        }
+        return word.length() == 2 * ID_BYTES;
+    }
+
     /** Refuses what no VM can be called. */
     public static void checkName(String name) {
         if (!RuntimeFolder.NAME.matcher(name).matches()) {
@@ -166,12 +201,17 @@ public final class VmStore {
     }
 
     private Path link(String name) throws IOException {
-        return Files.createDirectories(root.resolve(NAMES)).resolve(name);
+        return DurableFiles.createFolders(root.resolve(NAMES)).resolve(name);
     }
 
     private boolean tryName(String name, String id) throws IOException {
         try {
-            Path _ = Files.createSymbolicLink(link(name), Path.of("..", id));
+            Path link = link(name);
+            if (Files.exists(link, LinkOption.NOFOLLOW_LINKS) && named(name) == null) {
+                CacheFolder.delete(link); // a crash has left it, or it is no link at all
+            }
+            Files.createSymbolicLink(link, Path.of("..", id));
+            DurableFiles.syncFolder(root.resolve(NAMES));
             return true;
         } catch (FileAlreadyExistsException e) {
             return false;
@@ -241,14 +281,14 @@ public final class VmStore {
             StoredVm other = named(name);
             if (other == null) {
                 // What it leads to was deleted by a process that was killed then.
-                Files.deleteIfExists(link(name));
+                DurableFiles.delete(link(name));
                 continue;
             }
             if (other.id().equals(vm.id())) {
                 return other;
             }
             String free = freeName(name, other.id());
-            Files.deleteIfExists(link(name));
+            DurableFiles.delete(link(name));
             told.accept(
                     "the VM that was called '%s' and does not run is '%s' now; 'queztl rm %s' deletes it"
                             .formatted(name, free, free));
@@ -269,31 +309,48 @@ public final class VmStore {
         }
     }
 
-    /** All VMs, the newest first. */
+    /** All VMs, the newest first; damaged ones come last. */
     public List<StoredVm> list() {
-        if (!Files.isDirectory(root)) {
-            return List.of();
+        record Dated(StoredVm vm, Instant created) {}
+        List<Dated> all = new ArrayList<>();
+        for (StoredVm vm : unsorted()) {
+            Instant created = vm.facts().created();
+            if (vm.exists()) {
+                all.add(new Dated(vm, created));
+            }
         }
+        all.sort(Comparator.comparing(Dated::created).reversed());
+        return all.stream().map(Dated::vm).toList();
+    }
+
+    /** All VMs, without reading their files. */
+    public List<StoredVm> unsorted() {
         Map<String, String> names = new HashMap<>();
         for (Path link : entries(root.resolve(NAMES))) {
             String id = idOf(link);
             if (id != null) {
-                String _ = names.put(id, String.valueOf(link.getFileName()));
+                names.put(id, String.valueOf(link.getFileName()));
             }
         }
-        record Dated(StoredVm vm, VmFacts facts) {}
-        List<Dated> all = new ArrayList<>();
+        List<StoredVm> all = new ArrayList<>();
+        for (StoredVm vm : folders()) {
+            if (vm.exists()) {
+                all.add(new StoredVm(vm.id(), names.get(vm.id()), vm.folder()));
+            }
+        }
+        return all;
+    }
+
+    /** The folders of all VMs and drafts, without names: one listing, for frequent looks. */
+    public List<StoredVm> folders() {
+        List<StoredVm> all = new ArrayList<>();
         for (Path folder : entries(root)) {
             String id = String.valueOf(folder.getFileName());
-            if (id.matches(ID)) {
-                StoredVm vm = new StoredVm(id, names.get(id), folder);
-                if (Files.exists(folder.resolve(StoredVm.FACTS))) {
-                    all.add(new Dated(vm, vm.facts()));
-                }
+            if (isId(id)) {
+                all.add(new StoredVm(id, null, folder));
             }
         }
-        all.sort(Comparator.comparing((Dated each) -> each.facts().created()).reversed());
-        return all.stream().map(Dated::vm).toList();
+        return all;
     }
 
     private List<Path> entries(Path folder) {
@@ -310,7 +367,7 @@ public final class VmStore {
     private static @Nullable String idOf(Path link) {
         try {
             String id = String.valueOf(Files.readSymbolicLink(link).getFileName());
-            return id.matches(ID) ? id : null;
+            return isId(id) ? id : null;
         } catch (IOException e) {
             return null; // it has just been deleted
         }
@@ -319,7 +376,7 @@ public final class VmStore {
     private @Nullable StoredVm named(String name) {
         Path link = root.resolve(NAMES).resolve(name);
         String id = idOf(link);
-        return id == null || !Files.exists(root.resolve(id).resolve(StoredVm.FACTS))
+        return id == null || !new StoredVm(id, name, root.resolve(id)).exists()
                 ? null
                 : new StoredVm(id, name, root.resolve(id));
     }
@@ -340,7 +397,7 @@ public final class VmStore {
         if (!word.matches("[0-9a-f]{4,64}")) {
             return null;
         }
-        List<StoredVm> found = list().stream().filter(vm -> vm.id().startsWith(word)).toList();
+        List<StoredVm> found = unsorted().stream().filter(vm -> vm.id().startsWith(word)).toList();
         if (found.size() > 1) {
             throw new CommandException(
                     ExitStatus.NO_VM,
@@ -370,7 +427,11 @@ public final class VmStore {
     public void change(StoredVm vm, UnaryOperator<VmFacts> change) {
         synchronized (CHANGES) {
             try {
-                vm.facts(change.apply(vm.facts()));
+                VmFacts before = vm.facts();
+                VmFacts after = change.apply(before);
+                if (!after.equals(before)) {
+                    vm.facts(after);
+                }
             } catch (IOException e) {
                 throw failed("the VM '%s' cannot be changed".formatted(vm.title()), e);
             }
@@ -406,11 +467,11 @@ public final class VmStore {
                 done = true;
             } finally {
                 if (!done) {
-                    Files.deleteIfExists(link(name));
+                    DurableFiles.delete(link(name));
                 }
             }
             if (vm.name() != null) {
-                Files.deleteIfExists(link(vm.name()));
+                DurableFiles.delete(link(vm.name()));
             }
             StoredVm renamed = new StoredVm(vm.id(), name, vm.folder());
             journal().note("rename", renamed, null);
@@ -426,11 +487,12 @@ public final class VmStore {
      * @throws CommandException if it runs
      */
     public void remove(StoredVm vm) {
+
         try (VmHold _ = VmHold.take(vm)) {
             WorkFolder.discard(vm.folder(), OLD);
             for (Path link : entries(root.resolve(NAMES))) {
                 if (vm.id().equals(idOf(link))) {
-                    Files.deleteIfExists(link);
+                    DurableFiles.delete(link);
                 }
             }
             journal().note("remove", vm, null);

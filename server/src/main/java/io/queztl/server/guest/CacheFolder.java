@@ -1,5 +1,6 @@
 package io.queztl.server.guest;
 
+import io.queztl.linux.DurableFiles;
 import io.queztl.server.CommandException;
 import io.queztl.server.ExitStatus;
 import java.io.IOException;
@@ -68,6 +69,11 @@ public final class CacheFolder {
                         + " XDG_DATA_HOME.");
     }
 
+    /** Where it is. */
+    public Path root() {
+        return root;
+    }
+
     /**
      * A folder in the cache, made if need be.
      *
@@ -76,7 +82,7 @@ public final class CacheFolder {
     public Path folder(String name) {
         Path folder = root.resolve(name);
         try {
-            return Files.createDirectories(folder);
+            return Files.isDirectory(folder) ? folder : DurableFiles.createFolders(folder);
         } catch (IOException e) {
             throw new CommandException(
                     ExitStatus.HOST,

@@ -1,9 +1,11 @@
 package io.queztl.server.guest;
 
+import io.queztl.linux.DurableFiles;
 import io.queztl.server.CommandException;
 import io.queztl.server.ExitStatus;
 import java.io.IOException;
 import java.nio.file.Path;
+import java.nio.file.attribute.PosixFilePermissions;
 import java.util.Map;
 
 /**
@@ -26,6 +28,13 @@ public final class DataFolder {
                         ? Path.of(data)
                         : CacheFolder.home(environment).resolve(".local/share");
         return home.resolve("queztl");
+    }
+
+    /** Creates the folder of a store, and its missing parents, for this user only. */
+    public static Path createPrivate(Path folder) throws IOException {
+        return DurableFiles.createFolders(
+                folder,
+                PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rwx------")));
     }
 
     /** What is said if a folder in it cannot be used. */

@@ -1,11 +1,11 @@
 package io.queztl.server.guest;
 
+import io.queztl.linux.DurableFiles;
 import io.queztl.server.CommandException;
 import io.queztl.server.ExitStatus;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.StandardCopyOption;
 import java.util.List;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
@@ -87,7 +87,11 @@ public record StockFirmware(Path rom, @Nullable Path variables) {
     private static @Nullable StockFirmware find(List<Source> sources, Path root) {
         for (Source source : sources) {
             List<Path> files = source.files.stream().map(root::resolve).toList();
-            if (files.stream().allMatch(Files::isReadable)) {
+            if (files.stream()
+                    .allMatch(file ->
+                            Files.isReadable(file)
+                                    && Files.isRegularFile(file)
+                                    && file.toFile().length() > 0)) {
                 return new StockFirmware(
                         files.getFirst(), files.size() > 1 ? files.getLast() : null);
             }
@@ -132,7 +136,8 @@ public record StockFirmware(Path rom, @Nullable Path variables) {
 
     private static void keep(Path file, Path from, Path to) throws IOException {
         Path target = to.resolve(from.relativize(file).toString());
-        Files.createDirectories(target.getParent());
-        Files.move(file, target, StandardCopyOption.ATOMIC_MOVE);
+        DurableFiles.createFolders(target.resolveSibling(".").normalize());
+        CacheFolder.delete(target);
+        DurableFiles.publishOver(file, target);
     }
 }

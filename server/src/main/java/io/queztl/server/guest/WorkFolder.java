@@ -1,8 +1,11 @@
 package io.queztl.server.guest;
 
+import io.queztl.linux.DurableFiles;
 import java.io.IOException;
 import java.nio.channels.FileChannel;
 import java.nio.file.Files;
+import java.nio.file.LinkOption;
+import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import java.nio.file.attribute.FileTime;
@@ -58,8 +61,10 @@ public final class WorkFolder {
         Path parent = folder.toAbsolutePath().resolveSibling(".").normalize();
         Path gone = parent.resolve(prefix + UUID.randomUUID());
         // For the others it is not old, and so they leave it to this process.
-        Files.setLastModifiedTime(folder, FileTime.from(Instant.now()));
-        Files.move(folder, gone);
+        if (!Files.isSymbolicLink(folder)) {
+            Files.setLastModifiedTime(folder, FileTime.from(Instant.now()));
+        }
+        DurableFiles.move(folder, gone);
         CacheFolder.delete(gone);
         try {
             clean(parent, prefix);
@@ -140,7 +145,12 @@ public final class WorkFolder {
     }
 
     private static boolean isOld(Path folder) throws IOException {
-        FileTime changed = Files.getLastModifiedTime(folder);
+        FileTime changed;
+        try {
+            changed = Files.getLastModifiedTime(folder, LinkOption.NOFOLLOW_LINKS);
+        } catch (NoSuchFileException e) {
+            return false; // its owner has just deleted it
+        }
         Instant limit = Instant.now().minus(OLD);
         return changed.to(TimeUnit.SECONDS) < limit.getEpochSecond();
     }

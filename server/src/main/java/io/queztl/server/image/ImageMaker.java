@@ -242,6 +242,10 @@ final class ImageMaker {
                 String.join(",", account.groups().stream().map(String::valueOf).toList()));
         facts.setProperty("home", account.home());
         facts.setProperty("bytes", "" + bytes);
-        ImageStore.store(facts, target);
+        Path disk = target.resolveSibling(ImageFiles.DISK);
+        if (Files.exists(disk)) {
+            facts.setProperty(ImageFiles.DISK_BYTES, "" + Files.size(disk));
+        }
+        ImageFiles.store(facts, target);
     }
 }

@@ -6,44 +6,41 @@ import io.queztl.images.disk.ImageOptions;
 import io.queztl.images.disk.Images;
 import io.queztl.images.tree.FileTree;
 import io.queztl.images.tree.Spool;
+import io.queztl.linux.DurableFiles;
 import io.queztl.server.CommandException;
 import io.queztl.server.ExitStatus;
 import io.queztl.server.guest.CacheFolder;
-import io.queztl.server.snapshot.WarmStore;
 import io.queztl.vmm.config.DiskConfig;
 import java.io.IOException;
-import java.io.InputStream;
-import java.io.OutputStream;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.FileSystemException;
 import java.nio.file.Files;
-import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
-import java.nio.file.StandardCopyOption;
 import java.util.ArrayList;
-import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
 import java.util.Properties;
+import java.util.function.BiConsumer;
 import java.util.function.Consumer;
 import javax.net.ssl.SSLException;
 import org.jspecify.annotations.Nullable;
 
 /**
- * OCI images as disks, in the folder {@code images} of the user's cache: for each manifest a folder
- * named by its digest, with the root file system {@code disk.raw} and the configuration; for each
- * name a file that says which manifest it was when it was pulled. A folder is moved into place when
- * it is whole.
+ * The user's OCI images as disks: for each manifest a folder with the root file system and the
+ * configuration, and for each name a file that leads to one. Pulled images are in the cache; those
+ * that were built, committed, loaded or tagged are in the data folder ({@link ImageCatalog}).
  */
 public final class ImageStore {
-    private static final String LOCK = "images";
-    private static final String FACTS = "image.properties";
-    private static final String CONFIG = "config.json";
+    private static final String FACTS = ImageFiles.FACTS;
+    private static final String CONFIG = ImageFiles.CONFIG;
 
     /** In the folder of a VM: the image that its disk was made of. */
     private static final String OF_VM = "image";
 
     private static final String DIGEST = "digest";
+
+    /** The least that a configuration says. */
+    private static final String PLAIN = "{\"os\":\"linux\",\"architecture\":\"amd64\"}";
 
     /**
      * An image that has been pulled.
@@ -63,6 +60,31 @@ public final class ImageStore {
             Account account,
             long bytes) {}
 
+    /**
+     * A name whose image cannot be used. {@link #remove} takes it.
+     *
+     * @param digest of its manifest; empty if that is unknown
+     * @param reason the end of a sentence
+     * @param cached whether it is in the cache, so that its next use pulls it again
+     */
+    public record Damaged(String reference, String digest, String reason, boolean cached) {
+        /** An image of this name without files or a command, for lists. */
+        public Image placeholder() {
+            try {
+                return new Image(
+                        reference,
+                        digest,
+                        Path.of("/nonexistent"),
+                        ImageConfig.parse(PLAIN.getBytes(StandardCharsets.UTF_8)),
+                        new Account(0, 0, List.of(), "/"),
+                        0);
+            } catch (IOException e) {
+                throw new IllegalStateException(e);
+            }
+        }
+    }
+
+    private final ImageCatalog catalog;
     private final CacheFolder cache;
     private final Map<String, String> environment;
     private final Patience patience;
@@ -102,24 +124,25 @@ public final class ImageStore {
         this.cache = cache;
         this.environment = environment;
         this.progress = progress;
+        catalog = new ImageCatalog(cache, environment, progress);
     }
 
-    /** The image of that name, from the cache if it is there. */
+    /** The image of that name, pulled unless it is here. */
     public Image obtain(ImageReference reference) {
         return guarded(
                 reference.toString(),
                 () -> {
-                    Image image = cached(reference);
+                    Image image = find(reference, true);
                     return image != null ? image : pull(reference);
                 });
     }
 
-    /** The image of that name, which must be in the cache. */
+    /** The image of that name, which must be here. */
     public Image stored(ImageReference reference) {
         return guarded(
                 reference.toString(),
                 () -> {
-                    Image image = cached(reference);
+                    Image image = find(reference, false);
                     if (image == null) {
                         throw new IOException("it is not in the cache, and not to be pulled");
                     }
@@ -171,91 +194,55 @@ public final class ImageStore {
         return cache.folder("images/layers");
     }
 
-    private Path names() {
-        return cache.folder("images/names");
-    }
-
-    private Path nameFile(String reference) {
-        String sum = Digest.of(reference.getBytes(StandardCharsets.UTF_8));
-        return names().resolve(sum.substring("sha256:".length()) + ".properties");
-    }
-
-    private @Nullable Image cached(ImageReference reference) throws IOException {
-        return read(nameFile(reference.toString()));
-    }
-
-    private @Nullable Image read(Path nameFile) throws IOException {
-        Properties name = new Properties();
-        try (InputStream in = Files.newInputStream(nameFile)) {
-            name.load(in);
-        } catch (NoSuchFileException e) {
-            return null;
-        }
-        String digest = name.getProperty("manifest", "");
-        return Digest.isOne(digest) ? image(name.getProperty("reference", ""), digest) : null;
-    }
-
-    private @Nullable Image image(String reference, String digest) throws IOException {
-        return image(folder().resolve(digest.replace(':', '-')), reference, digest);
-    }
-
-    private static @Nullable Image image(Path home, String reference, String digest)
-            throws IOException {
-        Properties facts = new Properties();
-        try (InputStream in = Files.newInputStream(home.resolve(FACTS))) {
-            facts.load(in);
-            List<Integer> groups = new ArrayList<>();
-            for (String group : facts.getProperty("groups", "").split(",")) {
-                if (!group.isEmpty()) {
-                    groups.add(Integer.valueOf(group));
+    /**
+     * @param pulls whether a damaged image of the cache counts as missing
+     */
+    private @Nullable Image find(ImageReference reference, boolean pulls) throws IOException {
+        while (true) {
+            ImageCatalog.Entry entry = catalog.find(reference.toString());
+            try {
+                return entry == null ? null : entry.image();
+            } catch (IOException e) {
+                if (entry == null || !entry.equals(catalog.find(reference.toString()))) {
+                    continue; // it was replaced or deleted meanwhile
                 }
+                if (pulls && catalog.isCached(entry)) {
+                    return null;
+                }
+                throw new IOException(
+                        "it is damaged (%s); pull or build it again, or delete it with 'queztl image rm'"
+                                .formatted(e.getMessage()),
+                        e);
             }
-            if (!"1".equals(facts.getProperty("version"))) {
-                return null;
-            }
-            return new Image(
-                    reference,
-                    digest,
-                    home.resolve("disk.raw"),
-                    ImageConfig.parse(Files.readAllBytes(home.resolve(CONFIG))),
-                    new Account(
-                            Integer.parseInt(facts.getProperty("user", "")),
-                            Integer.parseInt(facts.getProperty("group", "")),
-                            groups,
-                            facts.getProperty("home", "/")),
-                    Long.parseLong(facts.getProperty("bytes", "")));
-        } catch (NoSuchFileException | NumberFormatException e) {
-            return null;
         }
     }
 
     /** Has a VM's folder keep what an image says of itself, for when it is no longer here. */
     public static void keep(Image image, Path folder) throws IOException {
         Path copy = copy(image.disk().resolveSibling("."), folder, FACTS, CONFIG);
-        Files.writeString(copy.resolve(DIGEST), image.digest());
+        DurableFiles.write(copy.resolve(DIGEST), image.digest());
     }
 
     /** The same for a VM that gets the disk of another one. */
     public static void keep(Path other, Path folder) throws IOException {
-        Path _ = copy(other.resolve(OF_VM), folder, FACTS, CONFIG, DIGEST);
+        copy(other.resolve(OF_VM), folder, FACTS, CONFIG, DIGEST);
     }
 
     private static Path copy(Path from, Path folder, String... files) throws IOException {
-        Path copy = Files.createDirectories(folder.resolve(OF_VM));
+        Path copy = DurableFiles.createFolders(folder.resolve(OF_VM));
         for (String file : files) {
-            Files.copy(from.resolve(file), copy.resolve(file), StandardCopyOption.REPLACE_EXISTING);
+            DurableFiles.write(copy.resolve(file), Files.readAllBytes(from.resolve(file)));
         }
         return copy;
     }
 
     /** The same for a VM whose disk is of no image. */
     public static void keepPlain(Path folder) throws IOException {
-        Path copy = Files.createDirectories(folder.resolve(OF_VM));
-        byte[] config =
-                "{\"os\":\"linux\",\"architecture\":\"amd64\"}".getBytes(StandardCharsets.UTF_8);
-        Files.write(copy.resolve(CONFIG), config);
+        Path copy = DurableFiles.createFolders(folder.resolve(OF_VM));
+        byte[] config = PLAIN.getBytes(StandardCharsets.UTF_8);
+        DurableFiles.write(copy.resolve(CONFIG), config);
         ImageMaker.storeFacts(new Account(0, 0, List.of(), "/root"), 0, copy.resolve(FACTS));
-        Files.writeString(copy.resolve(DIGEST), Digest.of(config));
+        DurableFiles.write(copy.resolve(DIGEST), Digest.of(config));
     }
 
     /**
@@ -265,58 +252,76 @@ public final class ImageStore {
      * @throws CommandException if there is none
      */
     public static Image kept(ImageReference reference, Path folder) {
-        return guarded(
-                reference.toString(),
-                () -> {
-                    Path copy = folder.resolve(OF_VM);
-                    Image image =
-                            image(
-                                    copy,
-                                    reference.toString(),
-                                    Files.readString(copy.resolve(DIGEST)));
-                    if (image == null) {
-                        throw new IOException("%s is damaged".formatted(copy));
-                    }
-                    return image;
-                });
+        return guarded(reference.toString(), () -> readKept(reference.toString(), folder));
     }
 
-    /** All images by name. */
+    private static Image readKept(String reference, Path folder) throws IOException {
+        Path copy = folder.resolve(OF_VM);
+        return ImageFiles.read(copy, reference, Files.readString(copy.resolve(DIGEST)), false);
+    }
+
+    /** What is wrong with what {@link #keep} has kept; null if nothing is. */
+    public static @Nullable String keptDamage(Path folder) {
+        try {
+            readKept("", folder);
+            return null;
+        } catch (IOException e) {
+            return "the copy of its image is damaged: " + reason(e);
+        }
+    }
+
+    /** All images by name, without the damaged ones. */
     public List<Image> list() {
-        return guarded(
-                "list",
-                () -> {
-                    List<Image> images = new ArrayList<>();
-                    try (var files = Files.list(names())) {
-                        for (Path file : files.toList()) {
-                            Image image = read(file);
-                            if (image != null) {
-                                images.add(image);
-                            }
-                        }
+        List<Image> images = new ArrayList<>();
+        scan(images::add, (entry, reason) -> {});
+        return images;
+    }
+
+    /** The names whose images are damaged. */
+    public List<Damaged> damaged() {
+        List<Damaged> all = new ArrayList<>();
+        scan(
+                image -> {},
+                (entry, reason) -> {
+                    ImageFolder.Name name = entry.name();
+                    // Else it was replaced or deleted meanwhile.
+                    if (name.equals(entry.folder().name(name.reference()))) {
+                        all.add(
+                                new Damaged(
+                                        name.reference(),
+                                        name.digest(),
+                                        reason,
+                                        catalog.isCached(entry)));
                     }
-                    images.sort(Comparator.comparing(Image::reference));
-                    return images;
                 });
+        return all;
+    }
+
+    private void scan(Consumer<Image> whole, BiConsumer<ImageCatalog.Entry, String> damaged) {
+        for (ImageCatalog.Entry entry : guarded("list", catalog::entries)) {
+            try {
+                whole.accept(entry.image());
+            } catch (IOException e) {
+                damaged.accept(entry, reason(e));
+            }
+        }
     }
 
     /**
-     * Gives an image of the cache another name, which another image loses if it has it.
+     * Gives an image another name, which another image loses if it has it.
      *
      * @throws CommandException if it is no longer there
      */
     public void name(Image image, ImageReference reference) {
-        boolean _ =
-                changed(
-                        reference,
-                        () -> {
-                            if (image("", image.digest()) == null) {
-                                throw new IOException("it has just been deleted");
-                            }
-                            storeName(reference, image.digest());
-                            sweep();
-                            return true;
-                        });
+        changed(
+                reference,
+                () ->
+                        catalog.addOwn(
+                                reference.toString(),
+                                image.digest(),
+                                work -> {
+                                    throw new IOException("it has just been deleted");
+                                }));
     }
 
     /**
@@ -328,13 +333,13 @@ public final class ImageStore {
      * @param reference its name; null for one that only its digest tells
      */
     public Image make(DiskConfig disk, byte[] document, @Nullable ImageReference reference) {
-        String manifest =
-                "{\"schemaVersion\":2,\"config\":{\"digest\":\"%s\"},\"layers\":[]}"
-                        .formatted(Digest.of(document));
-        String digest = Digest.of(manifest.getBytes(StandardCharsets.UTF_8));
+        String digest = ImageCatalog.digestOfBuilt(document);
+
         ImageReference name =
                 reference == null ? ImageReference.parse("built@" + digest) : reference;
-        return changed(name, () -> placed(name, digest, work -> write(disk, document, work)));
+        return changed(
+                name,
+                () -> catalog.addOwn(name.toString(), digest, work -> write(disk, document, work)));
     }
 
     /**
@@ -344,10 +349,8 @@ public final class ImageStore {
      * @param layers the lowest first, each with the digest that the configuration has for it
      */
     public Image make(byte[] document, List<Path> layers, ImageReference name) {
-        String manifest =
-                "{\"schemaVersion\":2,\"config\":{\"digest\":\"%s\"}}"
-                        .formatted(Digest.of(document));
-        String digest = Digest.of(manifest.getBytes(StandardCharsets.UTF_8));
+        String digest = ImageCatalog.digestOfLoaded(document);
+
         return changed(
                 name,
                 () -> {
@@ -355,11 +358,11 @@ public final class ImageStore {
                     if (config.layers().size() != layers.size()) {
                         throw new IOException("its configuration has other layers");
                     }
-                    return placed(
-                            name,
+                    return catalog.addOwn(
+                            name.toString(),
                             digest,
                             work -> {
-                                try (Spool spool = Spool.in(work, DiskSpace.in(folder()))) {
+                                try (Spool spool = Spool.in(work, DiskSpace.in(work))) {
                                     FileTree tree = new FileTree(spool);
                                     for (int i = 0; i < layers.size(); i++) {
                                         LayerFile.apply(
@@ -369,38 +372,6 @@ public final class ImageStore {
                                 }
                             });
                 });
-    }
-
-    /** Makes the files of an image in an empty folder. */
-    private interface Making {
-        void make(Path work) throws IOException;
-    }
-
-    /**
-     * Gives an image a name, and makes it before if it is not there. Nobody else may change the
-     * store meanwhile.
-     *
-     * @param digest of its manifest
-     */
-    private Image placed(ImageReference name, String digest, Making making) throws IOException {
-        if (image(name.toString(), digest) == null) {
-            Path work = Files.createTempDirectory(folder(), ".new-");
-            try {
-                making.make(work);
-                Path home = folder().resolve(digest.replace(':', '-'));
-                CacheFolder.delete(home);
-                Files.move(work, home, StandardCopyOption.ATOMIC_MOVE);
-            } finally {
-                CacheFolder.delete(work);
-            }
-        }
-        storeName(name, digest);
-        sweep();
-        Image image = image(name.toString(), digest);
-        if (image == null) {
-            throw new IOException("it is gone from the cache already");
-        }
-        return image;
     }
 
     private static void write(DiskConfig disk, byte[] document, Path work) throws IOException {
@@ -431,46 +402,18 @@ public final class ImageStore {
     }
 
     private <T> T changed(ImageReference reference, Work<T> change) {
-        return guarded(reference.toString(), () -> cache.locked(LOCK, change::run));
-    }
-
-    private void storeName(ImageReference reference, String digest) throws IOException {
-        Properties name = new Properties();
-        name.setProperty("reference", reference.toString());
-        name.setProperty("manifest", digest);
-        store(name, nameFile(reference.toString()));
+        return guarded(reference.toString(), () -> catalog.locked(change::run));
     }
 
     /** Removes a name, and the disk if no other name has it; false if there is none. */
     public boolean remove(ImageReference reference) {
-        return guarded(
-                reference.toString(),
-                () ->
-                        cache.locked(
-                                LOCK,
-                                () -> {
-                                    boolean there =
-                                            Files.deleteIfExists(nameFile(reference.toString()));
-                                    sweep();
-                                    CacheFolder.delete(layers());
-                                    return there;
-                                }));
-    }
-
-    /** Deletes what no name leads to, and what pulls that were killed have left. */
-    private void sweep() throws IOException {
-        List<String> used = list().stream().map(image -> image.digest().replace(':', '-')).toList();
-        try (var files = Files.list(folder())) {
-            for (Path file : files.toList()) {
-                String name = file.getFileName().toString();
-                boolean disk = name.matches("sha(256|512)-.*") && !used.contains(name);
-                if (disk || name.startsWith(".new-")) {
-                    CacheFolder.delete(file);
-                }
-            }
-        }
-        // Guests that have begun with a disk that is gone have a link to it.
-        new WarmStore(cache).shrink();
+        return changed(
+                reference,
+                () -> {
+                    boolean there = catalog.remove(reference.toString());
+                    CacheFolder.delete(layers());
+                    return there;
+                });
     }
 
     /**
@@ -482,8 +425,8 @@ public final class ImageStore {
         try (Registry registry = new Registry(reference, environment, login, patience, progress)) {
             ManifestChoice choice = ManifestChoice.of(registry, reference.version());
             Image image =
-                    placed(
-                            reference,
+                    catalog.addPulled(
+                            reference.toString(),
                             choice.digest(),
                             work -> {
                                 try (LayerDownloads downloads =
@@ -502,10 +445,6 @@ public final class ImageStore {
     }
 
     static void store(Properties properties, Path target) throws IOException {
-        Path part = Files.createTempFile(target.getParent(), ".part", "");
-        try (OutputStream out = Files.newOutputStream(part)) {
-            properties.store(out, null);
-        }
-        Files.move(part, target, StandardCopyOption.ATOMIC_MOVE);
+        ImageFiles.store(properties, target);
     }
 }

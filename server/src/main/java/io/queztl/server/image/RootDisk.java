@@ -4,19 +4,24 @@ import io.queztl.images.disk.DiskImage;
 import io.queztl.images.disk.ImageFormat;
 import io.queztl.images.disk.ImageOptions;
 import io.queztl.images.disk.Images;
+import io.queztl.linux.DurableFiles;
 import io.queztl.server.CommandException;
 import io.queztl.server.ExitStatus;
 import io.queztl.server.guest.CacheFolder;
 import io.queztl.server.guest.DataFolder;
 import io.queztl.server.guest.WorkFolder;
 import io.queztl.vmm.config.DiskConfig;
+import java.io.File;
 import java.io.IOException;
+import java.io.InputStream;
+import java.nio.ByteBuffer;
 import java.nio.file.FileSystemException;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 import java.nio.file.attribute.PosixFilePermissions;
+import java.util.List;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
@@ -30,6 +35,9 @@ public final class RootDisk {
 
     private static final String OF_VM = "root.qcow2";
     private static final String BASE = "base";
+
+    /** Where a qcow2 header has {@code backing_file_size}. */
+    private static final int BACKING_NAME_LENGTH = 16;
 
     private RootDisk() {}
 
@@ -75,6 +83,7 @@ public final class RootDisk {
                 // Wherever the two of them are: see 'share'.
                 Images.rebase(part, BASE);
                 Images.record(part, ImageFormat.QCOW2);
+                DurableFiles.sync(part);
                 Images.place(part, file);
             }
         } catch (IOException e) {
@@ -125,11 +134,36 @@ public final class RootDisk {
         Files.deleteIfExists(part);
         Files.createLink(part, from.resolve(OF_VM));
         Files.move(part, to.resolve(OF_VM), StandardCopyOption.ATOMIC_MOVE);
+        DurableFiles.syncFolder(to);
     }
 
     /** Whether {@link #ofVm} has made a disk there: it needs no image then. */
     public static boolean hasDisk(Path folder) {
         return Files.exists(folder.resolve(OF_VM));
+    }
+
+    /** What is wrong with the files that {@link #ofVm} has made; null if nothing is obvious. */
+    public static @Nullable String damage(Path folder) {
+        for (String name : List.of(OF_VM, BASE)) {
+            File file = folder.resolve(name).toFile();
+            if (hasDisk(folder) && file.exists() && (!file.isFile() || file.length() == 0)) {
+                return name + " is empty or no file";
+            }
+        }
+        return Files.exists(folder.resolve(BASE)) || !hasDisk(folder) || !isOverBase(folder)
+                ? null
+                : BASE + " is missing";
+    }
+
+    /** The disk of a build step lies over a file elsewhere. */
+    private static boolean isOverBase(Path folder) {
+        try (InputStream in = Files.newInputStream(folder.resolve(OF_VM))) {
+            ByteBuffer header = ByteBuffer.wrap(in.readNBytes(BACKING_NAME_LENGTH + Integer.BYTES));
+            return header.limit() < BACKING_NAME_LENGTH + Integer.BYTES
+                    || header.getInt(BACKING_NAME_LENGTH) == BASE.length();
+        } catch (IOException e) {
+            return false;
+        }
     }
 
     /** The disk that {@link #ofVm} has made. */
@@ -217,7 +251,7 @@ public final class RootDisk {
     }
 
     private static void copy(Path image, ImageFormat format, Path file) throws IOException {
-        Path folder = Files.createDirectories(file.resolveSibling(".").normalize());
+        Path folder = DurableFiles.createFolders(file.resolveSibling(".").normalize());
         Path work = WorkFolder.make(folder, NEW);
         Path part = work.resolve("disk");
         try (DiskImage source = Images.open(image, format, ImageOptions.READ_ONLY)) {

@@ -1,5 +1,6 @@
 package io.queztl.server.image;
 
+import io.queztl.linux.DurableFiles;
 import io.queztl.linux.HostFile;
 import io.queztl.linux.LinuxException;
 import io.queztl.server.detached.VmFile;
@@ -113,13 +114,17 @@ public final class StepStore {
                     continue;
                 }
                 try {
-                    all.add(
+                    Step step =
                             new Step(
                                     name.substring(0, name.length() - RECORD.length()),
                                     VmFile.read(file, Result.class),
-                                    Files.getLastModifiedTime(file).toInstant()));
+                                    Files.getLastModifiedTime(file).toInstant());
+                    if (step.result().files().stream()
+                            .allMatch(disk -> isDisk(file.resolveSibling(disk)))) {
+                        all.add(step);
+                    }
                 } catch (IOException e) {
-                    // It is being deleted, or was written when the host lost its power.
+                    // It is being deleted, or is damaged: the next build does the step again.
                 }
             }
         }
@@ -129,6 +134,10 @@ public final class StepStore {
                         .thenComparing(step -> -step.result().files().size())
                         .reversed());
         return all;
+    }
+
+    private static boolean isDisk(Path file) {
+        return Files.isRegularFile(file) && file.toFile().length() > 0;
     }
 
     /** A build has needed some. */
@@ -160,8 +169,10 @@ public final class StepStore {
                     for (String file : steps.files()) {
                         if (Files.notExists(folder().resolve(file))) {
                             BuildDisks.link(disks.folder().resolve(file), folder().resolve(file));
+                            DurableFiles.sync(folder().resolve(file));
                         }
                     }
+                    DurableFiles.syncFolder(folder());
                     VmFile.write(folder().resolve(UUID.randomUUID() + RECORD), steps);
                     trim();
                     return true;
@@ -212,7 +223,7 @@ public final class StepStore {
                 String name = file.getFileName().toString();
                 // Other files with a dot are those of builds at work.
                 if (!used.contains(name) && name.matches("[^.].*|\\.part.*")) {
-                    Files.deleteIfExists(file);
+                    CacheFolder.delete(file);
                 }
             }
         }
@@ -223,7 +234,7 @@ public final class StepStore {
         Map<Object, List<Path>> names = new HashMap<>();
         try (var files = Files.list(folder())) {
             for (Path file : files.toList()) {
-                if (file.toString().matches(".*\\.(raw|qcow2)")) {
+                if (file.toString().matches(".*\\.(raw|qcow2)") && isDisk(file)) {
                     names.computeIfAbsent(
                                     Files.getAttribute(file, "unix:ino"), _ -> new ArrayList<>())
                             .add(file);

@@ -1,5 +1,6 @@
 package io.queztl.server.kernel;
 
+import io.queztl.linux.DurableFiles;
 import io.queztl.linux.LinuxException;
 import io.queztl.linux.Names;
 import io.queztl.server.CommandException;
@@ -14,7 +15,6 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
-import java.nio.file.StandardCopyOption;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -82,6 +82,20 @@ public final class KernelStore {
         }
     }
 
+    /** The names of kernels whose files are missing or cannot be read. */
+    public List<String> damaged() {
+        String[] names = root.toFile().list();
+        return names == null
+                ? List.of()
+                : Stream.of(names)
+                        .filter(name ->
+                                name.matches(NAME)
+                                        && OwnKernel.read(root.resolve(name)) == null
+                                        && Files.exists(root.resolve(name)))
+                        .sorted()
+                        .toList();
+    }
+
     /**
      * A kernel.
      *
@@ -89,6 +103,12 @@ public final class KernelStore {
      */
     public OwnKernel get(String name) {
         OwnKernel found = name.matches(NAME) ? OwnKernel.read(root.resolve(name)) : null;
+        if (found == null && damaged().contains(name)) {
+            throw new CommandException(
+                    ExitStatus.BOOT,
+                    "the kernel '%s' is damaged; build it again, or delete it with 'queztl kernel rm %s'."
+                            .formatted(name, name));
+        }
         if (found == null) {
             throw new CommandException(
                     ExitStatus.BOOT,
@@ -136,10 +156,8 @@ public final class KernelStore {
             get(name);
         }
         try {
-            Files.createDirectories(root);
-            Path part = Files.createTempFile(root, WORK, "");
-            Files.writeString(part, name + "\n");
-            Files.move(part, root.resolve(CHOSEN), StandardCopyOption.ATOMIC_MOVE);
+            DurableFiles.write(DurableFiles.createFolders(root).resolve(CHOSEN), name + "\n");
+
         } catch (IOException e) {
             throw failed("the choice cannot be written to " + root, e);
         }
@@ -151,14 +169,14 @@ public final class KernelStore {
      * @throws CommandException if there is none of that name, or it cannot be deleted
      */
     public void remove(String name) {
-        Path folder = get(name).folder();
+        Path folder = damaged().contains(name) ? root.resolve(name) : get(name).folder();
         if (chosen().equals(name)) {
             choose(STOCK);
         }
         try {
             Path trash = WorkFolder.make(root, WORK);
             try {
-                Files.move(folder, trash.resolve(name));
+                DurableFiles.move(folder, trash.resolve(name));
             } finally {
                 CacheFolder.delete(trash);
             }
@@ -216,16 +234,18 @@ public final class KernelStore {
     OwnKernel put(String name, String release, String made, Work work) {
         checkName(name);
         try {
-            Path folder = WorkFolder.make(Files.createDirectories(root), WORK);
+            Path folder = WorkFolder.make(DurableFiles.createFolders(root), WORK);
             try {
                 Path part = Files.createDirectory(folder.resolve(name));
                 work.fill(part);
                 new OwnKernel(name, part, release, made).write();
                 Path target = root.resolve(name);
                 if (Files.exists(target)) {
+                    DurableFiles.syncTree(part);
                     Names.exchange(part.toString(), target.toString());
+                    DurableFiles.syncFolder(root);
                 } else {
-                    Files.move(part, target);
+                    DurableFiles.publish(part, target);
                 }
                 return get(name);
             } finally {

@@ -74,12 +74,17 @@ public record OwnKernel(String name, Path folder, String release, String made) {
         }
     }
 
-    /** The one in a folder, null if there is none. */
+    /** The one in a folder, null if there is none or it is damaged. */
     static @Nullable OwnKernel read(Path folder) {
         Properties p = new Properties();
         try (InputStream in = Files.newInputStream(folder.resolve(PROPERTIES))) {
             p.load(in);
         } catch (IOException | IllegalArgumentException e) {
+            return null;
+        }
+        if (!p.containsKey("release")
+                || !Files.isRegularFile(folder.resolve(KERNEL))
+                || folder.resolve(KERNEL).toFile().length() == 0) {
             return null;
         }
         return new OwnKernel(

@@ -7,22 +7,26 @@ import io.queztl.devices.net.NamedNetwork;
 import io.queztl.devices.net.NetworkMember;
 import io.queztl.devices.net.RollCall;
 import io.queztl.devices.net.Subnet;
+import io.queztl.linux.DurableFiles;
 import io.queztl.server.CommandException;
 import io.queztl.server.ExitStatus;
 import io.queztl.server.control.RuntimeFolder;
 import io.queztl.server.detached.VmFile;
+import io.queztl.server.guest.CacheFolder;
 import io.queztl.server.guest.DataFolder;
 import java.io.IOException;
 import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.security.SecureRandom;
 import java.time.Instant;
 import java.util.ArrayList;
-import java.util.Comparator;
 import java.util.HexFormat;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.SortedMap;
+import java.util.TreeMap;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
@@ -100,6 +104,7 @@ public final class NetworkStore {
                                     Subnet.text(gateway(subnet, wanted.gateway())),
                                     wanted.internal(),
                                     wanted.labels());
+                    VmFile.checkSize(network, "the labels of the network");
                     VmFile.write(file, network);
                     return network;
                 });
@@ -177,37 +182,89 @@ public final class NetworkStore {
         }
     }
 
-    /** All networks, by name. */
+    /** All networks by name, without the damaged ones. */
     public List<Network> list() {
+        List<Network> all = new ArrayList<>();
+        for (String name : names()) {
+            try {
+                all.add(parse(name));
+            } catch (IOException e) {
+                // Deleted meanwhile, or one of damaged().
+            }
+        }
+        return all;
+    }
+
+    /** What is wrong with each network that cannot be used, by name. */
+    public SortedMap<String, String> damaged() {
+        SortedMap<String, String> all = new TreeMap<>();
+        for (String name : names()) {
+            try {
+                parse(name);
+            } catch (NoSuchFileException e) {
+                // Deleted meanwhile.
+            } catch (IOException e) {
+                all.put(name, name + SUFFIX + " cannot be read: " + CacheFolder.reason(e));
+            }
+        }
+        return all;
+    }
+
+    /** Deletes the network of this name if it is damaged; returns whether it was. */
+    public boolean removeDamaged(String name) {
+        return damaged().containsKey(name)
+                && locked(
+                        "the network '%s' cannot be deleted".formatted(name),
+                        () -> {
+                            if (!damaged().containsKey(name)) {
+                                return false;
+                            }
+                            CacheFolder.delete(file(name));
+                            DurableFiles.syncFolder(root);
+                            return Files.notExists(file(name));
+                        });
+    }
+
+    private List<String> names() {
         if (!Files.isDirectory(root)) {
             return List.of();
         }
         try (Stream<Path> files = Files.list(root)) {
-            List<Network> all = new ArrayList<>();
-            for (Path file : files.filter(each -> each.toString().endsWith(SUFFIX)).toList()) {
-                Network network = read(file);
-                if (network != null) {
-                    all.add(network);
-                }
-            }
-            all.sort(Comparator.comparing(Network::name));
-            return all;
+            return files.map(file -> String.valueOf(file.getFileName()))
+                    .filter(name -> name.endsWith(SUFFIX))
+                    .map(name -> name.substring(0, name.length() - SUFFIX.length()))
+                    .filter(NAME.asMatchPredicate())
+                    .sorted()
+                    .toList();
         } catch (IOException e) {
             throw DataFolder.refused(root, "the networks cannot be listed", e);
         }
     }
 
-    private @Nullable Network read(Path file) {
-        if (Files.notExists(file)) {
-            return null; // it has just been deleted
-        }
+    private Network parse(String name) throws IOException {
+        Network network = VmFile.read(file(name), Network.class);
         try {
-            return VmFile.read(file, Network.class);
+            if (network.name().equals(name)
+                    && network.id().matches("[0-9a-f]{64}")
+                    && Subnet.parse(network.subnet()).hosts(Subnet.address(network.gateway()))) {
+                return network;
+            }
+        } catch (IllegalArgumentException e) {
+            throw new IOException(e.getMessage(), e);
+        }
+        throw new IOException("its name, id or gateway is wrong");
+    }
+
+    private @Nullable Network read(String name) {
+        try {
+            return parse(name);
+        } catch (NoSuchFileException e) {
+            return null;
         } catch (IOException e) {
             throw new CommandException(
                     ExitStatus.HOST,
-                    "what is kept of a network cannot be read: %s; delete it if it is damaged."
-                            .formatted(e.getMessage()),
+                    "the network '%s' is damaged: %s cannot be read: %s; delete it with 'queztl network rm %s'."
+                            .formatted(name, file(name), CacheFolder.reason(e), name),
                     e);
         }
     }
@@ -219,7 +276,7 @@ public final class NetworkStore {
      * @return null if there is none
      */
     public @Nullable Network find(String word) {
-        Network named = NAME.matcher(word).matches() ? read(file(word)) : null;
+        Network named = NAME.matcher(word).matches() ? read(word) : null;
         if (named != null || !word.matches("[0-9a-f]{4,64}")) {
             return named;
         }
@@ -262,7 +319,7 @@ public final class NetworkStore {
         }
         locked(
                 "the network '%s' cannot be deleted".formatted(network.name()),
-                () -> Files.deleteIfExists(file(network.name())));
+                () -> DurableFiles.delete(file(network.name())));
     }
 
     private static String title(NetworkMember member) {
@@ -312,7 +369,7 @@ public final class NetworkStore {
 
     private <T> T locked(String otherwise, PrivateFolder.Work<T> work) {
         try {
-            Files.createDirectories(root.getParent());
+            DataFolder.createPrivate(root);
             return PrivateFolder.open(root, LOCK).locked(work);
         } catch (IOException e) {
             throw DataFolder.refused(root, otherwise, e);

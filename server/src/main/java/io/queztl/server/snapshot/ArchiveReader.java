@@ -70,6 +70,9 @@ final class ArchiveReader {
             throw new IOException("there is no room for its '%s'".formatted(name));
         }
         Path target = folder.resolve(name);
+        if (Files.exists(target)) {
+            throw new IOException("it has '%s' twice".formatted(name));
+        }
         Files.createFile(target);
         try (HostFile file = HostFile.open(target.toString(), false);
                 FileChannel channel = FileChannel.open(target, StandardOpenOption.WRITE)) {

@@ -1,5 +1,6 @@
 package io.queztl.server.snapshot;
 
+import io.queztl.linux.DurableFiles;
 import io.queztl.linux.HostFile;
 import io.queztl.linux.LinuxException;
 import io.queztl.linux.Names;
@@ -10,11 +11,10 @@ import io.queztl.server.guest.DataFolder;
 import io.queztl.server.guest.WorkFolder;
 import io.queztl.vmm.snapshot.SavedMachine;
 import java.io.IOException;
-import java.nio.channels.FileChannel;
 import java.nio.file.FileAlreadyExistsException;
 import java.nio.file.Files;
+import java.nio.file.LinkOption;
 import java.nio.file.Path;
-import java.nio.file.StandardOpenOption;
 import java.nio.file.attribute.BasicFileAttributes;
 import java.nio.file.attribute.FileTime;
 import java.util.HashMap;
@@ -101,14 +101,13 @@ public final class SnapshotStore {
         if (Files.exists(target)) {
             throw new FileAlreadyExistsException(name);
         }
-        Path folder = WorkFolder.make(Files.createDirectories(root), NEW);
+        Path folder = WorkFolder.make(DurableFiles.createFolders(root), NEW);
         try {
             Path part = folder.resolve(name);
             work.fill(part);
-            sync(part);
+            DurableFiles.syncFolder(part);
             // Fails if somebody else has made one meanwhile: a folder never replaces a full one.
-            Files.move(part, target);
-            sync(root);
+            DurableFiles.move(part, target);
         } finally {
             CacheFolder.delete(folder);
         }
@@ -127,9 +126,9 @@ public final class SnapshotStore {
         try {
             Path part = folder.resolve(name);
             work.fill(part);
-            sync(part);
+            DurableFiles.syncFolder(part);
             Names.exchange(part.toString(), old.toString());
-            sync(root);
+            DurableFiles.syncFolder(root);
         } catch (LinuxException e) {
             throw new IOException(e.getMessage(), e);
         } finally {
@@ -144,18 +143,11 @@ public final class SnapshotStore {
      */
     public <E extends Exception> void borrow(String name, Work<E> work)
             throws E, IOException, InterruptedException {
-        Path folder = WorkFolder.make(Files.createDirectories(root), NEW);
+        Path folder = WorkFolder.make(DurableFiles.createFolders(root), NEW);
         try {
             work.fill(folder.resolve(name));
         } finally {
             CacheFolder.delete(folder);
-        }
-    }
-
-    /** Has the names in a folder on the disk. */
-    private static void sync(Path folder) throws IOException {
-        try (FileChannel entries = FileChannel.open(folder, StandardOpenOption.READ)) {
-            entries.force(true);
         }
     }
 
@@ -178,6 +170,11 @@ public final class SnapshotStore {
         }
     }
 
+    /** Whether there is a snapshot of this name, damaged or not. */
+    public boolean has(String name) {
+        return name.matches(NAME) && Files.exists(root.resolve(name), LinkOption.NOFOLLOW_LINKS);
+    }
+
     /**
      * Where a snapshot is.
      *
@@ -186,7 +183,7 @@ public final class SnapshotStore {
     public Path folder(String name) {
         checkName(name);
         Path folder = root.resolve(name);
-        if (!Files.isDirectory(folder)) {
+        if (!has(name)) {
             throw new CommandException(
                     ExitStatus.IMAGE,
                     "there is no snapshot '%s'; 'queztl snapshot ls' lists those that are."
@@ -214,7 +211,7 @@ public final class SnapshotStore {
 
     /** Bytes that a snapshot takes on the disk: holes take none. */
     public long bytes(String name) {
-        return bytes(folder(name));
+        return bytes(root.resolve(name));
     }
 
     static long bytes(Path folder) {
@@ -277,7 +274,7 @@ public final class SnapshotStore {
 
     /** The same of each of its files, by name. */
     public SortedMap<String, Long> sizes(String name) {
-        return sizes(folder(name));
+        return sizes(root.resolve(name));
     }
 
     static SortedMap<String, Long> sizes(Path folder) {

@@ -1,5 +1,6 @@
 package io.queztl.server.snapshot;
 
+import io.queztl.linux.DurableFiles;
 import io.queztl.server.guest.CacheFolder;
 import io.queztl.server.guest.WorkFolder;
 import java.io.IOException;
@@ -89,7 +90,7 @@ public final class WarmStore {
             Path target = root.resolve(name(text));
             if (find(text) == null) {
                 CacheFolder.delete(target);
-                Files.move(part, target);
+                DurableFiles.publish(part, target);
             }
         } finally {
             CacheFolder.delete(folder);
@@ -140,10 +141,8 @@ public final class WarmStore {
         try (DirectoryStream<Path> folders = Files.newDirectoryStream(root(), "[0-9a-f]*")) {
             for (Path folder : folders) {
                 Path made = folder.resolve(TEXT);
-                Instant used =
-                        Files.exists(made)
-                                ? Files.getLastModifiedTime(made).toInstant()
-                                : Instant.MIN;
+                // 1970 if it is missing, or has just been deleted.
+                Instant used = Instant.ofEpochMilli(made.toFile().lastModified());
                 all.add(new Kept(folder, used, own(folder.resolve(MACHINE))));
             }
         }

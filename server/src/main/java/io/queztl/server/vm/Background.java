@@ -9,6 +9,7 @@ import io.queztl.server.detached.VmHold;
 import io.queztl.server.detached.VmStore;
 import io.queztl.server.guest.ByteText;
 import io.queztl.server.guest.CacheFolder;
+import io.queztl.server.guest.LockFile;
 import io.queztl.server.image.HealthOrder;
 import io.queztl.server.process.AotCache;
 import io.queztl.server.process.HostIo;
@@ -50,6 +51,8 @@ public final class Background {
     private static final Path HERE = Path.of("").toAbsolutePath();
     private static final String SIGN = ".started";
     private static final String LOG = ".log";
+    private static final String STARTING = "starting";
+    private static final long LITTLE_ROOM = 1 << 16;
     private static final int POLL_MILLIS = 50;
 
     /** As if it had been ended by SIGTERM. */
@@ -113,6 +116,21 @@ public final class Background {
 
     /** Starts a VM that does not run, where it was made. */
     public static int start(HostIo io, StoredVm vm) throws IOException, InterruptedException {
+        VmDamage.requireStartable(vm);
+        // Two starts would share the log and the sign, so the second waits and is then refused.
+        try (LockFile _ = LockFile.exclusive(vm.folder().resolve(STARTING))) {
+            if (vm.running()) {
+                try {
+                    VmHold.take(vm).close(); // a copy or a rename holds it only for a moment
+                } catch (CommandException e) {
+                    return io.fail(e.status(), e.getMessage());
+                }
+            }
+            return startAlone(io, vm);
+        }
+    }
+
+    private static int startAlone(HostIo io, StoredVm vm) throws IOException, InterruptedException {
         if (Pool.any()) {
             VmSpec spec = VmSpecJson.read(vm.description()).named(vm.title());
             OptionalInt status = fromPool(io, vm, PendingFiles.addTo(spec, vm), null);
@@ -250,6 +268,21 @@ public final class Background {
             }
             shown += show(said, io.err(), SHOWN_BYTES);
         } while (!ended);
+        Path folder = log.resolveSibling(".").normalize();
+        if (process.exitValue() != ExitStatus.OK
+                && folder.toFile().getUsableSpace() < LITTLE_ROOM
+                && Files.isDirectory(folder)) {
+            // The process could not write its own message to the log.
+            io.fail(
+                    process.exitValue(),
+                    "the VM cannot start: the disk of %s is full; make room there."
+                            .formatted(folder));
+        } else if (process.exitValue() != ExitStatus.OK && shown == before) {
+            io.fail(
+                    process.exitValue(),
+                    "the VM's process has ended with status %d before its guest started."
+                            .formatted(process.exitValue()));
+        }
         if (before == 0) {
             Files.deleteIfExists(log);
         }
@@ -297,8 +330,7 @@ public final class Background {
         try (var files = Files.list(folder())) {
             for (Path file : files.toList()) {
                 String name = String.valueOf(file.getFileName()).replace(LOG, "");
-                if (!running.contains(name)
-                        && Files.getLastModifiedTime(file).toMillis() < oldest) {
+                if (!running.contains(name) && file.toFile().lastModified() < oldest) {
                     Files.deleteIfExists(file);
                 }
             }

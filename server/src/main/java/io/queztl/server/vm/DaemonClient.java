@@ -22,7 +22,10 @@ import java.util.concurrent.TimeUnit;
 public final class DaemonClient {
     private static final String SOCKET = "queztld";
     private static final int POLL_MILLIS = 50;
-    private static final long START_SECONDS = 60;
+
+    /** A daemon that fails ends at once; this limit is only for one that hangs. */
+    private static final long START_SECONDS = 600;
+
     private static final long OTHER_MILLIS = 500;
 
     private DaemonClient() {}
@@ -55,6 +58,12 @@ public final class DaemonClient {
                 Thread.sleep(OTHER_MILLIS);
                 process = start(ProcessBuilder.Redirect.appendTo(log.toFile()));
             }
+        }
+        if (process.isAlive()) {
+            throw new CommandException(
+                    ExitStatus.HOST,
+                    "the daemon (process %d) is still starting after %d s; try again later, or see %s."
+                            .formatted(process.pid(), START_SECONDS, log));
         }
         throw new CommandException(
                 ExitStatus.HOST, "the daemon does not start; %s says why.".formatted(log));

@@ -39,6 +39,11 @@ public final class Ends {
     private static boolean ask(Vms vms, StoredVm vm, boolean force) throws InterruptedException {
         long begun = System.nanoTime();
         while (vm.running()) {
+            ProcessHandle process = vms.unreachable(vm);
+            if (process != null) {
+                // SIGTERM pulls the plug; there is no other way to its power button.
+                return force && unplug(vms, vm, process);
+            }
             try (ControlClient client = vms.connect(vm.title())) {
                 Operations.ask(client, new Operation.Stop(force));
                 return true;
@@ -54,6 +59,11 @@ public final class Ends {
             }
         }
         return true;
+    }
+
+    private static boolean unplug(Vms vms, StoredVm vm, ProcessHandle process) {
+        vms.store().change(vm, facts -> facts.wanted(false));
+        return process.destroy() || !process.isAlive();
     }
 
     /**

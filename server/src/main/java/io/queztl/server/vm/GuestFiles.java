@@ -23,6 +23,7 @@ import org.jspecify.annotations.Nullable;
 
 /** Copies files between host and guests, as tar archives by the guests' agents. */
 public final class GuestFiles {
+    private static final int BROKEN_PIPE = 128 + 13;
     private static final int PIPE = 1 << 18;
 
     private final PrintStream err;
@@ -145,7 +146,10 @@ public final class GuestFiles {
             throw failed(reason == null ? e : reason, source);
         }
         IOException failure = unpacked.join();
-        check(status, source);
+        // After a refusal here, tar in the guest dies of SIGPIPE: that is not the reason.
+        if (failure == null || status != BROKEN_PIPE) {
+            check(status, source);
+        }
         if (failure != null) {
             throw failed(failure, source);
         }

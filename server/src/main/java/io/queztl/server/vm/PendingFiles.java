@@ -1,6 +1,7 @@
 package io.queztl.server.vm;
 
 import io.queztl.images.disk.ImageFormat;
+import io.queztl.linux.DurableFiles;
 import io.queztl.server.CommandException;
 import io.queztl.server.ExitStatus;
 import io.queztl.server.control.Json;
@@ -77,7 +78,8 @@ public final class PendingFiles {
             long length = (bytes + 1024 + BLOCK - 1) / BLOCK;
             out.write(new byte[(int) (length * BLOCK - bytes)]);
             all.add(new Archive(path, start, length));
-            Files.writeString(
+            disk.force(true);
+            DurableFiles.write(
                     vm.folder().resolve(LIST),
                     Json.write(RecordJson.PLAIN.write(new Archives(all))));
         } catch (IOException e) {
@@ -126,7 +128,7 @@ public final class PendingFiles {
 
     /** They are on the VM's own disk now. */
     public static void done(StoredVm vm) throws IOException {
-        Files.deleteIfExists(vm.folder().resolve(LIST));
+        DurableFiles.delete(vm.folder().resolve(LIST));
         Files.deleteIfExists(vm.folder().resolve(DISK));
     }
 }

@@ -82,7 +82,8 @@ public final class PoolProcess {
         // Once a guest runs, this process can start no other.
         OutputStream successor = pool.successor();
         VmSpec vm = pool.vm();
-        try (Prepared prepared =
+        try (VolumeUse.Locks _ = VolumeUse.lock(vm);
+                Prepared prepared =
                         vm.guest() instanceof Guest.Image
                                 ? new PreparedImage(vm)
                                 : new PreparedJvm(vm);

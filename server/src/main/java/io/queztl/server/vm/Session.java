@@ -168,6 +168,12 @@ public final class Session {
      * @return that status
      */
     public int run(ToIntFunction<Ending> last) throws IOException, InterruptedException {
+        try (VolumeUse.Locks _ = VolumeUse.lock(spec)) {
+            return prepareAndRun(last);
+        }
+    }
+
+    private int prepareAndRun(ToIntFunction<Ending> last) throws IOException, InterruptedException {
         if (ready != null) {
             try (ControlSocket socket = ControlSocket.reserve(spec.name(), io)) {
                 return run(ready, null, socket, last);

@@ -1,8 +1,11 @@
 package io.queztl.server.vm;
 
+import io.queztl.linux.DurableFiles;
 import io.queztl.server.CommandException;
 import io.queztl.server.ExitStatus;
 import io.queztl.server.control.Json;
+import io.queztl.server.guest.CacheFolder;
+import io.queztl.server.snapshot.DiskChecksums;
 import io.queztl.vmm.config.DeviceConfig;
 import io.queztl.vmm.config.DiskConfig;
 import io.queztl.vmm.snapshot.SavedMachine;
@@ -11,9 +14,9 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
-import java.nio.file.StandardOpenOption;
 import java.time.Instant;
 import java.time.format.DateTimeParseException;
+import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -34,6 +37,7 @@ public record Snapshot(
         String vm, Instant taken, @Nullable String queztl, boolean piped, VmSpec spec) {
     private static final String FILE = "snapshot.json";
     private static final long VERSION = 1;
+    private static final String DISKS = "diskChecksums";
 
     /** The last member: the CRC32C of the text before it. The first snapshots had none. */
     private static final String CHECKSUM = ",\"crc32c\":";
@@ -41,17 +45,38 @@ public record Snapshot(
     /** The most that is read of the file. */
     public static final long MAX_BYTES = 32 << 20;
 
-    /** Writes it into the folder of a snapshot. */
-    void write(Path folder) throws IOException {
-        String text = Json.write(members()).replaceFirst("}$", "");
-        Files.write(
-                folder.resolve(FILE),
+    /**
+     * Writes it into the folder of a snapshot.
+     *
+     * @param disks as {@link DiskChecksums} has them; empty for a snapshot that is not kept
+     */
+    void write(Path folder, Map<String, Long> disks) throws IOException {
+        Map<String, @Nullable Object> members = members();
+        members.put(DISKS, disks);
+        String text = Json.write(members).replaceFirst("}$", "");
+        byte[] bytes =
                 "%s%s%d}\n"
                         .formatted(text, CHECKSUM, checksum(text))
-                        .getBytes(StandardCharsets.UTF_8),
-                StandardOpenOption.CREATE_NEW,
-                StandardOpenOption.WRITE,
-                StandardOpenOption.SYNC);
+                        .getBytes(StandardCharsets.UTF_8);
+        if (bytes.length > MAX_BYTES) {
+            throw new IOException("its description exceeds 32 MiB");
+        }
+        DurableFiles.write(folder.resolve(FILE), bytes);
+    }
+
+    /** The checksums of a snapshot's disk files by name; empty if it has none, or is unreadable. */
+    static Map<String, Long> diskChecksums(Path folder) {
+        Map<String, Long> sums = new LinkedHashMap<>();
+        try {
+            if (Json.parse(Files.readString(folder.resolve(FILE))) instanceof Map<?, ?> members
+                    && members.get(DISKS) instanceof Map<?, ?> disks) {
+                disks.forEach((name, sum) ->
+                        sums.put(String.valueOf(name), sum instanceof Long n ? n : -1L));
+            }
+        } catch (IOException | Json.SyntaxException e) {
+            // read() reports it.
+        }
+        return sums;
     }
 
     private static long checksum(String text) {
@@ -93,6 +118,31 @@ public record Snapshot(
         }
     }
 
+    /**
+     * The same for a list: it also looks whether state, memory and disks are there, but reads none.
+     *
+     * @throws CommandException if it is damaged
+     */
+    public static Snapshot listed(Path folder) {
+        Snapshot snapshot = read(folder);
+        try {
+            List<Path> files = new ArrayList<>(SavedMachine.in(folder).memoryFiles());
+            for (String name : diskChecksums(folder).keySet()) {
+                if (name.matches("[\\w.]+")) {
+                    files.add(folder.resolve(name));
+                }
+            }
+            for (Path file : files) {
+                if (!Files.isRegularFile(file) || Files.size(file) == 0) {
+                    throw wrong(folder, "'%s' is missing or empty".formatted(file.getFileName()));
+                }
+            }
+        } catch (IOException e) {
+            throw wrong(folder, CacheFolder.reason(e));
+        }
+        return snapshot;
+    }
+
     private static Snapshot parse(Path folder, String text) throws Json.SyntaxException {
         int end = text.lastIndexOf(CHECKSUM);
         if (end >= 0 && !text.startsWith(CHECKSUM + checksum(text.substring(0, end)) + "}", end)) {
@@ -112,6 +162,10 @@ public record Snapshot(
                 && members.get("piped") instanceof Boolean piped
                 && members.get("spec") instanceof Map<?, ?> spec) {
             String queztl = members.get("queztl") instanceof String known ? known : null;
+            if (vm.chars().anyMatch(Character::isISOControl)
+                    || queztl != null && queztl.chars().anyMatch(Character::isISOControl)) {
+                throw wrong(folder, FILE + " has control characters in a name");
+            }
             return new Snapshot(vm, Instant.parse(taken), queztl, piped, spec(folder, spec));
         }
         throw wrong(folder, FILE + " lacks a part");
@@ -137,9 +191,12 @@ public record Snapshot(
         } catch (CommandException e) {
             return List.of(String.valueOf(e.getMessage()));
         }
-        return SavedMachine.in(folder)
-                .faults(spec.mostMemory(), spec.devices(DiskConfig.class))
-                .stream()
+        List<String> faults =
+                SavedMachine.in(folder).faults(spec.mostMemory(), spec.devices(DiskConfig.class));
+        if (faults.isEmpty()) {
+            faults = DiskChecksums.faults(folder, diskChecksums(folder));
+        }
+        return faults.stream()
                 .map(fault -> String.valueOf(wrong(folder, fault).getMessage()))
                 .toList();
     }
@@ -160,14 +217,20 @@ public record Snapshot(
      */
     public static void merge(Path folder, Path to) throws IOException, InterruptedException {
         Snapshot same = read(folder);
+        // New checksums over damaged data would hide the damage.
+        List<String> faults = DiskChecksums.faults(folder, diskChecksums(folder));
+        if (!faults.isEmpty()) {
+            throw new IOException(faults.getFirst());
+        }
         SavedMachine.in(folder).merge(to);
-        same.write(to);
+        same.write(to, DiskChecksums.of(to, folder, diskChecksums(folder)));
     }
 
     private static CommandException wrong(Path folder, String reason) {
         return new CommandException(
                 ExitStatus.IMAGE,
-                "the snapshot %s cannot be used: %s.".formatted(folder.getFileName(), reason));
+                "the snapshot %s cannot be used: %s."
+                        .formatted(folder.getFileName(), reason.replaceAll("\\p{Cc}", "?")));
     }
 
     /**

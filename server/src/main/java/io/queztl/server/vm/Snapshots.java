@@ -1,9 +1,11 @@
 package io.queztl.server.vm;
 
 import io.queztl.devices.virtio.net.VirtioNet;
+import io.queztl.images.disk.NoRoomException;
 import io.queztl.server.CommandException;
 import io.queztl.server.QueztlVersion;
 import io.queztl.server.control.ControlException;
+import io.queztl.server.snapshot.DiskChecksums;
 import io.queztl.server.snapshot.SnapshotStore;
 import io.queztl.vmm.builder.VirtualMachine;
 import io.queztl.vmm.config.BalloonConfig;
@@ -21,6 +23,7 @@ import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
 import java.util.Iterator;
 import java.util.List;
+import java.util.Map;
 import java.util.concurrent.locks.ReentrantLock;
 import org.jspecify.annotations.Nullable;
 
@@ -68,6 +71,7 @@ final class Snapshots {
      */
     Operation.Taken take(String vm, long cpus, @Nullable String wanted, boolean full)
             throws ControlException, InterruptedException {
+        requireRoom(vm);
         turn.lockInterruptibly();
         try {
             return takeNow(vm, cpus, wanted, full);
@@ -86,10 +90,16 @@ final class Snapshots {
                 store.make(
                         name,
                         folder -> {
-                            stood[0] = machine.save(folder, full ? null : earlier());
+                            Path before = last == null ? folder : last.folder();
+                            SavedMachine earlier = full ? null : earlier();
+                            Map<String, Long> known =
+                                    earlier == null ? Map.of() : Snapshot.diskChecksums(before);
+                            stood[0] = machine.save(folder, earlier);
                             // It has no name yet.
                             last = null;
-                            description(vm, cpus).write(folder);
+                            // The VM runs again while the disks are read.
+                            description(vm, cpus)
+                                    .write(folder, DiskChecksums.of(folder, before, known));
                         });
                 last = SnapshotStore.Place.of(store.folder(name));
                 return new Operation.Taken(name, stood[0] / 1000);
@@ -121,6 +131,7 @@ final class Snapshots {
      */
     void forCopies(String vm, long cpus, String folder)
             throws ControlException, InterruptedException {
+        requireRoom(vm);
         Snapshot description = description(vm, cpus);
         String only = CopyIdentity.only(description.spec());
         if (only != null) {
@@ -131,13 +142,23 @@ final class Snapshots {
         try {
             Path place = Path.of(folder);
             machine.save(place);
-            description.write(place);
+            description.write(place, Map.of());
         } catch (VmException e) {
             throw new ControlException(e);
         } catch (IOException | InvalidPathException e) {
             throw new ControlException(
                     "the VM '%s' cannot be saved in %s: %s.".formatted(vm, folder, e.getMessage()),
                     e);
+        }
+    }
+
+    /** A write that waits for room on the host would keep the snapshot waiting, too. */
+    private void requireRoom(String vm) throws ControlException {
+        NoRoomException full = machine.peripherals().disks().reason();
+        if (full != null) {
+            throw new ControlException(
+                    "the VM '%s' cannot be saved while it waits for room: %s; make room, then run 'queztl resume %s'."
+                            .formatted(vm, full.getMessage(), vm));
         }
     }
 

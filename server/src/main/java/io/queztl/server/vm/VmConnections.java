@@ -88,7 +88,12 @@ public final class VmConnections {
     public Set<String> named() {
         Set<String> names = new HashSet<>();
         for (StoredVm vm : vms.store().list()) {
-            networks(VmSpecJson.read(vm.description())).forEach(each -> names.add(each.network()));
+            try {
+                networks(VmSpecJson.read(vm.description()))
+                        .forEach(each -> names.add(each.network()));
+            } catch (CommandException e) {
+                // Deleted meanwhile, or damaged: it cannot join a network.
+            }
         }
         return names;
     }

@@ -9,9 +9,11 @@ import io.queztl.server.control.RuntimeFolder;
 import io.queztl.server.detached.Health;
 import io.queztl.server.detached.StoredVm;
 import io.queztl.server.detached.VmFacts;
+import io.queztl.server.detached.VmHold;
 import io.queztl.server.detached.VmRun;
 import io.queztl.server.detached.VmStore;
 import java.io.IOException;
+import java.nio.file.Files;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.HashSet;
@@ -23,6 +25,9 @@ import org.jspecify.annotations.Nullable;
 
 /** All VMs of this user: those that run, and those that are there also when they do not. */
 public final class Vms {
+    /** The state of a VM that does not run and whose files cannot be used. */
+    public static final String DAMAGED = "damaged";
+
     private static final String SILENT = "silent";
 
     private final RuntimeFolder sockets;
@@ -47,8 +52,8 @@ public final class Vms {
      * What is to be said of a VM in a list. What a VM that runs says of itself comes first.
      *
      * @param state {@code running}, {@code paused}, {@code ending}, {@code silent}, {@code
-     *     starting}; or {@code created} and {@code ended}, without a process
-     * @param reason why it stands, if nobody has paused it
+     *     starting}; or {@code created}, {@code ended} and {@code damaged}, without a process
+     * @param reason why it has paused by itself, is silent or is damaged
      * @param ports of the host that lead to it
      * @param id null for a VM that ends with its process
      * @param created when it was made, in UTC
@@ -134,7 +139,10 @@ public final class Vms {
         if (all) {
             for (StoredVm kept : store.list()) {
                 if (!seen.contains(kept.id())) {
-                    lines.add(Line.of(still(kept), kept));
+                    Line line = Line.of(still(kept), kept);
+                    if (kept.exists()) {
+                        lines.add(line);
+                    }
                 }
             }
         }
@@ -164,7 +172,7 @@ public final class Vms {
             return null;
         }
         Map<String, @Nullable Object> members = new LinkedHashMap<>(RecordJson.PLAIN.write(line));
-        if (line.id() != null) {
+        if (line.id() != null && !line.state().equals(DAMAGED)) {
             StoredVm kept = store.get(line.id());
             members.put("folder", kept.facts().folder().toString());
             members.put("labels", kept.facts().labels());
@@ -174,9 +182,37 @@ public final class Vms {
         return members;
     }
 
-    private static Operation.Summary still(StoredVm kept) {
-        String state = kept.running() ? "starting" : kept.run() == null ? "created" : "ended";
-        return new Operation.Summary(kept.title(), null, state, null, null, null, null);
+    private Operation.Summary still(StoredVm kept) {
+        String state;
+        String reason = null;
+        if (!kept.running()) {
+            reason = VmDamage.of(kept);
+            state = reason != null ? DAMAGED : kept.run() == null ? "created" : "ended";
+        } else if (unreachable(kept) != null) {
+            state = SILENT;
+            reason = "its control socket is gone; 'queztl stop --force' ends it";
+        } else {
+            state = "starting";
+        }
+        return new Operation.Summary(kept.title(), null, state, reason, null, null, null);
+    }
+
+    /**
+     * The process of a running VM whose control socket has been deleted, as at a logout; null if
+     * the VM is in any other state.
+     */
+    public @Nullable ProcessHandle unreachable(StoredVm vm) {
+        if (Files.exists(sockets.socket(vm.title()))) {
+            return null;
+        }
+        VmRun run = vm.run();
+        if (run == null || run.ended() != null) {
+            return null;
+        }
+        // The record may be of a killed run, and its pid another program's by now.
+        return ProcessHandle.of(run.pid())
+                .filter(process -> VmHold.isOpenIn(process, vm))
+                .orElse(null);
     }
 
     /** What a VM says of itself; null if it has ended meanwhile. */

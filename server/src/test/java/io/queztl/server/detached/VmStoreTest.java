@@ -134,7 +134,7 @@ class VmStoreTest {
     void newerVersion_isASentence() throws IOException {
         StoredVm vm = create("web");
         Files.writeString(vm.folder().resolve(StoredVm.FACTS), "{\"version\":2}");
-        assertThatThrownBy(vm::facts)
+        assertThatThrownBy(() -> store().change(vm, facts -> facts.wanted(true)))
                 .isInstanceOf(CommandException.class)
                 .hasMessageContaining("version 2, and this Queztl reads version 1");
     }

@@ -81,6 +81,7 @@ class NetworkStoreTest {
     void damagedFile_isToldOf() throws Exception {
         store().create(NetworkRequest.named("a"));
         Files.writeString(home.resolve("queztl/networks/a.json"), "{}");
-        assertThatThrownBy(() -> store().list()).hasMessageContaining("a.json");
+        assertThat(store().damaged().get("a")).contains("a.json");
+        assertThatThrownBy(() -> store().get("a")).hasMessageContaining("a.json");
     }
 }

@@ -1,6 +1,7 @@
 package io.queztl.vmm.builder;
 
 import io.queztl.devices.firmware.Pflash;
+import io.queztl.linux.DurableFiles;
 import io.queztl.vmm.config.FileFailure;
 import io.queztl.vmm.config.FirmwareConfig;
 import io.queztl.vmm.config.VmException;
@@ -9,11 +10,9 @@ import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
 import java.nio.channels.FileLock;
 import java.nio.channels.OverlappingFileLockException;
-import java.nio.file.FileAlreadyExistsException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
-import java.nio.file.attribute.PosixFilePermissions;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -84,24 +83,9 @@ final class VariableStore implements Pflash.Store, AutoCloseable {
 
     /** Makes the file whole or not at all, for this user only. */
     private static void create(Path file, byte[] fresh) throws IOException {
-        if (Files.exists(file)) {
-            return;
-        }
-        Path folder = file.toAbsolutePath().getParent();
-        Path part =
-                Files.createTempFile(
-                        folder,
-                        ".queztl-",
-                        ".part",
-                        PosixFilePermissions.asFileAttribute(
-                                PosixFilePermissions.fromString("rw-------")));
-        try {
-            Files.write(part, fresh, StandardOpenOption.SYNC);
-            Files.createLink(file, part);
-        } catch (FileAlreadyExistsException e) {
-            // Another VM was first; the lock decides who has it.
-        } finally {
-            Files.delete(part);
+        if (!Files.exists(file)) {
+            // If another VM is first, the lock decides who has it.
+            DurableFiles.create(file, fresh);
         }
     }
 
