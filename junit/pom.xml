@@ -7,6 +7,7 @@
   <description>Gives each test a fresh copy of a virtual machine that has booted.</description>
   <dependencies>
     <dependency><groupId>io.queztl</groupId><artifactId>queztl</artifactId></dependency>
-    <dependency><groupId>org.junit.jupiter</groupId><artifactId>junit-jupiter-api</artifactId><scope>compile</scope></dependency>
+    <!-- The tests have their own, of JUnit 5 or 6. -->
+    <dependency><groupId>org.junit.jupiter</groupId><artifactId>junit-jupiter-api</artifactId><scope>provided</scope></dependency>
   </dependencies>
 </project>

@@ -2,7 +2,8 @@
  * Queztl's agent in the guest: runs programs and carries their streams to the host, by one VirtIO
  * port (docs/inside/agent.md). A static program without a C library; scripts/agent.sh builds it.
  *
- *   agent [-b FOLDER] [-n] [-p ROWS:COLUMNS] [-u UID:GID[:GROUP...]] [-t] [PROGRAM ARGUMENTS...]
+ *   agent [-b FOLDER] [-n] [-p ROWS:COLUMNS] [-u UID:GID[:GROUP...]] [-s SETTINGS] [-t]
+ *         [PROGRAM ARGUMENTS...]
  *   agent -a FOLDER BLOCK
  *
  *   PROGRAM  is run at once, and its end is the agent's; without one, the agent stays.
@@ -11,6 +12,7 @@
  *   -b  what programs of "queztl exec" find behind those of PATH
  *   -n  PROGRAM has no input
  *   -p  PROGRAM has a terminal of its own, which the agent carries
+ *   -s  limits, groups and capabilities of PROGRAM
  *   -t  PROGRAM has the streams that the agent has, a terminal or not, and no agent
  */
 #include "agent.h"
@@ -141,14 +143,6 @@ static void keep_variables(char **from)
     variables = kept;
 }
 
-static int read_number(const char **text)
-{
-    int value = 0;
-    while (**text >= '0' && **text <= '9') value = 10 * value + *(*text)++ - '0';
-    if (**text == ':') ++*text;
-    return value;
-}
-
 /* UID:GID[:GROUP...] */
 static void read_user(const char *text, struct user *user)
 {
@@ -176,11 +170,16 @@ static void start(uint32_t id, unsigned char *data, size_t bytes)
         read_user(*strings++, &user);
         n--;
     }
+    const char *settings = 0;
+    if (flags & WITH_SETTINGS && n > 0) {
+        settings = *strings++;
+        n--;
+    }
     int count = 0;
     while (1 + count < n && *strings[1 + count]) count++;
     if (2 + count >= n) return;
     char **all = environment(strings + 1, count, id == MAIN ? 0 : last_folder);
-    struct program program = {strings + 2 + count, all, strings[0], other ? &user : 0};
+    struct program program = {strings + 2 + count, all, strings[0], other ? &user : 0, settings};
     session_start(id, flags, data[4] | data[5] << 8, data[6] | data[7] << 8, &program);
     if (id == MAIN && count) keep_variables(all);
 }
@@ -296,6 +295,7 @@ static void serve(int port, int flags, int rows, int columns, const struct progr
 
 static void on_terminal(const struct program *program)
 {
+    note_command(SYS(getpid, 0));
     SYS(setsid, 0);
     SYS(ioctl, 0, TIOCSCTTY, 1);
     for (int i = 0; program->user && i < 3; i++) SYS(fchown, i, program->user->uid, program->user->gid);
@@ -305,7 +305,7 @@ static void on_terminal(const struct program *program)
 static int begin(int count, char **words)
 {
     static struct user user;
-    struct program program = {0, words + count + 1, 0, 0};
+    struct program program = {0, words + count + 1, 0, 0, 0};
     int flags = 0, terminal = 0, rows = 0, columns = 0, i = 1, file;
     variables = words + count + 1;
     /* Else a stream of a program could have the number of a standard stream. */
@@ -325,6 +325,8 @@ static int begin(int count, char **words)
         } else if (option == 'u' && i + 1 < count) {
             read_user(words[++i], &user);
             program.user = &user;
+        } else if (option == 's' && i + 1 < count) {
+            program.settings = words[++i];
         } else if (option == 'n') {
             flags |= WITHOUT_INPUT;
         } else if (option == 'p' && i + 1 < count) {

@@ -1,4 +1,4 @@
-/* Parts of Queztl's agent in the guest; docs/agent.md has the protocol. */
+/* Parts of Queztl's agent in the guest; docs/inside/agent.md has the protocol. */
 #ifndef AGENT_H
 #define AGENT_H
 
@@ -7,7 +7,7 @@
 /* Frames: session[4], length[3], kind[1], then so many bytes; numbers are little-endian. */
 enum from_host {
     HOST_HELLO = 1,
-    START, /* flags[4], rows[2], columns[2], then strings with their NULs: user if flagged, folder, variables, an empty one, words */
+    START, /* flags[4], rows[2], columns[2], then strings with their NULs: user and settings if flagged, folder, variables, an empty one, words */
     INPUT,
     END_OF_INPUT,
     SIGNAL,      /* number[4], and anything[4] if it is for the program alone */
@@ -36,11 +36,17 @@ enum from_guest {
 #define WITH_TERMINAL 1
 #define WITHOUT_INPUT 2
 #define WITH_USER 4
+#define WITH_SETTINGS 8
+
+#define CANNOT_RUN 126
+#define NOT_FOUND 127
+
+#define MAX_GROUPS (64 + 256) /* of the user, and further ones */
 
 /* Whom a program runs as; groups is null for the agent's own user. */
 struct user {
     int uid, gid, count;
-    int groups[64];
+    int groups[MAX_GROUPS];
 };
 
 struct program {
@@ -48,12 +54,24 @@ struct program {
     char *const *variables;
     const char *folder; /* null or empty: the agent's own */
     const struct user *user;
+    const char *settings; /* null for none; each is a letter, a value and a comma */
 };
 
 /* run.c: replaces this process by the program, or says on standard error why not and exits. */
 void become(const struct program *program) __attribute__((noreturn));
-void say(const char *text);
 char *search_path(char *const *variables);
+
+/* settings.c */
+int apply_settings(const struct program *program); /* and its user; false if the kernel refuses */
+const char *next_setting(const char **at, char kind);
+uint64_t read_number(const char **text); /* and a colon behind it */
+
+/* report.c */
+void say(const char *text);
+const char *decimal(int number);
+void report_start(void); /* before the execve that the host is to hear of */
+void give_up(int status) __attribute__((noreturn)); /* for the reason that was said */
+void note_command(int process);
 
 /* attributes.c: false if not all could be set. */
 int set_attributes(const char *folder, long at);

@@ -1,26 +1,6 @@
 /* From a description of a program to the program, or to a sentence about why not. */
 #include "agent.h"
 
-#define NOT_FOUND 127
-#define CANNOT_RUN 126
-
-void say(const char *text)
-{
-    SYS(write, 2, text, length(text));
-}
-
-static void say_number(int number)
-{
-    char digits[12];
-    int at = sizeof digits - 1;
-    digits[at] = 0;
-    do {
-        digits[--at] = '0' + number % 10;
-        number /= 10;
-    } while (number);
-    say(digits + at);
-}
-
 static void refuse(const char *path, const char *reason, int status)
 {
     say("queztl: '");
@@ -28,7 +8,7 @@ static void refuse(const char *path, const char *reason, int status)
     say("' cannot be run: ");
     say(reason);
     say(".\n");
-    SYS(exit_group, status);
+    give_up(status);
 }
 
 /* Why a file that is there and may be run is none that the kernel runs. */
@@ -62,7 +42,7 @@ static void explain_interpreter(const char *path, char *start, long bytes)
         say(name);
         say(windows ? "' is followed by a carriage return; the file has line ends of Windows.\n"
                     : "' is missing.\n");
-        SYS(exit_group, CANNOT_RUN);
+        give_up(CANNOT_RUN);
     }
     refuse(path, "the dynamic loader that it names is missing (is it for another C library?)",
            CANNOT_RUN);
@@ -111,9 +91,9 @@ static void explain(const char *path, long error, const struct program *program)
     say("queztl: '");
     say(path);
     say("' cannot be run: error ");
-    say_number(-error);
+    say(decimal(-error));
     say(" of Linux.\n");
-    SYS(exit_group, CANNOT_RUN);
+    give_up(CANNOT_RUN);
 }
 
 char *search_path(char *const *variables)
@@ -162,13 +142,13 @@ static int has_slash(const char *text)
 void become(const struct program *program)
 {
     const char *name = program->words[0];
-    const struct user *user = program->user;
+    const char *settings = program->settings;
+    if (next_setting(&settings, 'r')) report_start();
     if (program->folder && *program->folder && SYS(chdir, program->folder) < 0) {
         refuse(program->folder, "the working folder cannot be entered", CANNOT_RUN);
     }
-    if (user && (SYS(setgroups, user->count, user->groups) < 0 || SYS(setgid, user->gid) < 0 ||
-                 SYS(setuid, user->uid) < 0)) {
-        refuse(name, "the guest does not let it have its user", CANNOT_RUN);
+    if (!apply_settings(program)) {
+        refuse(name, "the guest does not let it have its user and capabilities", CANNOT_RUN);
     }
     if (has_slash(name)) {
         long error = SYS(execve, name, program->words, program->variables);
@@ -181,6 +161,5 @@ void become(const struct program *program)
     say("queztl: there is no program '");
     say(name);
     say("' in the guest.\n");
-    SYS(exit_group, NOT_FOUND);
-    __builtin_unreachable();
+    give_up(NOT_FOUND);
 }

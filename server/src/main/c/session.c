@@ -197,6 +197,7 @@ int session_start(uint32_t id, int flags, int rows, int columns, const struct pr
                                : "queztl: the guest has no room for another program.\n");
         return -1;
     }
+    if (id == MAIN) note_command(s->process);
     s->used = 1;
     for (int i = 0; i < 2; i++) {
         s->streams[i].room = OUTPUT_WINDOW;

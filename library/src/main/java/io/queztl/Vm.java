@@ -83,7 +83,10 @@ public final class Vm implements AutoCloseable {
                 });
     }
 
-    /** Starts it; returns when its guest begins. {@link #exec} waits until that is up. */
+    /**
+     * Starts it; returns when its command has started, or without one when its guest begins. {@link
+     * #exec} waits until that is up.
+     */
     public synchronized Vm boot() {
         VmSpec wanted = spec;
         if (name != null || wanted == null) {

@@ -187,7 +187,8 @@ public final class VmBuilder {
         return new Vm(Vm.guarded(this::spec));
     }
 
-    private VmSpec spec() {
+    /** The VM's description. */
+    VmSpec spec() {
         VmSpec spec =
                 new VmRequest(
                                 image,
@@ -209,17 +210,23 @@ public final class VmBuilder {
                                 limits,
                                 maxCpus,
                                 maxMemory)
-                        .spec()
+                        .spec(kernelOptions)
                         .named(name);
         if (kernel == null && initrd == null) {
             return spec;
         }
-        if (image != null) {
-            throw new CommandException(
-                    2, "an image has a kernel; leave the image or the other kernel out.");
+        if (!(spec.guest() instanceof Guest.Stock stock)) {
+            throw CommandException.usage(
+                    "an image has a kernel; leave the image or the other kernel out.");
         }
-        return spec.booting(
-                new Guest.Kernel(
-                        kernel, initrd, null, new Guest.Linux(kernelOptions, false, false, false)));
+        if (initrd != null && stock.exec() != null) {
+            throw CommandException.usage(
+                    "command() needs the stock initrd to carry it; leave it or initrd() out.");
+        }
+        if (!volumes.isEmpty()) {
+            throw CommandException.usage(
+                    "volume() is for guests that Queztl starts up; leave it or kernel() and initrd() out.");
+        }
+        return spec.booting(new Guest.Kernel(kernel, initrd, stock.exec(), stock.linux()));
     }
 }

@@ -410,7 +410,8 @@ class OciImageTest {
             Queztl.Result result = Queztl.run("run", "--exec", look, name);
             assertThat(result.out()).as(result.err()).isEqualTo("143\n0\t2147483647\n1\n");
             String refused = "nc: can't connect to remote host (127.0.0.1): Connection refused\n";
-            assertThat(result.err()).endsWith(refused + refused + "Terminated\n");
+            assertThat(result.err())
+                    .endsWith(refused + refused.replace("127.0.0.1", "10.0.2.15") + "Terminated\n");
         } finally {
             assertThat(Queztl.run("image", "rm", name).status()).isZero();
         }

@@ -75,9 +75,19 @@ public final class VmExtension implements BeforeAllCallback, AfterAllCallback, P
             throw new IllegalStateException("the extension must be a static field of the class");
         }
         Vm copy = booted.fork();
-        // JUnit closes what is in the store of a test when that has ended.
         context.getStore(Namespace.create(VmExtension.class, context.getUniqueId()))
-                .put(parameter.getIndex(), copy);
+                .put(parameter.getIndex(), new Copy(copy));
         return copy;
+    }
+
+    /**
+     * Closed with the test's store: before JUnit 5.13 only the deprecated interface has that done.
+     */
+    @SuppressWarnings("deprecation")
+    private record Copy(Vm vm) implements AutoCloseable, ExtensionContext.Store.CloseableResource {
+        @Override
+        public void close() {
+            vm.close();
+        }
     }
 }

@@ -234,10 +234,21 @@ final class Containers {
      * Docker, its program is there then: clients begin to count the seconds that it may take.
      */
     void start(Container container) throws DockerException, IOException, InterruptedException {
-        start.start(container.vm(), line -> {});
+        CommandException failure = null;
+        try {
+            start.start(container.vm(), line -> {});
+        } catch (CommandException e) {
+            if (!StartFailure.is(e)) {
+                throw e;
+            }
+            failure = e;
+        }
         started.accept(container);
         if (container.removes()) {
             removeLater(container, number(container.vm()) - 1);
+        }
+        if (failure != null) {
+            throw StartFailure.answer(failure);
         }
         vms.awaitCommand(container.id());
     }

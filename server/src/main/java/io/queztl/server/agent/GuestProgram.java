@@ -18,6 +18,8 @@ import org.jspecify.annotations.Nullable;
  * @param user whom it runs as, {@code UID:GID[:GROUP...]}; empty for the agent's
  * @param terminal the size of the terminal that it gets; null for pipes
  * @param reads whether it has input
+ * @param settings limits, groups and capabilities, as the agent reads them; empty for none, which
+ *     is all that the agents in older snapshots understand
  */
 public record GuestProgram(
         List<String> words,
@@ -25,7 +27,8 @@ public record GuestProgram(
         String folder,
         String user,
         Terminal.@Nullable Size terminal,
-        boolean reads) {
+        boolean reads,
+        String settings) {
     /** The most bytes of words, variables and folder. */
     public static final int MAX_BYTES = 200 << 10;
 
@@ -34,6 +37,18 @@ public record GuestProgram(
     private static final int WITH_TERMINAL = 1;
     private static final int WITHOUT_INPUT = 2;
     private static final int WITH_USER = 4;
+    private static final int WITH_SETTINGS = 8;
+
+    /** One without settings. */
+    public GuestProgram(
+            List<String> words,
+            List<String> variables,
+            String folder,
+            String user,
+            Terminal.@Nullable Size terminal,
+            boolean reads) {
+        this(words, variables, folder, user, terminal, reads, "");
+    }
 
     /** One that has input. */
     public GuestProgram(
@@ -56,6 +71,11 @@ public record GuestProgram(
         return new GuestProgram(List.of("sh", "-c", line), List.of(), "", "", null);
     }
 
+    /** The same with these settings. */
+    public GuestProgram with(String other) {
+        return new GuestProgram(words, variables, folder, user, terminal, reads, other);
+    }
+
     /**
      * As the agent reads it.
      *
@@ -65,6 +85,9 @@ public record GuestProgram(
         ByteArrayOutputStream text = new ByteArrayOutputStream();
         if (!user.isEmpty()) {
             append(text, user);
+        }
+        if (!settings.isEmpty()) {
+            append(text, settings);
         }
         append(text, folder);
         for (String variable : variables) {
@@ -91,7 +114,8 @@ public record GuestProgram(
         b.putInt(
                 (terminal == null ? 0 : WITH_TERMINAL)
                         | (reads ? 0 : WITHOUT_INPUT)
-                        | (user.isEmpty() ? 0 : WITH_USER));
+                        | (user.isEmpty() ? 0 : WITH_USER)
+                        | (settings.isEmpty() ? 0 : WITH_SETTINGS));
         b.putShort((short) size.rows()).putShort((short) size.columns());
         return b.put(text.toByteArray()).array();
     }

@@ -19,32 +19,23 @@ final class DockerWords {
      */
     private static final String TABLE =
             """
-            run | --privileged | flag | .*
-            run | --cap-add | value | .*
-            run | --cap-drop | value | none | a guest's root has a kernel of its own; '-u USER' takes his rights from the command.
-            run | --security-opt | value | .*(=unconfined|[=:]disable) | a guest has a kernel of its own; '-u USER' takes root's rights from the command.
             run | --platform | value | linux|(linux/)?(amd64|x86_64)(/v[1-3])? | this CPU runs linux/amd64 only.
             run | --gpus | value | none | a guest has no GPU, only CPUs: -c N.
             run | --device | value | none | devices of the host stay there; --disk FILE brings a disk, --net a network card, --share a folder.
-            run | --dns | value | none | '--net user,dns=ADDRESS' names the server.
             run | --mac-address | value | none | '--net user,mac=ADDRESS' says it.
             run | --ip6 | value | none | networks between VMs have IPv4 only; --ip ADDRESS names one.
             run | --link | value | none | VMs of one '--network NAME' find each other by name.
             run | --expose | value | .*
             run | --memory-swap --memory-swappiness --memory-reservation | value | none | a guest has the memory of -m, and no swap.
             run | --cpu-period --cpu-quota --cpuset-cpus | value | none | -c N gives CPUs, --cpu-shares N their weight; 'taskset' in front of queztl chooses the host's.
-            run | --ulimit | value | none | sh -c 'ulimit -n 65536; exec PROGRAM' as the command sets limits.
             run | --pids-limit | value | -1|0 | '--sysctl kernel.pid_max=N' limits processes.
             run | --pid --ipc --uts --userns --cgroupns | value | private | a guest has a kernel of its own and sees nothing of the host's; leave it out.
             run | --volumes-from | value | none | '-v FOLDER:/PATH' names the folders again.
             run | --label --label-file --cidfile | value | none | '--name NAME' is what a VM is known by.
-            run | --group-add | value | none | '-u USER:GROUP' names a group; those of the image's /etc/group count anyway.
             run | --domainname | value | none | '--hostname NAME.DOMAIN' says both.
-            run | --stop-signal | value | (SIG)?TERM|15 | 'queztl stop' sends SIGTERM; 'queztl exec NAME kill -SIGNAL PID' sends others.
             run | --stop-timeout | value | none | 'queztl stop -t SECONDS' says how long to wait.
             run | --attach | value | none | the guest has the streams of this command; -i passes on standard input, too.
             run | --detach-keys | value | none | Ctrl-A x ends the VM; -d starts it in the background.
-            exec | --privileged | flag | .*
             exec | --detach-keys | value | none | every key is the program's; -d leaves it to itself.
             ps | --no-trunc | flag | .*
             ps | -f --filter --format | value | none | 'queztl ps -q' prints names only, --json all there is.

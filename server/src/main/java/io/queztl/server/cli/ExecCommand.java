@@ -60,6 +60,11 @@ final class ExecCommand extends VmCommand<Operation.Done> {
             description = "leave the command to itself; what it prints is dropped")
     private boolean detach;
 
+    @Option(
+            names = "--privileged",
+            description = "keep the capabilities that --cap-drop took from the container")
+    private boolean privileged;
+
     @Parameters(
             index = "1..*",
             arity = "1..*",
@@ -92,7 +97,8 @@ final class ExecCommand extends VmCommand<Operation.Done> {
                 size == null ? null : (Long) (long) size.rows(),
                 size == null ? null : (Long) (long) size.columns(),
                 true,
-                detach);
+                detach,
+                privileged);
     }
 
     private Terminal.Size size() {

@@ -9,6 +9,9 @@ import io.queztl.server.image.ContainerChanges;
 import io.queztl.server.image.HealthOrder;
 import io.queztl.server.process.ProcessText;
 import io.queztl.server.vm.Guest;
+import io.queztl.server.vm.Surroundings;
+import io.queztl.server.vm.VmSpec;
+import io.queztl.vmm.config.AgentConfig;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
@@ -143,6 +146,22 @@ final class GuestOptions {
         return health.order(detach || agent, ours && !init, image != null && !debian(), user);
     }
 
+    /** The same for a VM that a file describes. */
+    @Nullable HealthOrder health(VmSpec spec) {
+        Guest guest = spec.guest();
+        Guest.Image own = guest instanceof Guest.Image it ? it : null;
+        return health.order(
+                spec.devices().stream().anyMatch(AgentConfig.class::isInstance),
+                guest.ours() && (own == null || !own.init()),
+                own != null,
+                own == null ? null : own.changes().user());
+    }
+
+    /** Whether a command follows the image's name. */
+    boolean hasCommand() {
+        return !command.isEmpty();
+    }
+
     /** Whether standard input is asked for. */
     boolean interactive() {
         return interactive;
@@ -153,9 +172,9 @@ final class GuestOptions {
         return tty;
     }
 
-    /** Whether nothing is to be said of what is fetched for an image. */
+    /** Whether nothing is to be said of what is fetched. */
     boolean quiet() {
-        return quiet && image != null;
+        return quiet;
     }
 
     /**
@@ -235,7 +254,7 @@ final class GuestOptions {
                 init,
                 exec == null ? command : List.of("/bin/sh", "-c", exec),
                 exec == null ? changes : changes.withoutEntrypoint(),
-                container.surroundings(),
+                init ? Surroundings.NONE : container.surroundings(),
                 first.hostName(),
                 publishAll,
                 linux);

@@ -50,14 +50,17 @@ abstract class KeptCommand implements Callable<Integer> {
         io.lines().println(line);
     }
 
-    private StoredVm kept(String name) throws IOException {
-        if (vms.store().find(name) == null && vms.line(name) != null) {
-            throw new CommandException(
-                    ExitStatus.NO_VM,
-                    "the VM '%s' is there only while it runs; 'queztl stop %s' ends it."
-                            .formatted(name, name));
-        }
-        return vms.store().get(name);
+    /** Does it to a VM that is there only while it runs; returns an exit status. */
+    int runTransient(String name) {
+        throw new CommandException(
+                ExitStatus.NO_VM,
+                "the VM '%s' is there only while it runs; 'queztl stop %s' ends it."
+                        .formatted(name, name));
+    }
+
+    private int run(String name) throws IOException, InterruptedException {
+        boolean isTransient = vms.store().find(name) == null && vms.line(name) != null;
+        return isTransient ? runTransient(name) : run(vms.store().get(name));
     }
 
     @Override
@@ -65,7 +68,7 @@ abstract class KeptCommand implements Callable<Integer> {
         int status = ExitStatus.OK;
         for (String name : names) {
             try {
-                status = Math.max(status, run(kept(name)));
+                status = Math.max(status, run(name));
             } catch (CommandException e) {
                 if (names.size() == 1) {
                     throw e;

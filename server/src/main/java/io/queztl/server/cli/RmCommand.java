@@ -5,6 +5,7 @@ import io.queztl.server.ExitStatus;
 import io.queztl.server.detached.StoredVm;
 import io.queztl.server.process.HostIo;
 import io.queztl.server.vm.Ends;
+import io.queztl.server.vm.ProgramVms;
 import java.io.IOException;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
@@ -23,6 +24,16 @@ final class RmCommand extends KeptCommand {
 
     RmCommand(HostIo io) {
         super(io);
+    }
+
+    @Override
+    int runTransient(String name) {
+        if (!force) {
+            return super.runTransient(name);
+        }
+        ProgramVms.end(name);
+        say(name);
+        return 0;
     }
 
     @Override

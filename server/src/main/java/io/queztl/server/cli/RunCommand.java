@@ -26,6 +26,7 @@ import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
 import java.util.OptionalInt;
@@ -265,13 +266,11 @@ final class RunCommand implements Callable<Integer> {
     @Override
     public Integer call() throws IOException, InterruptedException {
         VmFacts facts = VmFacts.now(guestOptions.restart());
-        HealthOrder health =
-                guestOptions.health(
-                        devices.hasAgent(), !hasOwnSystem() && !hasOwnFiles(), diskBoot.user());
+        HealthOrder health = health();
         if (guestOptions.detached() && !printSpec && !Background.isHere()) {
             return startInBackground(facts, health);
         }
-        VmSpec spec = specFile == null ? spec() : described(specFile);
+        VmSpec spec = wanted(this::warn);
         if (printSpec) {
             io.out().write((VmSpecJson.write(spec) + "\n").getBytes(StandardCharsets.UTF_8));
             return ExitStatus.OK;
@@ -298,10 +297,15 @@ final class RunCommand implements Callable<Integer> {
     }
 
     private OptionalInt fromPool(VmFacts facts, @Nullable HealthOrder health) throws IOException {
-        VmSpec spec = specFile == null ? spec() : described(specFile);
-        return guestOptions.removes()
-                ? Background.fromPool(io, spec, health)
-                : KeptRun.fromPool(spec, facts, health, io);
+        List<String> warnings = new ArrayList<>();
+        VmSpec spec = wanted(warnings::add);
+        OptionalInt status =
+                guestOptions.removes()
+                        ? Background.fromPool(io, spec, health)
+                        : KeptRun.fromPool(spec, facts, health, io);
+        // Else the process in the background warns.
+        status.ifPresent(_ -> warnings.forEach(this::warn));
+        return status;
     }
 
     /**
@@ -330,12 +334,44 @@ final class RunCommand implements Callable<Integer> {
                 .run(ending -> RunEnd.status(ending, streams));
     }
 
-    private VmSpec described(Path file) {
+    private @Nullable HealthOrder health() {
+        if (specFile == null) {
+            return guestOptions.health(
+                    devices.hasAgent(), !hasOwnSystem() && !hasOwnFiles(), diskBoot.user());
+        }
+        boolean asked = typed().stream().anyMatch(name -> name.startsWith("--health-"));
+        return asked ? guestOptions.health(described(specFile)) : null;
+    }
+
+    private void warn(String sentence) {
+        io.err().println("queztl: warning: " + sentence);
+    }
+
+    /** The longest names of the options that were typed. */
+    private List<String> typed() {
         ParseResult typed = Objects.requireNonNull(command).commandLine().getParseResult();
+        return typed.matchedOptions().stream().map(OptionSpec::longestName).distinct().toList();
+    }
+
+    /** The VM of the options or of the file; {@code warn} takes what has no effect on it. */
+    private VmSpec wanted(Consumer<String> warn) {
+        VmSpec spec = specFile == null ? spec() : described(specFile);
+        OptionTable.Kind kind = OptionTable.Kind.of(spec.guest());
+        OptionTable.check(typed(), kind, warn);
+        if (specFile != null) {
+            OptionTable.check(VmSpecJson.members(spec), kind, warn);
+        }
+        if (exec != null && guestOptions.hasCommand()) {
+            warn.accept("--exec runs in place of the COMMAND behind IMAGE; give only one of them.");
+        }
+        return spec;
+    }
+
+    private VmSpec described(Path file) {
         List<String> others =
-                typed.matchedOptions().stream()
-                        .map(OptionSpec::longestName)
-                        .filter(name -> !WITH_SPEC.contains(name))
+                typed().stream()
+                        .filter(name ->
+                                !WITH_SPEC.contains(name) && !OptionTable.isBesideDescription(name))
                         .toList();
         if (!others.isEmpty() || guestOptions.named()) {
             throw new CommandException(

@@ -23,7 +23,7 @@ import picocli.CommandLine.Parameters;
         name = "stop",
         description = {
             "Presses the power button of a running VM and waits for its end. The command of an image"
-                    + " or of --exec gets SIGTERM, and SIGKILL 10 s later."
+                    + " or of --exec gets SIGTERM or its stop signal, and SIGKILL 10 s later."
         },
         mixinStandardHelpOptions = true)
 final class StopCommand extends VmCommand<Operation.Done> {

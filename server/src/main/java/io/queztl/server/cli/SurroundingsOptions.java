@@ -1,10 +1,12 @@
 package io.queztl.server.cli;
 
 import io.queztl.server.CommandException;
+import io.queztl.server.vm.DnsSettings;
 import io.queztl.server.vm.Surroundings;
 import java.util.ArrayList;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
+import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 
 /** What the command of an image finds around it, as {@code docker run} sets it up. */
@@ -40,6 +42,26 @@ final class SurroundingsOptions {
             description = "a setting of the guest's kernel, such as net.core.somaxconn=1024")
     private List<String> settings = new ArrayList<>();
 
+    @Option(
+            names = "--dns",
+            paramLabel = "ADDRESS",
+            description = "a name server in place of this host's")
+    private List<String> servers = new ArrayList<>();
+
+    @Option(
+            names = "--dns-search",
+            paramLabel = "DOMAIN",
+            description = "where short names are looked up; '.' for nowhere")
+    private List<String> search = new ArrayList<>();
+
+    @Option(
+            names = {"--dns-option", "--dns-opt"},
+            paramLabel = "OPTION",
+            description = "for /etc/resolv.conf, such as ndots:2")
+    private List<String> resolver = new ArrayList<>();
+
+    @Mixin private ProcessOptions process = new ProcessOptions();
+
     /** For picocli. */
     SurroundingsOptions() {}
 
@@ -58,6 +80,8 @@ final class SurroundingsOptions {
      * @throws CommandException if one is written differently
      */
     Surroundings surroundings() {
-        return new Surroundings(readOnly, folders, shared, hosts, settings);
+        return new Surroundings(readOnly, folders, shared, hosts, settings)
+                .with(process.settings())
+                .with(new DnsSettings(servers, search, resolver));
     }
 }

@@ -85,6 +85,7 @@ public final class RootInitramfs {
             cpio.file(HOME + "start", 0755, StockInitramfs.resource("root-start"));
             cpio.file(HOME + "shares", 0644, StockInitramfs.resource("shares"));
             cpio.file(HOME + "dhcp", 0755, StockInitramfs.resource("root-dhcp"));
+            cpio.file(HOME + "names", 0644, StockInitramfs.resource("root-names"));
             cpio.file(HOME + "orders", 0644, StockInitramfs.resource("orders"));
             cpio.file(HOME + "agent", 0755, StockInitramfs.agent());
             cpio.file(

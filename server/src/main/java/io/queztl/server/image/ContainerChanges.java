@@ -58,6 +58,7 @@ public record ContainerChanges(
                 config.volumes(),
                 config.ports(),
                 config.layers(),
-                config.health());
+                config.health(),
+                config.stopSignal());
     }
 }

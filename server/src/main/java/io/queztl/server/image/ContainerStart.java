@@ -9,6 +9,8 @@ import java.util.Map;
 
 /** One command on a root disk, as {@code docker run} would run it: shell lines for the guest. */
 public final class ContainerStart {
+    private static final int SIGTERM = 15;
+
     private ContainerStart() {}
 
     /** What a program reads and writes. */
@@ -38,6 +40,7 @@ public final class ContainerStart {
      * @param words the program and its arguments; not empty
      * @param hostName the guest's name
      * @param streams what the program reads and writes
+     * @param settings its limits, groups and capabilities, as the agent reads them
      * @param before lines that are run first, which may call {@code refuse OPTION}
      */
     public static RootInitramfs.Start of(
@@ -46,14 +49,19 @@ public final class ContainerStart {
             List<String> words,
             String hostName,
             Streams streams,
+            String settings,
             String before) {
         return start(
                 hostName,
                 config,
                 before,
                 variables(config, account, hostName, streams),
-                "%s -u %s -b $home/bin -- %s"
-                        .formatted(streams.option, account.numbers(), ShellText.quoted(words)));
+                "%s -u %s -s %s -b $home/bin -- %s"
+                        .formatted(
+                                streams.option,
+                                account.numbers(),
+                                ShellText.quoted(settings),
+                                ShellText.quoted(words)));
     }
 
     /** The same where the agent hears from the host what to run, and with which variables. */
@@ -71,6 +79,7 @@ public final class ContainerStart {
                 """
                 HOST_NAME=%s
                 FOLDER=%s
+                STOP_SIGNAL=%d
                 before() {
                     :
                     %s
@@ -81,6 +90,7 @@ public final class ContainerStart {
                         .formatted(
                                 ShellText.quoted(hostName),
                                 ShellText.quoted(config.workingFolder()),
+                                SignalName.number(config.stopSignal()).orElse(SIGTERM),
                                 before,
                                 ShellText.quoted(variables),
                                 agent);

@@ -20,6 +20,7 @@ import java.util.Map;
  * @param ports what the command may listen on, such as {@code 80/tcp}
  * @param layers digests of the unpacked layers
  * @param health how the command is asked whether it is well
+ * @param stopSignal what asks the command to end, see {@link SignalName}; empty for SIGTERM
  */
 public record ImageConfig(
         List<String> entrypoint,
@@ -30,9 +31,34 @@ public record ImageConfig(
         List<String> volumes,
         List<String> ports,
         List<String> layers,
-        HealthOrder health) {
+        HealthOrder health,
+        String stopSignal) {
     private static final String PATH =
             "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
+
+    /** One without a stop signal. */
+    public ImageConfig(
+            List<String> entrypoint,
+            List<String> command,
+            Map<String, String> environment,
+            String workingFolder,
+            String user,
+            List<String> volumes,
+            List<String> ports,
+            List<String> layers,
+            HealthOrder health) {
+        this(
+                entrypoint,
+                command,
+                environment,
+                workingFolder,
+                user,
+                volumes,
+                ports,
+                layers,
+                health,
+                "");
+    }
 
     /** Copies what is given. */
     public ImageConfig {
@@ -79,7 +105,8 @@ public record ImageConfig(
                         config.get("Volumes").names(),
                         config.get("ExposedPorts").names(),
                         all.get("rootfs").get("diff_ids").texts(),
-                        HealthOrder.of(config));
+                        HealthOrder.of(config),
+                        config.get("StopSignal").text());
         List<String> texts = new ArrayList<>(result.entrypoint);
         texts.addAll(result.command);
         texts.addAll(environment.values());

@@ -36,7 +36,8 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * {@code queztl run -d}: the VM is another process of the same command, whose output goes to a
- * file. The first one shows what comes until the guest starts, names the VM and ends.
+ * file. The first one shows what comes until the guest starts, waits for the {@link StartReport} of
+ * its command, names the VM and ends.
  */
 public final class Background {
     /** Tells the other process what it is: the file that it writes to. */
@@ -69,6 +70,12 @@ public final class Background {
     /** Whether this is the process in the background. */
     public static boolean isHere() {
         return System.getProperty(PROPERTY) != null;
+    }
+
+    /** The file that this process in the background was started with; null in other processes. */
+    static @Nullable Path firstLog() {
+        String file = System.getProperty(PROPERTY);
+        return file == null ? null : Path.of(file);
     }
 
     /** What was printed by the VM that has this name, or had it last. */
@@ -187,7 +194,10 @@ public final class Background {
             InputStream text = Channels.newInputStream(said.position(before));
             OptionalInt status = PoolClient.start(spec, log, vm, health);
             boolean runs = status.isPresent() && status.getAsInt() == ExitStatus.OK;
-            if (runs && !hasStarted(log, text, before, io) && vm != null) {
+            OptionalInt started = runs ? started(log, text, before, io) : OptionalInt.empty();
+            if (started.isPresent()) {
+                return started;
+            } else if (runs && vm != null) {
                 // It has ended already, and somebody has deleted it.
                 io.lines().println(vm.title());
             } else if (!runs) {
@@ -263,8 +273,9 @@ public final class Background {
         boolean ended;
         do {
             ended = process.waitFor(POLL_MILLIS, TimeUnit.MILLISECONDS);
-            if (hasStarted(log, said, shown, io)) {
-                return ExitStatus.OK;
+            OptionalInt started = started(log, said, shown, io);
+            if (started.isPresent()) {
+                return started.getAsInt();
             }
             shown += show(said, io.err(), SHOWN_BYTES);
         } while (!ended);
@@ -289,19 +300,28 @@ public final class Background {
         return process.exitValue();
     }
 
-    /** Whether the guest has: then what was said by then is shown, and the VM's name. */
-    private static boolean hasStarted(Path log, InputStream said, long shown, HostIo io)
+    /**
+     * Empty until the guest has started. Then shows what was said by then, waits for the guest's
+     * command, and prints the VM's name, or why the command cannot start.
+     */
+    private static OptionalInt started(Path log, InputStream said, long shown, HostIo io)
             throws IOException {
         Path sign = sign(log);
         if (!Files.exists(sign)) {
-            return false;
+            return OptionalInt.empty();
         }
         String[] words = Files.readString(sign).split(" ");
         // What the guest prints is for the log only.
         show(said, io.err(), Long.parseLong(words[1]) - shown);
         Files.delete(sign);
-        io.lines().println(words[0]);
-        return true;
+        int status =
+                words.length > 2
+                        ? StartReport.await(log, Long.parseLong(words[2]), io)
+                        : ExitStatus.OK;
+        if (status == ExitStatus.OK) {
+            io.lines().println(words[0]);
+        }
+        return OptionalInt.of(status);
     }
 
     private static long show(InputStream from, OutputStream to, long most) throws IOException {
@@ -361,9 +381,10 @@ public final class Background {
      * The guest starts now, and the other process ends.
      *
      * @param hold of a VM that is there also when it does not run, or null
+     * @param reports whether a {@link StartReport} follows
      * @param err for what else is to be said to whoever has started it
      */
-    static void started(String name, @Nullable VmHold hold, PrintStream err) {
+    static void started(String name, @Nullable VmHold hold, boolean reports, PrintStream err) {
         String file = System.getProperty(PROPERTY);
         if (file == null) {
             return;
@@ -380,7 +401,9 @@ public final class Background {
                 Files.move(log, place, StandardCopyOption.REPLACE_EXISTING);
             }
             LongLog.watch(place);
-            Files.writeString(whole, name + " " + said);
+            Files.writeString(
+                    whole,
+                    name + " " + said + (reports ? " " + ProcessHandle.current().pid() : ""));
             Files.move(whole, sign(log), StandardCopyOption.ATOMIC_MOVE);
             Runnable hears = told;
             if (hears != null) {

@@ -31,7 +31,10 @@ record CopyIdentity(List<DeviceConfig> devices, String script) {
             name='%s'
             echo "$name" >/proc/sys/kernel/hostname
             [ ! -s /etc/hostname ] || echo "$name" >/etc/hostname
-            if [ -s /etc/hosts ]; then
+            if [ -f /dev/.queztl/names ]; then
+                . /dev/.queztl/names
+                add_name "$name"
+            elif [ -s /etc/hosts ]; then
                 while read -r line; do
                     [ "$line" != "127.0.1.1 $name" ] || known=1
                 done </etc/hosts

@@ -24,13 +24,17 @@ final class ExecService {
     private ExecService() {}
 
     /**
-     * Runs the program of a request.
+     * Runs the program of a request. A script, by which Queztl copies files, keeps root's rights.
      *
      * @throws ControlException before the request is answered, if there is no agent
      */
-    static void serve(GuestAgent agent, Operation.Exec exec, ControlConnection connection)
+    static void serve(
+            GuestAgent agent,
+            ProcessSettings settings,
+            Operation.Exec exec,
+            ControlConnection connection)
             throws ControlException, IOException, InterruptedException {
-        GuestProgram program = program(exec);
+        GuestProgram program = program(exec, settings);
         agent.await(Operation.AGENT_SECONDS, Operation.AGENT_MOST_SECONDS);
         if (exec.user() != null) {
             program = GuestUser.runs(program, exec.user(), agent);
@@ -51,7 +55,8 @@ final class ExecService {
         }
     }
 
-    private static GuestProgram program(Operation.Exec exec) throws ControlException {
+    private static GuestProgram program(Operation.Exec exec, ProcessSettings settings)
+            throws ControlException {
         if (exec.script() != null) {
             return GuestProgram.script(exec.script());
         }
@@ -61,13 +66,14 @@ final class ExecService {
         Long rows = exec.rows();
         Long columns = exec.columns();
         return new GuestProgram(
-                exec.words(),
-                exec.variables(),
-                exec.folder() == null ? "" : exec.folder(),
-                "",
-                rows == null || columns == null
-                        ? null
-                        : new Terminal.Size(rows.intValue(), columns.intValue()));
+                        exec.words(),
+                        exec.variables(),
+                        exec.folder() == null ? "" : exec.folder(),
+                        "",
+                        rows == null || columns == null
+                                ? null
+                                : new Terminal.Size(rows.intValue(), columns.intValue()))
+                .with((exec.privileged() ? settings.privileged() : settings).encoded());
     }
 
     /** Leaves it to itself; what it prints is dropped. */

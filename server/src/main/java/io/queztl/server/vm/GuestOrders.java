@@ -3,9 +3,11 @@ package io.queztl.server.vm;
 import static java.nio.charset.StandardCharsets.US_ASCII;
 
 import io.queztl.machine.time.Clock;
+import io.queztl.server.image.SignalName;
 import io.queztl.vmm.builder.VirtualMachine;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Tells the inits of our guests what they cannot know, in lines on their second serial port: that
@@ -37,9 +39,14 @@ final class GuestOrders {
         this.restored = restored;
     }
 
-    /** Asks the guest to end, once it listens. */
-    void stop() {
-        port.whenHears(() -> begun.thenRun(() -> send("stop")));
+    /**
+     * Asks the guest to end, once it listens.
+     *
+     * @param signal for its command, as {@link SignalName} knows it; null for the guest's own
+     */
+    void stop(@Nullable String signal) {
+        String order = signal == null ? "stop" : "stop " + SignalName.number(signal).orElseThrow();
+        port.whenHears(() -> begun.thenRun(() -> send(order)));
     }
 
     private void send(String order) {

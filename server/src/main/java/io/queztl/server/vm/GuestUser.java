@@ -45,7 +45,8 @@ final class GuestUser {
                 program.folder(),
                 account.numbers(),
                 program.terminal(),
-                program.reads());
+                program.reads(),
+                program.settings());
     }
 
     private static byte @Nullable [] read(GuestAgent agent, String path, int most)

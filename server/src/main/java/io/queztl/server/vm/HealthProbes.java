@@ -49,6 +49,7 @@ final class HealthProbes implements AutoCloseable {
     private final VirtualMachine machine;
     private final Clock clock;
     private final GuestAgent agent;
+    private final ProcessSettings settings;
     private final Thread thread;
 
     private volatile Health health = Health.UNKNOWN;
@@ -58,11 +59,13 @@ final class HealthProbes implements AutoCloseable {
 
     private HealthProbes(
             HealthCheck check,
+            ProcessSettings settings,
             @Nullable VmHold hold,
             VirtualMachine machine,
             GuestAgent agent,
             Future<Void> begun) {
         this.check = check;
+        this.settings = settings;
         this.hold = hold;
         this.machine = machine;
         this.agent = agent;
@@ -80,6 +83,7 @@ final class HealthProbes implements AutoCloseable {
      */
     static @Nullable HealthProbes start(
             @Nullable HealthCheck check,
+            ProcessSettings settings,
             @Nullable VmHold hold,
             VirtualMachine machine,
             @Nullable GuestAgent agent,
@@ -87,7 +91,7 @@ final class HealthProbes implements AutoCloseable {
         if (check == null || agent == null) {
             return null;
         }
-        HealthProbes probes = new HealthProbes(check, hold, machine, agent, begun);
+        HealthProbes probes = new HealthProbes(check, settings, hold, machine, agent, begun);
         probes.thread.start();
         return probes;
     }
@@ -188,7 +192,9 @@ final class HealthProbes implements AutoCloseable {
     private GuestProgram program() throws ControlException, InterruptedException {
         GuestProgram known = program;
         if (known == null) {
-            known = new GuestProgram(check.words(), List.of(), "", "", null, false);
+            known =
+                    new GuestProgram(
+                            check.words(), List.of(), "", "", null, false, settings.encoded());
             if (!check.user().isEmpty()) {
                 known = GuestUser.runs(known, check.user(), agent);
             }

@@ -219,7 +219,8 @@ final class ImageGuest {
                 words,
                 hostName == null ? HOST_NAME : hostName,
                 streams,
-                image.surroundings().script(config.volumes(), HostGateway.address(spec.devices())));
+                ProcessSettings.of(image).encodedForCommand(),
+                image.surroundings().script(config.volumes(), spec.devices()));
     }
 
     /** An init of the image's own hears its name from the kernel, systemd by a word of its own. */

@@ -29,8 +29,10 @@ final class LateCommand {
     private static final String BEGIN =
             """
             PATH=%s
+            . /dev/.queztl/names
             refuse() {
                 echo "queztl: the guest's kernel refuses $1." >&2
+                echo "failed=126 queztl: the guest's kernel refuses $1." >/dev/ttyS1
                 exit 126
             }
             %%s
@@ -44,29 +46,6 @@ final class LateCommand {
             """
             exec </dev/ttyS0 >/dev/ttyS0 2>&1
             stty echo onlcr rows %d cols %d
-            """;
-
-    /**
-     * Without programs, each of which takes a guest a while to start. A file of the host at
-     * /etc/hosts has no line of ours, and stays as it is.
-     */
-    private static final String NAME =
-            """
-            read -r old </proc/sys/kernel/hostname
-            echo %1$s >/proc/sys/kernel/hostname
-            if [ -d /etc ]; then
-                echo %1$s >/etc/hostname
-                text= ours=
-                while IFS= read -r line || [ -n "$line" ]; do
-                    if [ "$line" = "127.0.0.1\t$old" ]; then
-                        ours=1
-                        line="127.0.0.1\t"%1$s
-                    fi
-                    text="$text$line
-            "
-                done </etc/hosts
-                [ -z "$ours" ] || printf %%s "$text" >/etc/hosts
-            fi 2>/dev/null
             """;
 
     /** What the guest knows of its network is that of the time before it had a purpose. */
@@ -117,14 +96,22 @@ final class LateCommand {
                         streams());
         boolean reads = carried != null || terminal == null && spec.interactive();
         String first = first(config);
+        String settings = ProcessSettings.of(image).encodedForCommand();
         if (first.isEmpty()) {
             return new GuestProgram(
-                    words, variables, config.workingFolder(), account.numbers(), carried, reads);
+                    words,
+                    variables,
+                    config.workingFolder(),
+                    account.numbers(),
+                    carried,
+                    reads,
+                    settings);
         }
         List<String> all = new ArrayList<>(List.of(SHELL, "-c", BEGIN.formatted(first)));
         all.add("sh");
         all.addAll(variables);
-        all.addAll(List.of("/dev/.queztl/agent", "-t", "-u", account.numbers(), "--"));
+        all.addAll(
+                List.of("/dev/.queztl/agent", "-t", "-u", account.numbers(), "-s", settings, "--"));
         all.addAll(words);
         return new GuestProgram(all, variables, "", "", carried, reads);
     }
@@ -153,20 +140,23 @@ final class LateCommand {
         if (terminal != null) {
             script.append(CONSOLE.formatted(terminal.rows(), terminal.columns()));
         }
-        if (!VmConnections.networks(spec).isEmpty()) {
+        boolean joins = !VmConnections.networks(spec).isEmpty();
+        if (joins) {
             script.append(ADDRESS);
         }
         String hostName = image.hostName();
-        if (hostName != null) {
-            script.append(NAME.formatted(ShellText.quoted(hostName)));
+        if (joins || hostName != null) {
+            String name = hostName == null ? ImageGuest.HOST_NAME : hostName;
+            script.append("set_name ").append(ShellText.quoted(name)).append('\n');
         }
-        String around =
-                image.surroundings().script(config.volumes(), HostGateway.address(spec.devices()));
+        String around = image.surroundings().script(config.volumes(), spec.devices());
         if (!script.isEmpty() || !around.isEmpty() || image.changes().workingFolder() != null) {
             String folder = ShellText.quoted(config.workingFolder());
             script.append("[ -d %1$s ] || mkdir -p %1$s\n".formatted(folder))
                     .append(around)
-                    .append("cd %s || exit 126\n".formatted(folder));
+                    .append(
+                            "cd %1$s 2>/dev/null || refuse 'the working folder '%1$s\n"
+                                    .formatted(folder));
         }
         return script.toString();
     }

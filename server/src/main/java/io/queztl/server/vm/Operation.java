@@ -347,6 +347,7 @@ public sealed interface Operation<R extends Record> {
      * @param columns of the same
      * @param consumed tell how much of its input it has read
      * @param detached leave it to itself
+     * @param privileged it keeps the capabilities that the container has dropped
      */
     record Exec(
             List<String> words,
@@ -357,8 +358,23 @@ public sealed interface Operation<R extends Record> {
             @Nullable Long rows,
             @Nullable Long columns,
             boolean consumed,
-            boolean detached)
+            boolean detached,
+            boolean privileged)
             implements Plain {
+        /** One with the container's capabilities. */
+        public Exec(
+                List<String> words,
+                @Nullable String script,
+                List<String> variables,
+                @Nullable String folder,
+                @Nullable String user,
+                @Nullable Long rows,
+                @Nullable Long columns,
+                boolean consumed,
+                boolean detached) {
+            this(words, script, variables, folder, user, rows, columns, consumed, detached, false);
+        }
+
         /** A program and its arguments. */
         public static Exec program(List<String> words) {
             return new Exec(words, null, List.of(), null, null, null, null, false, false);

@@ -104,7 +104,7 @@ public final class Operations {
             throw new ControlException("the argument " + e.getMessage() + ".", e);
         }
         if (operation instanceof Operation.Exec exec) {
-            ExecService.serve(vm.agent(), exec, connection);
+            ExecService.serve(vm.agent(), vm.settings(), exec, connection);
         } else if (operation instanceof Operation.Attach) {
             vm.attach(connection);
         } else {

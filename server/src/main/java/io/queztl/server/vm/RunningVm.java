@@ -67,6 +67,7 @@ final class RunningVm {
     private volatile @Nullable AgentSession command;
     private volatile @Nullable AttachedInput input;
     private final GuestSize size;
+    private final ProcessSettings settings;
     private volatile Consumer<UnaryOperator<VmSpec>> changed = change -> {};
     private volatile Consumer<String> renamed = wanted -> {};
 
@@ -93,6 +94,7 @@ final class RunningVm {
         this.machine = machine;
         this.config = config;
         this.agent = agent;
+        settings = ProcessSettings.of(spec.guest());
         size = new GuestSize(machine, config, spec);
         ports = PublishedPorts.shown(machine);
     }
@@ -141,6 +143,11 @@ final class RunningVm {
                             .formatted(name));
         }
         return agent;
+    }
+
+    /** What programs of {@code exec} are started with. */
+    ProcessSettings settings() {
+        return settings;
     }
 
     /** Counters of CPU and JVM. */
@@ -236,7 +243,7 @@ final class RunningVm {
         }
         machine.powerButton();
         if (orders != null) {
-            orders.stop();
+            orders.stop(settings.stopSignal());
         }
     }
 

@@ -323,16 +323,24 @@ public final class Session {
             OptionalInt told;
             CompletableFuture<Void> begun =
                     waiting == null ? CompletableFuture.completedFuture(null) : waiting.begun();
+            StartReport report =
+                    socket == null ? null : StartReport.watch(spec, status, begun, hold);
             try (ShutdownHook _ = ShutdownHook.add("queztl-shutdown", end);
                     streams;
                     HealthProbes probes =
-                            HealthProbes.start(healthCheck(), hold, vm, lasting, begun)) {
+                            HealthProbes.start(
+                                    healthCheck(),
+                                    ProcessSettings.of(spec.guest()),
+                                    hold,
+                                    vm,
+                                    lasting,
+                                    begun)) {
                 // Before anything is read that the guest is to have.
                 restore(vm, agent);
                 streams.start(spec.guest().commanded(), status);
                 if (socket != null) {
                     server = serve(socket, config, made, lasting, probes, begun, streams.command());
-                    Background.started(socket.name(), hold, io.err());
+                    Background.started(socket.name(), hold, report != null, io.err());
                 }
                 if (!rehearses) {
                     Privileges.drop();
@@ -354,12 +362,15 @@ public final class Session {
             }
             vm.finish();
             instruments.report(io.err(), vm.statistics());
-            int result =
-                    last.applyAsInt(
-                            ending(
-                                    outcome,
-                                    told.isPresent() ? told : status.status(),
-                                    status.isOutOfMemory()));
+            Ending ending =
+                    ending(
+                            outcome,
+                            told.isPresent() ? told : status.status(),
+                            status.isOutOfMemory());
+            int result = last.applyAsInt(ending);
+            if (report != null) {
+                report.ended(ending, result);
+            }
             if (waiting != null) {
                 waiting.end(outcome instanceof Outcome.Stopped);
             }

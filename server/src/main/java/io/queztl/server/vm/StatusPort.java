@@ -5,24 +5,31 @@ import java.io.OutputStream;
 import java.util.OptionalInt;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The far end of the guest's second serial port. In lines of their own, our guests' inits say there
  * that they listen to {@link GuestOrders} ({@code hears}), that the command starts ({@code ready}),
  * that the kernel had to kill for want of memory ({@code oom}), and how the command ended ({@code
- * status=N}). What that prints goes to the first port, so it cannot be taken for a status.
+ * status=N}). For a VM in the background the agent adds whether the command could be executed:
+ * {@code started}, or {@code failed=N REASON}. What the command prints goes to the first port, so
+ * it cannot be taken for a status.
  */
 final class StatusPort extends OutputStream implements Snapshottable<StatusPortState> {
     private static final Pattern STATUS = Pattern.compile("status=([0-9]{1,3})(?![0-9])");
 
+    private static final String FAILED = "failed=";
+
     /** The guest may send lines of any length; this much of one is looked at. */
-    private static final int LIMIT = 256;
+    private static final int LIMIT = 1024;
 
     private final StringBuilder line = new StringBuilder();
     private final Word ready = new Word("ready");
     private final Word hears = new Word("hears");
     private final Word prepared = new Word("prepared");
     private final Word ended = new Word("status=");
+    private final Word started = new Word("started");
+    private @Nullable String failure;
     private OptionalInt status = OptionalInt.empty();
     private boolean outOfMemory;
 
@@ -67,16 +74,25 @@ final class StatusPort extends OutputStream implements Snapshottable<StatusPortS
         Runnable first = hears.due();
         Runnable second = ready.due();
         Runnable third = prepared.due();
+        Runnable fourth = started.due();
         Runnable last = ended.due();
         return () -> {
             first.run();
             second.run();
             third.run();
+            fourth.run();
             last.run();
         };
     }
 
     private void understand(String text) {
+        if (text.startsWith(FAILED)) {
+            // The reason may have any of the other words in it.
+            failure = started.said ? failure : text.substring(FAILED.length());
+            started.said = true;
+            return;
+        }
+        started.said |= text.contains(started.text);
         ready.said |= text.contains(ready.text);
         hears.said |= text.contains(hears.text);
         prepared.said |= text.contains(prepared.text);
@@ -106,6 +122,20 @@ final class StatusPort extends OutputStream implements Snapshottable<StatusPortS
     /** Runs {@code action} once a {@link LateCommand} begins: now, or on the port's thread. */
     void whenPrepared(Runnable action) {
         when(prepared, action);
+    }
+
+    /**
+     * Runs {@code action} once the command has started or failed to: now, or on the port's thread.
+     */
+    void whenStarted(Runnable action) {
+        when(started, action);
+    }
+
+    /**
+     * Why the command could not start: {@code STATUS REASON}, a character for each byte; or null.
+     */
+    synchronized @Nullable String failure() {
+        return failure;
     }
 
     /** Runs {@code action} once the command's status is known: now, or on the port's thread. */

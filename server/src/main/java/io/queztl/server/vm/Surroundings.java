@@ -3,6 +3,7 @@ package io.queztl.server.vm;
 import io.queztl.server.CommandException;
 import io.queztl.server.ExitStatus;
 import io.queztl.server.guest.ShellText;
+import io.queztl.vmm.config.DeviceConfig;
 import java.util.List;
 import java.util.Locale;
 import java.util.regex.Matcher;
@@ -18,6 +19,8 @@ import org.jspecify.annotations.Nullable;
  * @param hosts lines for {@code /etc/hosts}: {@code NAME:ADDRESS}; see {@link HostGateway}
  * @param settings of the guest's kernel: {@code NAME=VALUE}
  * @param archives on the disk of {@link PendingFiles}, which are unpacked first
+ * @param process limits, groups and capabilities of its programs; null for none
+ * @param dns its name servers; null for those of its network
  */
 public record Surroundings(
         boolean readOnly,
@@ -25,7 +28,9 @@ public record Surroundings(
         @Nullable String shared,
         List<String> hosts,
         List<String> settings,
-        List<PendingFiles.Archive> archives) {
+        List<PendingFiles.Archive> archives,
+        @Nullable ProcessSettings process,
+        @Nullable DnsSettings dns) {
     /** Nothing but what the image has. */
     public static final Surroundings NONE =
             new Surroundings(false, List.of(), null, List.of(), List.of());
@@ -47,14 +52,14 @@ public record Surroundings(
                             .formatted(HostGateway.WORD, HostGateway.CLOSED));
     private static final Pattern SYSCTL = Pattern.compile("([a-z][A-Za-z0-9_./-]*)=(.+)");
 
-    /** Without archives. */
+    /** Without archives, process settings and name servers. */
     public Surroundings(
             boolean readOnly,
             List<String> folders,
             @Nullable String shared,
             List<String> hosts,
             List<String> settings) {
-        this(readOnly, folders, shared, hosts, settings, List.of());
+        this(readOnly, folders, shared, hosts, settings, List.of(), null, null);
     }
 
     /**
@@ -67,6 +72,8 @@ public record Surroundings(
         hosts = List.copyOf(hosts);
         settings = List.copyOf(settings);
         archives = List.copyOf(archives);
+        process = process == null || process.isEmpty() ? null : process;
+        dns = dns == null || dns.isEmpty() ? null : dns;
         settings.forEach(Surroundings::setting);
         hosts.forEach(Surroundings::host);
         if (shared != null) {
@@ -77,7 +84,18 @@ public record Surroundings(
 
     /** The same with archives that are unpacked first. */
     Surroundings unpacking(List<PendingFiles.Archive> files) {
-        return new Surroundings(readOnly, folders, shared, hosts, settings, files);
+        return new Surroundings(readOnly, folders, shared, hosts, settings, files, process, dns);
+    }
+
+    /** The same with these settings for its programs. */
+    public Surroundings with(ProcessSettings other) {
+        return new Surroundings(readOnly, folders, shared, hosts, settings, archives, other, dns);
+    }
+
+    /** The same with these name servers. */
+    public Surroundings with(DnsSettings other) {
+        return new Surroundings(
+                readOnly, folders, shared, hosts, settings, archives, process, other);
     }
 
     /** Whether the guest is to find the host by a name. */
@@ -108,12 +126,13 @@ public record Surroundings(
     }
 
     /**
-     * Lines for the guest's shell; one that fails ends the run.
+     * Lines for the guest's shell, which has the functions of its script {@code root-names}; one
+     * that fails ends the run.
      *
      * @param volumes folders that the image wants to be written to
-     * @param gateway the address of {@link HostGateway}; empty if there is none
+     * @param devices those of the VM
      */
-    String script(List<String> volumes, String gateway) {
+    String script(List<String> volumes, List<DeviceConfig> devices) {
         StringBuilder script = new StringBuilder(archives.isEmpty() ? "" : FIND);
         for (PendingFiles.Archive archive : archives) {
             String what = "files for " + archive.path();
@@ -137,8 +156,11 @@ public record Surroundings(
         }
         for (String text : hosts) {
             Matcher m = host(text);
-            String address = m.group(2) == null ? m.group(3) : gateway;
-            add(script, "--add-host " + text, "echo %s %s >>/etc/hosts", address, m.group(1));
+            String address = m.group(2) == null ? m.group(3) : HostGateway.address(devices);
+            add(script, "--add-host " + text, "add_host %s", address + " " + m.group(1));
+        }
+        if (dns != null) {
+            script.append(dns.script(devices));
         }
         if (shared != null) {
             String option = "remount,size=" + size(shared).group(1);

@@ -98,6 +98,15 @@ public record VmRequest(
      * @throws VmException the same
      */
     public VmSpec spec() {
+        return spec(null);
+    }
+
+    /**
+     * The same.
+     *
+     * @param kernelOptions added to the kernel's command line, or null
+     */
+    public VmSpec spec(@Nullable String kernelOptions) {
         List<DeviceConfig> devices = new ArrayList<>();
         disks.forEach(disk -> devices.add(DiskConfig.parse(disk)));
         for (String net : nets.isEmpty() ? List.of("user") : nets) {
@@ -112,7 +121,7 @@ public record VmRequest(
         devices.add(new AgentConfig());
         return new VmSpec(
                 null,
-                guest(),
+                guest(new Guest.Linux(kernelOptions, false, false, false)),
                 cpus,
                 MemorySize.parse(memory),
                 VmConfig.DEFAULT_CPU_MODEL,
@@ -130,8 +139,7 @@ public record VmRequest(
                         maxMemory == null ? 0 : MemorySize.parse(maxMemory)));
     }
 
-    private Guest guest() {
-        Guest.Linux linux = new Guest.Linux(null, false, false, false);
+    private Guest guest(Guest.Linux linux) {
         boolean debian = DebianImage.NAME.equals(image);
         if (image == null || debian) {
             boolean others =

@@ -126,7 +126,7 @@ public record VmSpec(
 
     /** Checks what concerns several components; the others check themselves. */
     public VmSpec {
-        devices = List.copyOf(HostGateway.open(guest, devices));
+        devices = List.copyOf(DnsSettings.forwarded(guest, HostGateway.open(guest, devices)));
         mounts = Map.copyOf(mounts);
         if (inspection.check() != Inspection.Check.NONE && cpus != 1) {
             throw usage("--check needs a VM with one vCPU; leave -c out.");

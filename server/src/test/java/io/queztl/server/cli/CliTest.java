@@ -69,7 +69,7 @@ class CliTest {
                 "run -d --no-healthcheck --health-retries 2 x | leaves nothing",
                 "run -d --health-cmd x --boot disk --disk a,format=raw | which have an agent",
                 "run --add-host a:b x           | NAME:ADDRESS",
-                "run --restart no --dns 9 x     | '--net user,dns=ADDRESS'",
+                "run --restart no --dns 9 x     | --dns takes an IP address",
                 "run --network host x           | '--net user,host-access'",
                 "run --platform=linux/arm64 x   | linux/amd64 only",
                 "run --cpus 1.x x               | is no number of CPUs",

@@ -9,6 +9,7 @@ import io.queztl.server.image.ContainerChanges;
 import io.queztl.vmm.config.DeviceConfig;
 import io.queztl.vmm.config.NetConfig;
 import java.util.List;
+import java.util.Objects;
 import org.junit.jupiter.api.Test;
 
 class HostGatewayTest {
@@ -53,7 +54,11 @@ class HostGatewayTest {
                                         null,
                                         List.of("pc:host-gateway"),
                                         List.of())
-                                .script(List.of(), "10.1.0.1"))
-                .startsWith("echo '10.1.0.1' 'pc' >>/etc/hosts");
+                                .script(
+                                        List.of(),
+                                        List.of(
+                                                Objects.requireNonNull(
+                                                        Interfaces.parse("user,net=10.1.0.0/24")))))
+                .startsWith("add_host '10.1.0.2 pc'");
     }
 }

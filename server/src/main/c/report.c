@@ -1,0 +1,75 @@
+/* Says why a program cannot start, and tells the host whether the VM's command has started. */
+#include "agent.h"
+
+static char reason[900];
+static size_t reason_bytes;
+static int status_port = -1, watcher = -1;
+
+void say(const char *text)
+{
+    SYS(write, 2, text, length(text));
+    for (; *text && reason_bytes < sizeof reason - 1; text++) {
+        reason[reason_bytes++] = *text == '\n' ? ' ' : *text;
+    }
+}
+
+const char *decimal(int number)
+{
+    static char digits[12];
+    int at = sizeof digits - 1;
+    do {
+        digits[--at] = '0' + number % 10;
+        number /= 10;
+    } while (number);
+    return digits + at;
+}
+
+static void tell(const char *text)
+{
+    SYS(write, status_port, text, length(text));
+}
+
+/*
+ * A successful execve closes a pipe, whose other end a watcher has. The watcher is a grandchild, so
+ * that the program has no child it does not know of.
+ */
+void report_start(void)
+{
+    int ends[2];
+    char failed;
+    status_port = SYS(open, "/dev/ttyS1", O_WRONLY | O_NOCTTY | O_CLOEXEC, 0);
+    if (status_port < 0 || SYS(pipe2, ends, O_CLOEXEC) < 0) return;
+    long child = SYS(fork, 0);
+    if (child == 0) {
+        SYS(close, ends[1]);
+        if (SYS(fork, 0) == 0 && SYS(read, ends[0], &failed, 1) == 0) tell("started\n");
+        SYS(exit_group, 0);
+    }
+    if (child > 0) SYS(wait4, child);
+    watcher = ends[1];
+}
+
+void give_up(int status)
+{
+    if (status_port >= 0) {
+        SYS(write, watcher, "", 1);
+        tell("failed=");
+        tell(decimal(status));
+        tell(" ");
+        tell(reason);
+        tell("\n");
+        SYS(ioctl, status_port, TCSBRK, 1); /* tcdrain: the VM may end with this process */
+    }
+    SYS(exit_group, status);
+    __builtin_unreachable();
+}
+
+/* For the script that sends a container's command its stop signal; other guests lack the folder. */
+void note_command(int process)
+{
+    int file = SYS(open, "/dev/.queztl/command.pid", O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0644);
+    if (file < 0) return;
+    const char *text = decimal(process);
+    SYS(write, file, text, length(text));
+    SYS(close, file);
+}
