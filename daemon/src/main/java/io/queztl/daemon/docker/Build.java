@@ -1,5 +1,12 @@
 package io.queztl.daemon.docker;
 
+import io.queztl.daemon.copy.CopyStep;
+import io.queztl.daemon.copy.FileStep;
+import io.queztl.daemon.dockerfile.Budget;
+import io.queztl.daemon.dockerfile.DockerfileException;
+import io.queztl.daemon.dockerfile.HereDocument;
+import io.queztl.daemon.dockerfile.Instruction;
+import io.queztl.daemon.dockerfile.Lexer;
 import io.queztl.server.control.Json;
 import io.queztl.server.image.BuildDisks;
 import io.queztl.server.image.Digest;
@@ -9,87 +16,69 @@ import io.queztl.server.image.StepStore;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.time.Instant;
-import java.util.ArrayList;
 import java.util.HashMap;
-import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.Locale;
 import java.util.Map;
+import java.util.Set;
 import java.util.TreeMap;
+import org.jspecify.annotations.Nullable;
 
 /**
- * Makes an image as a Dockerfile says. Each {@code RUN} is a VM on the stage's disk; what {@code
- * COPY} brings is unpacked when the next one starts. What a step has left is kept, and taken in
- * place of the step where the same has led to it.
+ * Builds an image from a Dockerfile. Each {@code RUN} is a VM on the stage's disk; the changes of
+ * {@code COPY}, {@code ADD} and {@code WORKDIR} are collected, and written when the disk is next
+ * needed. The result of a step is cached under a key of everything that has led to it.
  */
 final class Build {
-    private static final String PLATFORM = "linux/amd64";
+    /** Starts every key. Raise it when the same Dockerfile comes to yield another image. */
+    private static final String RULES = "rules 2\n";
 
     private static final String STEP = "Step %d/%d : %s\n";
 
     private final Containers containers;
-    private final BuildContext context;
-    private final Wishes wishes;
+    private final BuildOptions options;
     private final Say say;
     private final StepStore store;
     private final BuildDisks disks;
     private final StageWork work;
     private final BuildSources sources;
+    private final BuildArguments arguments;
+    private final Budget budget = new Budget();
 
     /** What earlier builds have left, by the key of each step. */
     private final Map<String, StepStore.Step> known = new HashMap<>();
 
-    private final Map<String, BuildStage> stages = new LinkedHashMap<>();
+    /** The finished stages, by number and by name in lower case. */
+    private final Map<String, BuildStage> stages = new HashMap<>();
 
-    /** Those of ARG before the first stage, and what BuildKit has known from the beginning. */
-    private final Map<String, String> global =
-            new HashMap<>(
-                    Map.of(
-                            "TARGETPLATFORM", PLATFORM,
-                            "TARGETOS", "linux",
-                            "TARGETARCH", "amd64",
-                            "BUILDPLATFORM", PLATFORM,
-                            "BUILDOS", "linux",
-                            "BUILDARCH", "amd64"));
+    /** The disks of the images that {@code --from} has named. */
+    private final Map<String, BuildDisks.Disk> imageDisks = new HashMap<>();
 
-    /** Tells the client how far it is. */
+    /** Sends progress to the client. */
     @FunctionalInterface
     interface Say {
         void text(String text) throws IOException;
     }
 
     /**
-     * What the client wants beside the Dockerfile.
-     *
-     * @param arguments values for ARG
-     * @param labels of the image
-     * @param target the last stage that is wanted; empty for all
-     * @param cached whether what earlier builds have left may be taken
-     * @param pull whether registries are asked for newer images
-     * @param logins for registries
+     * @param disks holds the build's temporary files
      */
-    record Wishes(
-            Map<String, String> arguments,
-            Map<String, String> labels,
-            String target,
-            boolean cached,
-            boolean pull,
-            ClientLogins logins) {}
-
-    /**
-     * @param disks where all that only the build has is kept
-     */
-    Build(Containers containers, BuildDisks disks, BuildContext context, Wishes wishes, Say say)
+    Build(
+            Containers containers,
+            BuildDisks disks,
+            BuildSources sources,
+            BuildOptions options,
+            Say say)
             throws IOException {
         this.containers = containers;
-        this.context = context;
-        this.wishes = wishes;
+        this.sources = sources;
+        this.options = options;
         this.say = say;
-        store = StoredImages.steps();
         this.disks = disks;
-        BuildVm vm = new BuildVm(containers, disks, say);
-        work = new StageWork(store, disks, vm, wishes.arguments);
-        sources = new BuildSources(context, disks);
-        if (wishes.cached) {
+        store = StoredImages.steps();
+        work = new StageWork(store, disks, new BuildVm(containers, disks, say), options);
+        arguments = new BuildArguments(options.arguments());
+        if (options.cached()) {
             List<StepStore.Step> steps = store.list().reversed();
             steps.forEach(step -> step.result().keys().forEach(key -> known.put(key, step)));
             for (StepStore.Step step : steps) {
@@ -105,65 +94,82 @@ final class Build {
         return new DockerException(DockerException.BAD, sentence);
     }
 
-    /** Does it. */
-    StoredImages.Stored run(List<Dockerfile.Instruction> file)
+    private static DockerException failed(Instruction each, DockerfileException e) {
+        return wrong("line %d: %s failed: %s".formatted(each.line(), each.name(), e.getMessage()));
+    }
+
+    /** Refuses all other flags. */
+    static void requireFlags(Instruction each, Set<String> supported) throws DockerException {
+        for (String flag : each.flags().keySet()) {
+            if (!supported.contains(flag)) {
+                throw new DockerException(
+                        DockerException.UNKNOWN_HERE,
+                        "line %d: '--%s' of %s is BuildKit's, or unknown; leave it out."
+                                .formatted(each.line(), flag, each.name()));
+            }
+        }
+    }
+
+    /** Runs the instructions, and stores the image. */
+    StoredImages.Stored run(List<Instruction> file)
             throws DockerException, IOException, InterruptedException {
         BuildStage stage = null;
+        String target = options.target().toLowerCase(Locale.ROOT);
         String name = "";
+        int number = -1;
         int step = 1;
-        int steps = file.size() + (wishes.labels.isEmpty() ? 0 : 1);
-        for (Dockerfile.Instruction each : file) {
+        int steps = file.size() + (options.labels().isEmpty() ? 0 : 1);
+        for (Instruction each : file) {
             boolean from = each.name().equals("FROM");
-            if (from && !wishes.target.isEmpty() && name.equals(wishes.target)) {
-                break;
+            if (from && stage != null) {
+                if (name.equals(target)) {
+                    break;
+                }
+                stages.put(name, stage);
+                stages.put(String.valueOf(number), stage);
             }
             say.text(STEP.formatted(step++, steps, each));
-            if (from) {
-                String[] words = Dockerfile.expanded(each.text(), global).split("\\s+");
-                requireThisMachine(each);
-                name =
-                        words.length == 3 && words[1].equalsIgnoreCase("AS")
-                                ? words[2]
-                                : String.valueOf(stages.size());
-                stage = begin(words[0]);
-                stages.put(name, stage);
-                List<Dockerfile.Instruction> triggers = stage.config.triggers();
-                if (!triggers.isEmpty()) {
-                    say.text("# Executing %d build triggers\n".formatted(triggers.size()));
+            try {
+                Lexer global = new Lexer(each.escape(), arguments.global()::get, budget);
+                if (from) {
+                    name = stageName(each, ++number);
+                    stage = begin(each, global);
+                } else if (stage != null) {
+                    step(stage, each, each);
+                } else if (each.name().equals("ARG")) {
+                    arguments.declare(each, global, arguments.global());
+                } else {
+                    throw new DockerfileException("no build stage in current context");
                 }
-                for (Dockerfile.Instruction trigger : triggers) {
-                    step(stage, trigger);
-                }
-            } else if (stage != null) {
-                step(stage, each);
-            } else if (each.name().equals("ARG")) {
-                argument(each.text(), global, global);
-            } else {
-                throw wrong("no build stage in current context");
+            } catch (DockerfileException e) {
+                throw failed(each, e);
             }
         }
-        if (stage == null || !wishes.target.isEmpty() && !name.equals(wishes.target)) {
-            throw wrong("failed to reach build target %s in Dockerfile".formatted(wishes.target));
+        if (stage == null) {
+            throw wrong("the Dockerfile has no FROM instruction");
         }
-        if (!wishes.labels.isEmpty()) {
-            Dockerfile.Instruction labels = Dockerfile.label(wishes.labels);
-            say.text(STEP.formatted(steps, steps, labels));
-            step(stage, labels);
+        if (!target.isEmpty() && !name.equals(target)) {
+            throw wrong(
+                    "failed to reach build target %s in Dockerfile".formatted(options.target()));
+        }
+        if (!options.labels().isEmpty()) {
+            String labels = Json.write(new TreeMap<>(options.labels()));
+            Instruction each = new Instruction("LABEL", Map.of(), labels, List.of(), 0, '\\');
+            say.text(STEP.formatted(steps, steps, each));
+            stage.config.label(options.labels());
+            perform(stage, each, labels, null, null);
         }
         return finish(stage);
     }
 
-    private void requireThisMachine(Dockerfile.Instruction from) throws DockerException {
-        String platform = Dockerfile.expanded(from.flags().getOrDefault("platform", ""), global);
-        if (!platform.matches("|linux|(linux/)?(amd64|x86_64)(/v[1-3])?")) {
-            throw new DockerException(
-                    DockerException.UNKNOWN_HERE,
-                    "images are for linux/amd64 here, not for '%s'.".formatted(platform));
-        }
-    }
-
     private StoredImages.Stored finish(BuildStage stage)
             throws DockerException, IOException, InterruptedException {
+        if (!arguments.unused().isEmpty()) {
+            say.text(
+                    "[Warning] One or more build-args [%s] were not consumed\n"
+                            .formatted(String.join(" ", arguments.unused())));
+        }
+        stage.config.checkSize();
         BuildDisks.Disk disk = work.settled(stage);
         ImageStore.Image made =
                 StoredImages.store()
@@ -176,77 +182,156 @@ final class Build {
 
     // ---- stages
 
+    private static String stageName(Instruction from, int number) {
+        List<String> words = from.words();
+        if (words.size() == 3 && words.get(1).equalsIgnoreCase("AS")) {
+            return words.get(2).toLowerCase(Locale.ROOT);
+        }
+        if (words.size() != 1) {
+            throw new DockerfileException("write FROM IMAGE or FROM IMAGE AS NAME");
+        }
+        return String.valueOf(number);
+    }
+
+    private BuildStage begin(Instruction from, Lexer lexer)
+            throws DockerException, IOException, InterruptedException {
+        requireFlags(from, Set.of("platform"));
+        BuildOptions.requireThisPlatform(lexer.flag(from, "platform"));
+        BuildStage stage = begin(lexer.word(from.words().getFirst()));
+        List<Instruction> triggers = stage.config.triggers();
+        if (!triggers.isEmpty()) {
+            say.text("# Executing %d build triggers\n".formatted(triggers.size()));
+        }
+        for (Instruction trigger : triggers) {
+            step(stage, trigger, from);
+        }
+        return stage;
+    }
+
     private BuildStage begin(String image)
             throws DockerException, IOException, InterruptedException {
-        BuildStage earlier = stages.get(image);
+        if (image.isEmpty()) {
+            throw new DockerfileException("the base name should not be blank");
+        }
+        BuildStage earlier = stages.get(image.toLowerCase(Locale.ROOT));
         if (earlier != null) {
-            return new BuildStage(
-                    earlier.base,
-                    earlier.key(),
-                    work.settled(earlier),
-                    new Fields(earlier.document()));
+            earlier.config.checkSize();
+            return new BuildStage(earlier, work.settled(earlier));
         }
         if (image.equals("scratch")) {
             say.text(" ---> \n");
-            return new BuildStage(image, image, null, new Fields(Map.of()));
+            return new BuildStage(image, RULES + image, null, new Fields(Map.of()));
         }
         StoredImages.Stored base = image(image);
         say.text(" ---> %s\n".formatted(Digest.shown(base.id())));
-        return new BuildStage(image, base.id(), disks.of(base.image()), base.document());
+        return new BuildStage(image, RULES + base.id(), disks.of(base.image()), base.document());
     }
 
-    /** An image of the store, which it is pulled into if need be. */
+    /** An image of the store, pulled first if necessary. */
     private StoredImages.Stored image(String name) throws DockerException, IOException {
-        StoredImages.Stored there = wishes.pull ? null : containers.images().find(name);
+        StoredImages.Stored there = options.pull() ? null : containers.images().find(name);
         if (there != null) {
             return there;
         }
         ImageReference reference = ImageReference.parse(name);
-        ImageStore.Image _ = StoredImages.store().as(wishes.logins.of(reference)).pull(reference);
+        StoredImages.store().as(options.logins().of(reference)).pull(reference);
         return containers.images().get(reference.toString());
+    }
+
+    /** The disk of an earlier stage, by its name or number, or of an image. */
+    private BuildDisks.Disk disk(String from)
+            throws DockerException, IOException, InterruptedException {
+        BuildStage stage = stages.get(from.toLowerCase(Locale.ROOT));
+        if (stage != null) {
+            return work.settled(stage);
+        }
+        if (from.matches("[0-9]{1,3}")) {
+            throw new DockerfileException("--from=%s names no earlier stage".formatted(from));
+        }
+        BuildDisks.Disk disk = imageDisks.get(from);
+        if (disk == null) {
+            disk = disks.of(image(from).image());
+            imageDisks.put(from, disk);
+        }
+        return disk;
     }
 
     // ---- steps
 
-    private void argument(String text, Map<String, String> variables, Map<String, String> target) {
-        for (Map.Entry<String, String> each : Dockerfile.pairs(text).entrySet()) {
-            String otherwise = Dockerfile.expanded(each.getValue(), variables);
-            if (otherwise.isEmpty()) {
-                otherwise = global.getOrDefault(each.getKey(), "");
+    /**
+     * @param place the line of the Dockerfile that errors name: for a trigger, its FROM
+     */
+    private void step(BuildStage stage, Instruction each, Instruction place)
+            throws DockerException, IOException, InterruptedException {
+        Lexer lexer = new Lexer(each.escape(), stage::variable, budget);
+        switch (each.name()) {
+            case "RUN" -> {
+                requireFlags(each, Set.of());
+                StageWork.Command command = command(stage, each);
+                Object what =
+                        List.of(command.words(), command.script(), new TreeMap<>(stage.arguments));
+                perform(stage, each, what, null, command);
             }
-            target.put(each.getKey(), wishes.arguments.getOrDefault(each.getKey(), otherwise));
+            case "COPY", "ADD" -> {
+                String from = lexer.flag(each, "from");
+                CopyStep copy =
+                        new BuildCopy(each, lexer, sources)
+                                .step(stage.config, from.isEmpty() ? null : disk(from));
+                perform(stage, each, copy.key(), at(place, copy), null);
+            }
+            case "WORKDIR" -> {
+                String path = stage.config.apply(each, lexer).toString();
+                FileStep folder = FileStep.workingFolder(path, stage.config.text("User"));
+                perform(stage, each, path, at(place, folder), null);
+            }
+            case "ARG" ->
+                    perform(
+                            stage,
+                            each,
+                            arguments.declare(each, lexer, stage.arguments),
+                            null,
+                            null);
+            default -> perform(stage, each, stage.config.apply(each, lexer), null, null);
         }
     }
 
-    private void step(BuildStage stage, Dockerfile.Instruction each)
-            throws DockerException, IOException, InterruptedException {
-        Map<String, String> variables = stage.variables();
-        String text = Dockerfile.expanded(each.text(), variables);
-        BuildCopy copy = null;
-        List<String> words = null;
-        String what;
-        switch (each.name()) {
-            case "RUN" -> {
-                for (String flag : each.flags().keySet()) {
-                    throw foreign(flag, each);
-                }
-                words = stage.config.words(each);
-                what = "RUN " + Json.write(words) + new TreeMap<>(stage.arguments);
+    /** A change is applied after later instructions were read, so it must know its own line. */
+    private static StageWork.Change at(Instruction place, FileStep step) {
+        return files -> {
+            try {
+                step.applyTo(files);
+            } catch (DockerfileException e) {
+                throw failed(place, e);
             }
-            case "COPY", "ADD" -> {
-                copy = copy(stage, each, text);
-                what = each.name() + " " + copy.key();
-            }
-            case "ARG" -> {
-                argument(each.text(), variables, stage.arguments);
-                what = each.toString();
-            }
-            default -> {
-                stage.config.apply(each, text);
-                what = each + "\n" + text;
-            }
+        };
+    }
+
+    /** A here-document that is the whole command is a script; any other is for the shell. */
+    private static StageWork.Command command(BuildStage stage, Instruction run)
+            throws DockerException {
+        List<HereDocument> documents = run.documents();
+        if (documents.size() != 1 || !run.text().equals(documents.getFirst().marker())) {
+            return new StageWork.Command(stage.config.words(run), "");
         }
-        String key = stage.after(what);
+        String script = documents.getFirst().content();
+        return script.startsWith("#!")
+                ? new StageWork.Command(stage.config.inShell(StageWork.SCRIPT), script)
+                : new StageWork.Command(stage.config.inShell(script), "");
+    }
+
+    /**
+     * Takes a step's result from the cache, or has it made.
+     *
+     * @param what all that decides the result, as a JSON value
+     */
+    private void perform(
+            BuildStage stage,
+            Instruction each,
+            Object what,
+            StageWork.@Nullable Change change,
+            StageWork.@Nullable Command command)
+            throws DockerException, IOException, InterruptedException {
+        String key = stage.after(each.name() + " " + Json.write(what));
         StepStore.Step there = known.get(key);
         Instant done = null;
         if (there != null) {
@@ -257,72 +342,17 @@ final class Build {
         BuildDisks.Disk kept =
                 there != null && there.hasDiskOf(key) ? disks.of(store, there) : null;
         BuildDisks.Disk left = null;
-        if (kept == null && copy != null) {
-            if (!copy.owner().matches("[0-9:]+") && !stage.copies.isEmpty()) {
-                BuildDisks.Disk _ = work.settled(stage); // they may bring the list of users
-            }
-            stage.copies.add(copy);
-        } else if (kept == null && words != null) {
-            left = work.run(stage, words);
+        if (kept == null && change != null) {
+            stage.pending.add(change);
+        } else if (kept == null && command != null) {
+            left = work.update(stage, command);
         }
         stage.add(each, key, done == null ? Instant.now() : done);
         if (kept != null) {
             stage.disk(kept);
-            StepStore.Result _ = stage.taken(kept);
+            stage.taken(kept);
         } else if (left != null) {
             work.keep(stage, left);
         }
-    }
-
-    private static DockerException foreign(String flag, Dockerfile.Instruction each) {
-        return new DockerException(
-                DockerException.UNKNOWN_HERE,
-                "'--%s' of %s is BuildKit's; leave it out.".formatted(flag, each.name()));
-    }
-
-    private BuildCopy copy(BuildStage stage, Dockerfile.Instruction each, String text)
-            throws DockerException, IOException, InterruptedException {
-        List<String> array = each.array();
-        List<String> words = new ArrayList<>(array == null ? Dockerfile.words(text) : array);
-        if (words.size() < 2) {
-            throw wrong("%s requires at least two arguments".formatted(each.name()));
-        }
-        for (String flag : each.flags().keySet()) {
-            if (!flag.matches("from|chown|chmod")) {
-                throw foreign(flag, each);
-            }
-        }
-        String target = words.removeLast();
-        String from = each.flags().get("from");
-        BuildDisks.Disk other = from == null ? null : disk(from);
-        List<BuildCopy.Source> all = new ArrayList<>();
-        for (String word : words) {
-            all.addAll(
-                    other == null
-                            ? sources.ofContext(word, each.name().equals("ADD"))
-                            : sources.ofDisk(other, word, String.valueOf(from)));
-        }
-        String owner = each.flags().getOrDefault("chown", BuildCopy.ROOT);
-        String mode = each.flags().getOrDefault("chmod", "");
-        if (!mode.matches("|[0-7]{3,4}")) {
-            throw wrong("--chmod takes an octal number, not '%s'".formatted(mode));
-        }
-        return new BuildCopy(
-                all,
-                stage.config.inside(target),
-                target.endsWith("/") || target.equals(".") || all.size() > 1,
-                Dockerfile.expanded(owner, stage.variables()),
-                mode);
-    }
-
-    /** The disk of a stage, by its name or number, or of an image. */
-    private BuildDisks.Disk disk(String from)
-            throws DockerException, IOException, InterruptedException {
-        BuildStage stage = stages.get(from);
-        if (stage == null && from.matches("[0-9]{1,3}")) {
-            int number = Integer.parseInt(from);
-            stage = number < stages.size() ? List.copyOf(stages.values()).get(number) : null;
-        }
-        return stage == null ? disks.of(image(from).image()) : work.settled(stage);
     }
 }

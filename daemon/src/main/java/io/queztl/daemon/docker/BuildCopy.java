@@ -1,107 +1,84 @@
 package io.queztl.daemon.docker;
 
-import io.queztl.server.image.Digest;
-import io.queztl.server.image.DiskFolder;
+import io.queztl.daemon.copy.CopyStep;
+import io.queztl.daemon.dockerfile.DockerfileException;
+import io.queztl.daemon.dockerfile.Glob;
+import io.queztl.daemon.dockerfile.HereDocument;
+import io.queztl.daemon.dockerfile.Instruction;
+import io.queztl.daemon.dockerfile.Lexer;
+import io.queztl.server.image.BuildDisks;
 import java.io.IOException;
-import java.io.OutputStream;
-import java.nio.charset.StandardCharsets;
-import java.security.DigestOutputStream;
-import java.security.MessageDigest;
-import java.util.HexFormat;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
-import org.apache.commons.compress.archivers.tar.TarArchiveEntry;
-import org.apache.commons.compress.archivers.tar.TarArchiveOutputStream;
+import org.jspecify.annotations.Nullable;
 
-/**
- * What a {@code COPY} or an {@code ADD} brings. It is known by its content, and written only where
- * no earlier build has left the result.
- *
- * @param sources what is copied, in order
- * @param target where to, an absolute path
- * @param into whether that is meant as a folder
- * @param owner name or number, perhaps with a group
- * @param mode octal; empty for that of each file
- */
-record BuildCopy(List<Source> sources, String target, boolean into, String owner, String mode) {
-    /** Whom files belong to unless somebody else is named. */
-    static final String ROOT = "0:0";
-
-    /** Files from somewhere. */
-    @FunctionalInterface
-    interface Source {
-        /**
-         * Adds them to an archive.
-         *
-         * @param path where they go, without a slash in front
-         * @param into whether that is a folder, which a file goes into under its own name
-         */
-        void write(String path, boolean into, TarArchiveOutputStream tar, DiskFolder.Change change)
-                throws DockerException, IOException;
-    }
-
-    /** The path of a file of that name in a folder. */
-    static String named(String folder, String path) {
-        String name = path.substring(path.lastIndexOf('/') + 1);
-        return folder.isEmpty() ? name : folder + "/" + name;
-    }
-
-    private void chmod(TarArchiveEntry entry) {
-        if (!mode.isEmpty() && !entry.isSymbolicLink()) {
-            entry.setMode(Integer.parseInt(mode, 8));
-        }
-    }
-
-    /** The same for the same files, whenever they were written. */
-    String key() throws DockerException, IOException {
-        MessageDigest sum = Digest.start();
-        sum.update(
-                String.join("\0", target, "" + into, owner, mode).getBytes(StandardCharsets.UTF_8));
-        try (OutputStream out = new DigestOutputStream(OutputStream.nullOutputStream(), sum);
-                TarArchiveOutputStream tar = DiskFolder.archive(out)) {
-            for (Source each : sources) {
-                each.write(
-                        "",
-                        true,
-                        tar,
-                        entry -> {
-                            entry.setModTime(0);
-                            entry.setIds(0, 0);
-                            chmod(entry);
-                        });
-            }
-        }
-        return HexFormat.of().formatHex(sum.digest());
-    }
+/** Reads a {@code COPY} or an {@code ADD}: its flags, its sources and its target. */
+record BuildCopy(Instruction instruction, Lexer lexer, BuildSources sources) {
+    private static final Set<String> FLAGS = Set.of("from", "chown", "chmod");
 
     /**
-     * Writes an archive for the root of a disk.
+     * The step that it stands for.
      *
-     * @param there whether the target is a folder there
-     * @param user number of the owner
-     * @param folders told of each folder that will be there then
+     * @param from the disk that {@code --from} names; null for the context
      */
-    void write(boolean there, int user, int group, Set<String> folders, OutputStream out)
+    CopyStep step(StageConfig config, BuildDisks.@Nullable Disk from)
             throws DockerException, IOException {
-        try (TarArchiveOutputStream tar = DiskFolder.archive(out)) {
-            for (Source each : sources) {
-                each.write(
-                        target.substring(1),
-                        into || there,
-                        tar,
-                        entry -> {
-                            entry.setIds(user, group);
-                            chmod(entry);
-                            if (entry.isDirectory()) {
-                                byte[] name = entry.getName().getBytes(StandardCharsets.ISO_8859_1);
-                                String path = new String(name, StandardCharsets.UTF_8);
-                                boolean _ = folders.add("/" + path.replaceFirst("/+$", ""));
-                            }
-                        });
+        Build.requireFlags(instruction, FLAGS);
+        List<String> words = new ArrayList<>(instruction.words());
+        if (words.size() < 2) {
+            throw new DockerfileException("at least two arguments are required");
+        }
+        String target = lexer.word(words.removeLast());
+        List<HereDocument> documents = new ArrayList<>(instruction.documents());
+        List<CopyStep.Source> all = new ArrayList<>();
+        for (String word : words) {
+            if (!documents.isEmpty() && word.equals(documents.getFirst().marker())) {
+                HereDocument document = documents.removeFirst();
+                all.add(BuildSources.ofText(document.name(), lexer.document(document)));
+            } else {
+                all.addAll(find(lexer.word(word), from));
             }
         }
-        if (into) {
-            boolean _ = folders.add(target);
+        if (all.isEmpty()) {
+            throw missing(String.join(" ", words), from);
         }
+        String mode = lexer.flag(instruction, "chmod");
+        if (!mode.matches("|0*[0-7]{1,4}")) {
+            throw new DockerfileException(
+                    "--chmod takes an octal number, not '%s'"
+                            .formatted(DockerfileException.shown(mode)));
+        }
+        return new CopyStep(
+                all,
+                config.inside(target),
+                target.matches("(?s)(.*/)?\\.{0,2}") || all.size() > 1,
+                lexer.flag(instruction, "chown"),
+                mode.isEmpty() ? -1 : Integer.parseInt(mode, 8));
+    }
+
+    private List<CopyStep.Source> find(String path, BuildDisks.@Nullable Disk from)
+            throws DockerException, IOException {
+        boolean add = instruction.name().equals("ADD");
+        if (add && from == null && BuildSources.isRemote(path)) {
+            return List.of(sources.ofWeb(path));
+        }
+        List<CopyStep.Source> found =
+                from == null ? sources.ofContext(path, add) : sources.ofDisk(from, path);
+        // A wildcard may match nothing as long as another source exists.
+        if (found.isEmpty() && !Glob.isPattern(path)) {
+            throw missing(path, from);
+        }
+        return found;
+    }
+
+    private DockerfileException missing(String path, BuildDisks.@Nullable Disk from) {
+        String shown = DockerfileException.shown(path);
+        return new DockerfileException(
+                from == null
+                        ? "file not found in build context or excluded by .dockerignore: stat %s: file does not exist"
+                                .formatted(shown)
+                        : "stat %s: file does not exist in '%s'"
+                                .formatted(shown, lexer.flag(instruction, "from")));
     }
 }

@@ -1,7 +1,8 @@
 package io.queztl.daemon.docker;
 
+import io.queztl.daemon.dockerfile.DockerfileException;
+import io.queztl.daemon.dockerfile.Instruction;
 import io.queztl.server.CommandException;
-import io.queztl.server.control.Json;
 import io.queztl.server.image.BuildDisks;
 import io.queztl.server.image.Digest;
 import io.queztl.server.image.ImageReference;
@@ -9,7 +10,6 @@ import io.queztl.server.image.StepStore;
 import java.io.Closeable;
 import java.io.IOException;
 import java.io.OutputStream;
-import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 
@@ -32,41 +32,31 @@ final class BuildRoutes {
     }
 
     private void build(Call call) throws DockerException, IOException, InterruptedException {
-        if (call.query("version").equals("2") || !call.query("remote").isEmpty()) {
-            throw new DockerException(
-                    DockerException.UNKNOWN_HERE,
-                    "images are built of the files that the client sends, without BuildKit; set"
-                            + " DOCKER_BUILDKIT=0.");
-        }
-        Build.Wishes wishes =
-                new Build.Wishes(
-                        strings(call, "buildargs"),
-                        strings(call, "labels"),
-                        call.query("target"),
-                        !call.flag("nocache"),
-                        call.flag("pull"),
-                        ClientLogins.of(call));
-        String name = call.query("dockerfile").isEmpty() ? "Dockerfile" : call.query("dockerfile");
+        BuildOptions options = BuildOptions.of(call);
         try (BuildDisks disks = BuildDisks.in(StoredImages.steps());
-                BuildContext context = BuildContext.of(call.body(), disks.newSpool())) {
-            String text = context.text(name);
-            if (text == null) {
-                throw Build.wrong("Cannot locate specified Dockerfile: %s".formatted(name));
+                BuildSources sources = new BuildSources(disks)) {
+            List<Instruction> file;
+            try {
+                file = sources.receive(call.body(), options.dockerfile());
+            } catch (DockerfileException e) {
+                throw Build.wrong(String.valueOf(e.getMessage()));
             }
-            List<Dockerfile.Instruction> file = Dockerfile.read(text);
             boolean quiet = call.flag("q");
             try (OutputStream out = call.stream("application/json");
                     OutputStream told = quiet ? OutputStream.nullOutputStream() : out;
                     Closeable _ = call.interruptedWhenLeft()) {
                 try {
                     Build.Say say = said -> ImageRoutes.say(told, Map.of("stream", said));
+                    for (String warning : options.warnings()) {
+                        say.text("[Warning] " + warning + "\n");
+                    }
                     StoredImages.Stored made =
-                            new Build(containers, disks, context, wishes, say).run(file);
+                            new Build(containers, disks, sources, options, say).run(file);
                     finish(call, made, told);
                     if (quiet) {
                         ImageRoutes.say(out, Map.of("stream", made.id() + "\n"));
                     }
-                } catch (CommandException | DockerException e) {
+                } catch (CommandException | DockerException | DockerfileException e) {
                     ImageRoutes.say(out, DockerException.told(e));
                 }
             }
@@ -107,23 +97,6 @@ final class BuildRoutes {
                     boolean _ = StoredImages.store().remove(ImageReference.parse(name));
                 }
             }
-        }
-    }
-
-    private static Map<String, String> strings(Call call, String name) throws DockerException {
-        try {
-            String text = call.query(name);
-            Map<String, String> strings = new LinkedHashMap<>();
-            if (!text.isEmpty() && Json.parse(text) instanceof Map<?, ?> members) {
-                members.forEach((key, value) -> {
-                    if (value != null) {
-                        strings.put(String.valueOf(key), value.toString());
-                    }
-                });
-            }
-            return strings;
-        } catch (Json.SyntaxException e) {
-            throw Build.wrong("'%s' is no JSON: %s.".formatted(name, e.getMessage()));
         }
     }
 }

@@ -1,15 +1,14 @@
 package io.queztl.daemon.docker;
 
+import io.queztl.daemon.dockerfile.Instruction;
 import io.queztl.server.image.BuildDisks;
 import io.queztl.server.image.StepStore;
 import java.nio.charset.StandardCharsets;
 import java.time.Instant;
 import java.util.ArrayList;
-import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -25,11 +24,8 @@ final class BuildStage {
     /** Those of ARG, which the image does not have. */
     final Map<String, String> arguments = new LinkedHashMap<>();
 
-    /** Folders that will be there once all is copied. */
-    final Set<String> folders = new HashSet<>();
-
-    /** What is not on the disk yet. */
-    final List<BuildCopy> copies = new ArrayList<>();
+    /** Changes that are not on the disk yet. */
+    final List<StageWork.Change> pending = new ArrayList<>();
 
     // All that has happened since a disk was kept, and when.
     private final List<String> keys = new ArrayList<>();
@@ -53,6 +49,8 @@ final class BuildStage {
         this.disk = disk;
         created = document.text("created");
         config = new StageConfig(document.object("config"));
+        config.addDefaultPath();
+        config.author(document.text("author"));
         for (Fields each : document.objects("history")) {
             Map<String, Object> line = new LinkedHashMap<>();
             each.members()
@@ -63,6 +61,18 @@ final class BuildStage {
                     });
             history.add(line);
         }
+    }
+
+    /** A stage that begins where an earlier one has ended, and inherits its arguments. */
+    BuildStage(BuildStage earlier, BuildDisks.Disk disk) throws DockerException {
+        base = earlier.base;
+        key = earlier.key;
+        this.disk = disk;
+        created = earlier.created;
+        config = new StageConfig(earlier.config.fields());
+        config.author(earlier.config.author());
+        history.addAll(earlier.history);
+        arguments.putAll(earlier.arguments);
     }
 
     /** What all that has led to it is known by: the same again has the same result. */
@@ -80,8 +90,8 @@ final class BuildStage {
      *
      * @param now what the stage is known by with it
      */
-    void add(Dockerfile.Instruction each, String now, Instant done) {
-        boolean files = each.name().matches("RUN|COPY|ADD");
+    void add(Instruction each, String now, Instant done) {
+        boolean files = each.name().matches("RUN|COPY|ADD|WORKDIR");
         first = files ? keys.size() : first;
         key = now;
         created = done.toString();
@@ -113,12 +123,17 @@ final class BuildStage {
     /** All is on this one now. */
     void disk(BuildDisks.Disk now) {
         disk = now;
-        copies.clear();
-        folders.clear();
+        pending.clear();
     }
 
-    /** What instructions know: variables of the image win. */
-    Map<String, String> variables() throws DockerException {
+    /** The value of a variable: ENV wins over ARG. Null if it is not set. */
+    @Nullable String variable(String name) {
+        String value = config.environment().get(name);
+        return value == null ? arguments.get(name) : value;
+    }
+
+    /** All variables, as RUN gets them. */
+    Map<String, String> variables() {
         Map<String, String> all = new LinkedHashMap<>(arguments);
         all.putAll(config.environment());
         return all;
@@ -128,6 +143,9 @@ final class BuildStage {
     Map<String, @Nullable Object> document() {
         Map<String, @Nullable Object> document = new LinkedHashMap<>();
         document.put("created", created.isEmpty() ? Instant.EPOCH.toString() : created);
+        if (!config.author().isEmpty()) {
+            document.put("author", config.author());
+        }
         document.put("architecture", "amd64");
         document.put("os", "linux");
         document.put("config", config.fields().members());

@@ -24,11 +24,13 @@ import org.jspecify.annotations.Nullable;
  * Runs the programs of a build, each in a VM of its own, which is a container as long as it runs.
  */
 final class BuildVm {
-    /** Does nothing, so that a guest starts and unpacks what there is. */
-    static final List<String> NOTHING = List.of("/dev/.queztl/busybox", "true");
-
     /** Says which build a container is of, so that it does not outlive that. */
     static final String LABEL = "io.queztl.build";
+
+    /** Docker's builder shows standard error between these two. */
+    private static final String RED = "\033[91m";
+
+    private static final String PLAIN = "\033[0m";
 
     private final Containers containers;
     private final BuildDisks disks;
@@ -131,7 +133,10 @@ final class BuildVm {
             StreamRoutes.follow(
                     reader,
                     over,
-                    frame -> say.text(new String(frame.data(), StandardCharsets.UTF_8)));
+                    frame -> {
+                        String text = new String(frame.data(), StandardCharsets.UTF_8);
+                        say.text(frame.kind() == OutputLog.Kind.ERRORS ? RED + text + PLAIN : text);
+                    });
         }
         end.join();
         return status.get();

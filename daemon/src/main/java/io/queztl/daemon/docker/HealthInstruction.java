@@ -1,5 +1,7 @@
 package io.queztl.daemon.docker;
 
+import io.queztl.daemon.dockerfile.Instruction;
+import io.queztl.daemon.dockerfile.Lexer;
 import io.queztl.server.process.Durations;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -9,7 +11,7 @@ import java.util.Map;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
-/** {@code HEALTHCHECK}: how an image's program is asked whether it is well. */
+/** {@code HEALTHCHECK}: the command that checks an image's program, and its timing. */
 final class HealthInstruction {
     private static final Pattern COMMAND =
             Pattern.compile("(?s)(NONE)\\s*|CMD\\s+(.+)", Pattern.CASE_INSENSITIVE);
@@ -27,7 +29,7 @@ final class HealthInstruction {
     private HealthInstruction() {}
 
     /** What the configuration has for it: times are in nanoseconds. */
-    static Map<String, Object> read(Dockerfile.Instruction each) throws DockerException {
+    static Map<String, Object> read(Instruction each, Lexer lexer) throws DockerException {
         Matcher command = COMMAND.matcher(each.text());
         if (!command.matches()) {
             throw Build.wrong(
@@ -39,29 +41,29 @@ final class HealthInstruction {
             }
             return Map.of("Test", List.of("NONE"));
         }
-        Dockerfile.Instruction program =
-                new Dockerfile.Instruction("CMD", Map.of(), command.group(2));
         Map<String, Object> health = new LinkedHashMap<>();
-        List<String> array = program.array();
+        List<String> array = Instruction.array(command.group(2));
         if (array == null) {
-            health.put("Test", List.of("CMD-SHELL", program.text()));
+            health.put("Test", List.of("CMD-SHELL", command.group(2)));
         } else {
             List<String> test = new ArrayList<>(List.of("CMD"));
             test.addAll(array);
             health.put("Test", test);
         }
-        for (Map.Entry<String, String> flag : each.flags().entrySet()) {
-            String time = TIMES.get(flag.getKey());
+        for (String flag : each.flags().keySet()) {
+            String value = lexer.flag(each, flag);
+            String time = TIMES.get(flag);
             if (time != null) {
-                health.put(time, nanos(flag.getKey(), flag.getValue()));
-            } else if (flag.getKey().equals("retries")) {
-                if (!flag.getValue().matches("[1-9][0-9]{0,8}")) {
+                health.put(time, nanos(flag, value));
+            } else if (flag.equals("retries")) {
+                if (!value.matches("[0-9]{1,9}")) {
                     throw Build.wrong(
-                            "--retries must be at least 1, not '%s'".formatted(flag.getValue()));
+                            "--retries takes a number that is not negative, not '%s'"
+                                    .formatted(value));
                 }
-                health.put("Retries", Long.valueOf(flag.getValue()));
+                health.put("Retries", Long.valueOf(value));
             } else {
-                throw Build.wrong("Unknown flag: %s".formatted(flag.getKey()));
+                throw Build.wrong("Unknown flag: %s".formatted(flag));
             }
         }
         return health;
@@ -72,7 +74,7 @@ final class HealthInstruction {
         if (time == null) {
             throw Build.wrong("--%s takes a time such as 1m30s, not '%s'".formatted(flag, text));
         }
-        if (time.toNanos() < LEAST_NANOS) {
+        if (!time.isZero() && time.toNanos() < LEAST_NANOS) {
             throw Build.wrong("Interval \"%s\" cannot be less than 1ms".formatted(flag));
         }
         return time.toNanos();

@@ -1,80 +1,141 @@
 package io.queztl.daemon.docker;
 
+import io.queztl.daemon.dockerfile.Budget;
+import io.queztl.daemon.dockerfile.Dockerfile;
+import io.queztl.daemon.dockerfile.DockerfileException;
+import io.queztl.daemon.dockerfile.ExposedPorts;
+import io.queztl.daemon.dockerfile.IgnoreRules;
+import io.queztl.daemon.dockerfile.Instruction;
+import io.queztl.daemon.dockerfile.Lexer;
 import io.queztl.server.control.Json;
 import java.nio.charset.StandardCharsets;
-import java.nio.file.Path;
 import java.time.Instant;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
-/** What an image that is being built says of its program, as the instructions change it. */
+/** The {@code config} of an image that is being built, as the instructions change it. */
 final class StageConfig {
     private static final List<String> SHELL = List.of("/bin/sh", "-c");
+    private static final String PATH =
+            "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
+    private static final int MAX_BYTES = 2 << 20;
 
     private final Map<String, @Nullable Object> members;
+    private final Map<String, String> environment = new LinkedHashMap<>();
 
-    /** Begins with what another image says. */
-    StageConfig(Fields other) {
+    /** The members that are objects and were changed: this stage's own copies. */
+    private final Map<String, Map<String, @Nullable Object>> objects = new LinkedHashMap<>();
+
+    private String author = "";
+    private boolean environmentChanged;
+
+    /** Whether CMD is from this stage rather than from its base. */
+    private boolean ownCommand;
+
+    /** Begins with the configuration of another image. */
+    StageConfig(Fields other) throws DockerException {
         members = new LinkedHashMap<>(other.members());
+        for (String each : other.texts("Env")) {
+            int equals = each.indexOf('=');
+            if (equals > 0) { // images of other tools may have names alone
+                environment.put(each.substring(0, equals), each.substring(equals + 1));
+            }
+        }
+    }
+
+    /** Every stage has a PATH, which {@code ENV PATH=/opt/bin:$PATH} relies on. */
+    void addDefaultPath() {
+        environmentChanged |= environment.putIfAbsent("PATH", PATH) == null;
     }
 
     Fields fields() {
+        if (environmentChanged) {
+            List<String> lines = new ArrayList<>();
+            environment.forEach((name, value) -> lines.add(name + "=" + value));
+            members.put("Env", lines);
+            environmentChanged = false;
+        }
         return new Fields(members);
     }
 
+    /** A member that is a string; empty if there is none. */
+    String text(String member) throws DockerException {
+        return new Fields(members).text(member);
+    }
+
+    /** Takes over the author of the base image. */
+    void author(String inherited) {
+        author = inherited;
+    }
+
+    /** What MAINTAINER has said. */
+    String author() {
+        return author;
+    }
+
+    Map<String, String> environment() {
+        return Collections.unmodifiableMap(environment);
+    }
+
+    /** Refuses a configuration above the limit. */
+    void checkSize() throws DockerException {
+        if (Json.write(fields().members()).length() > MAX_BYTES) {
+            throw Build.wrong(
+                    "the image's configuration is larger than the limit of %d MiB"
+                            .formatted(MAX_BYTES >> 20));
+        }
+    }
+
     /**
-     * All that an image says of itself (OCI image specification) which is made now, in one step.
+     * The whole configuration (OCI image specification) of an image that is made in one step.
      *
      * @param layer digest of its files
      */
-    byte[] document(String author, String comment, String layer) {
+    byte[] document(String madeBy, String comment, String layer) {
         String now = Instant.now().toString();
         Map<String, @Nullable Object> document = new LinkedHashMap<>();
         document.put("created", now);
-        document.put("author", author);
+        document.put("author", madeBy.isEmpty() ? author : madeBy);
         document.put("comment", comment);
         document.put("architecture", "amd64");
         document.put("os", "linux");
-        document.put("config", members);
+        document.put("config", fields().members());
         document.put("history", List.of(Map.of("created", now, "comment", comment)));
         document.put("rootfs", Map.of("type", "layers", "diff_ids", List.of(layer)));
         return Json.write(document).getBytes(StandardCharsets.UTF_8);
     }
 
-    Map<String, String> environment() throws DockerException {
-        Map<String, String> all = new LinkedHashMap<>();
-        for (String each : fields().texts("Env")) {
-            int equals = each.indexOf('=');
-            if (equals > 0) { // images of other tools may have names alone
-                String _ = all.put(each.substring(0, equals), each.substring(equals + 1));
-            }
-        }
-        return all;
+    /** The program and the arguments of RUN, CMD or ENTRYPOINT. No variable is substituted. */
+    List<String> words(Instruction each) throws DockerException {
+        List<String> array = each.array();
+        return array == null ? inShell(each.textWithDocuments()) : array;
     }
 
-    /** The program and its words that an instruction has, by itself or for the shell. */
-    List<String> words(Dockerfile.Instruction each) throws DockerException {
-        List<String> array = each.array();
-        if (array != null) {
-            return array;
-        }
-        List<String> own = fields().texts("Shell");
+    /** A command as the stage's shell runs it. */
+    List<String> inShell(String command) throws DockerException {
+        List<String> own = new Fields(members).texts("Shell");
         List<String> words = new ArrayList<>(own.isEmpty() ? SHELL : own);
-        words.add(each.text());
+        words.add(command);
         return words;
     }
 
-    /** A path of the image; a relative one begins where its programs do. */
+    /** An absolute path of the image; a relative one starts at the working folder. */
     String inside(String path) throws DockerException {
-        String folder = fields().text("WorkingDir");
-        return Path.of(folder.isEmpty() ? "/" : folder, ".").resolve(path).normalize().toString();
+        String whole = path.startsWith("/") ? path : text("WorkingDir") + "/" + path;
+        if (whole.length() > IgnoreRules.MAX_PATTERN) {
+            throw new DockerfileException(
+                    "a path is longer than the limit of %d bytes"
+                            .formatted(IgnoreRules.MAX_PATTERN));
+        }
+        return "/" + String.join("/", IgnoreRules.names(whole));
     }
 
-    /** What the image that this one begins with has for such ones: once only. */
-    List<Dockerfile.Instruction> triggers() throws DockerException {
+    /** Takes the ONBUILD instructions of the base image: they are not inherited any further. */
+    List<Instruction> triggers() throws DockerException {
         String all = String.join("\n", fields().texts("OnBuild"));
         members.remove("OnBuild");
         return Dockerfile.read(all);
@@ -82,75 +143,105 @@ final class StageConfig {
 
     /** Adds labels. */
     void label(Map<String, String> labels) throws DockerException {
-        Map<String, String> all = new LinkedHashMap<>(fields().strings("Labels"));
-        all.putAll(labels);
-        members.put("Labels", all);
+        object("Labels").putAll(labels);
     }
 
-    /** Does instructions that a client sends without a Dockerfile, as with {@code --change}. */
+    /** Applies instructions that a client sends without a Dockerfile, as with {@code --change}. */
     void change(String instructions) throws DockerException {
-        for (Dockerfile.Instruction each : Dockerfile.read(instructions)) {
-            apply(each, each.text());
+        Budget budget = new Budget();
+        try {
+            for (Instruction each : Dockerfile.read(instructions)) {
+                apply(each, new Lexer(each.escape(), environment::get, budget));
+            }
+        } catch (DockerfileException e) {
+            throw Build.wrong("--change: " + e.getMessage());
         }
+        checkSize();
     }
 
     /**
-     * Does an instruction that changes nothing else.
+     * Applies an instruction that changes the configuration.
      *
-     * @param text what it has, with variables put in
+     * @return what it has set, after substitution, as a JSON value
      */
-    void apply(Dockerfile.Instruction each, String text) throws DockerException {
-        switch (each.name()) {
+    Object apply(Instruction each, Lexer lexer) throws DockerException {
+        return switch (each.name()) {
             case "ENV" -> {
-                Map<String, String> all = environment();
-                all.putAll(Dockerfile.pairs(text));
-                List<String> lines = new ArrayList<>();
-                all.forEach((name, value) -> lines.add(name + "=" + value));
-                members.put("Env", lines);
+                Map<String, String> pairs = lexer.pairs(each);
+                environment.putAll(pairs);
+                environmentChanged = true;
+                yield pairs;
             }
-            case "LABEL" -> label(Dockerfile.pairs(text));
-            case "CMD" -> members.put("Cmd", words(each));
+            case "LABEL" -> {
+                Map<String, String> pairs = lexer.pairs(each);
+                label(pairs);
+                yield pairs;
+            }
+            case "CMD" -> {
+                ownCommand = true;
+                yield set("Cmd", words(each));
+            }
             case "ENTRYPOINT" -> {
-                members.put("Entrypoint", words(each));
-                members.put("Cmd", null); // the one before was for another program
-            }
-            case "WORKDIR" -> members.put("WorkingDir", inside(text));
-            case "USER" -> members.put("User", text);
-            case "STOPSIGNAL" -> members.put("StopSignal", text);
-            case "SHELL" -> members.put("Shell", each.array());
-            case "EXPOSE" -> expose(text);
-            case "VOLUME" -> {
-                List<String> array = each.array();
-                add("Volumes", array == null ? Dockerfile.words(text) : array);
-            }
-            case "HEALTHCHECK" -> members.put("Healthcheck", HealthInstruction.read(each));
-            case "ONBUILD" -> {
-                if (text.matches("(?i)(ONBUILD|FROM|MAINTAINER)\\s.*")) {
-                    throw Build.wrong("%s isn't allowed as an ONBUILD trigger".formatted(text));
+                if (!ownCommand) {
+                    members.put("Cmd", null); // it was meant for the base image's entry point
                 }
-                List<String> all = new ArrayList<>(fields().texts("OnBuild"));
-                all.add(each.text());
+                yield set("Entrypoint", words(each));
+            }
+            case "WORKDIR" -> set("WorkingDir", inside(lexer.word(each.text())));
+            case "USER" -> set("User", lexer.word(each.text()));
+            case "STOPSIGNAL" -> set("StopSignal", lexer.word(each.text()));
+            case "SHELL" -> {
+                List<String> array = each.array();
+                if (array == null || array.isEmpty()) {
+                    throw new DockerfileException(
+                            "SHELL requires the arguments to be in JSON form");
+                }
+                yield set("Shell", array);
+            }
+            case "EXPOSE" -> add("ExposedPorts", ExposedPorts.of(each, lexer));
+            case "VOLUME" -> {
+                List<String> paths = lexer.words(each);
+                if (paths.contains("")) {
+                    throw new DockerfileException("VOLUME specified can not be an empty string");
+                }
+                yield add("Volumes", paths);
+            }
+            case "HEALTHCHECK" -> set("Healthcheck", HealthInstruction.read(each, lexer));
+            case "ONBUILD" -> {
+                List<String> all = new ArrayList<>(new Fields(members).texts("OnBuild"));
+                all.add(each.textWithDocuments());
                 members.put("OnBuild", all);
+                yield all.getLast();
             }
             case "MAINTAINER" -> {
-                // It is said in a label now.
+                author = each.text();
+                yield author;
             }
             default ->
                     throw new DockerException(
                             DockerException.UNKNOWN_HERE,
-                            "'%s' is not known here; leave it out.".formatted(each.name()));
-        }
+                            "%s is not a valid change command.".formatted(each.name()));
+        };
     }
 
-    private void expose(String text) throws DockerException {
-        add(
-                "ExposedPorts",
-                Dockerfile.words(text).stream().map(ContainerRequest::withProtocol).toList());
+    private Object set(String member, Object value) {
+        members.put(member, value);
+        return value;
     }
 
-    private void add(String member, List<String> names) throws DockerException {
-        Map<String, @Nullable Object> all = new LinkedHashMap<>(fields().object(member).members());
+    private List<String> add(String member, List<String> names) throws DockerException {
+        Map<String, @Nullable Object> all = object(member);
         names.forEach(name -> all.put(name, Map.of()));
-        members.put(member, all);
+        return names;
+    }
+
+    private Map<String, @Nullable Object> object(String member) throws DockerException {
+        Map<String, @Nullable Object> own = objects.get(member);
+        if (own == null) {
+            own = new LinkedHashMap<>(new Fields(members).object(member).members());
+            objects.put(member, own);
+            members.put(member, own);
+        }
+        return own;
     }
 }

@@ -14,11 +14,4 @@ final class Wildcard {
         }
         return expression.toString();
     }
-
-    /** Where the first of these characters is; -1 if the pattern is a plain path. */
-    static int first(String pattern) {
-        int star = pattern.indexOf('*');
-        int mark = pattern.indexOf('?');
-        return star < 0 || mark < 0 ? Math.max(star, mark) : Math.min(star, mark);
-    }
 }

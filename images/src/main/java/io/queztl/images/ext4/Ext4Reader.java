@@ -182,6 +182,24 @@ public final class Ext4Reader implements DiskFiles {
         if (inode.directory() && !directories.add(inode.number()) || path.length() > MAX_PATH) {
             throw damaged(inode); // one within itself has no end
         }
+        pass(inode, path, visitor);
+        if (!inode.directory()) {
+            return;
+        }
+        for (Map.Entry<String, Long> each : names(inode).entrySet()) {
+            String below = path.isEmpty() ? each.getKey() : path + "/" + each.getKey();
+            visit(inode(each.getValue()), below, visitor, directories);
+        }
+    }
+
+    /** Passes on the entries of the directory with an inode number, but not what they hold. */
+    public void visitEntries(long directory, Visitor visitor) throws IOException {
+        for (Map.Entry<String, Long> each : names(inode(directory)).entrySet()) {
+            pass(inode(each.getValue()), each.getKey(), visitor);
+        }
+    }
+
+    private void pass(Ext4Inode inode, String path, Visitor visitor) throws IOException {
         FileNode file = inode.node(inode.link() ? target(inode) : "");
         file.attributes().putAll(attributes(inode));
         visitor.visit(
@@ -193,9 +211,9 @@ public final class Ext4Reader implements DiskFiles {
                         content(inode, out);
                     }
                 });
-        if (!inode.directory()) {
-            return;
-        }
+    }
+
+    private Map<String, Long> names(Ext4Inode inode) throws IOException {
         Map<String, Long> names = new TreeMap<>();
         entries(
                 inode,
@@ -205,10 +223,7 @@ public final class Ext4Reader implements DiskFiles {
                     }
                     return true;
                 });
-        for (Map.Entry<String, Long> each : names.entrySet()) {
-            String below = path.isEmpty() ? each.getKey() : path + "/" + each.getKey();
-            visit(inode(each.getValue()), below, visitor, directories);
-        }
+        return names;
     }
 
     /** A name for people: without what a terminal would act on. */

@@ -29,6 +29,11 @@ public record Account(int user, int group, List<Integer> groups, String home) {
     private static final int MAX_FILE_BYTES = 4 << 20;
     private static final int MAX_GROUPS = 64;
 
+    /**
+     * Stands for a {@code USER} that the image does not have: it can be stored, but not started.
+     */
+    private static final Account MISSING = new Account(-1, -1, List.of(), "/");
+
     /** Where the two files are. */
     public interface Source {
         /**
@@ -47,14 +52,23 @@ public record Account(int user, int group, List<Integer> groups, String home) {
     }
 
     /**
-     * Finds it.
+     * Finds the account of an image that is being stored.
      *
      * @param name the image's {@code User}: empty, or a name or number of a user, perhaps with a
      *     colon and one of a group
-     * @throws IOException if the image has no such user or group
+     * @return one that {@link #isMissing}, if the image has no such user or group
      */
-    static Account find(String name, FileTree tree) throws IOException {
-        return find(name, tree::contents);
+    static Account ofImage(String name, Source files) throws IOException {
+        try {
+            return find(name, files);
+        } catch (NoSuchUserException e) {
+            return MISSING;
+        }
+    }
+
+    /** Whether the image did not have its user, who must then be looked up at each start. */
+    public boolean isMissing() {
+        return user < 0;
     }
 
     /**

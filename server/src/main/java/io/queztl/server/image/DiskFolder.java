@@ -11,11 +11,11 @@ import java.io.Closeable;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.nio.charset.StandardCharsets;
-import java.util.ArrayList;
 import java.util.HashMap;
-import java.util.List;
+import java.util.HashSet;
 import java.util.Map;
-import java.util.function.Predicate;
+import java.util.Objects;
+import java.util.Set;
 import org.apache.commons.compress.archivers.tar.TarArchiveEntry;
 import org.apache.commons.compress.archivers.tar.TarArchiveOutputStream;
 import org.apache.commons.compress.archivers.tar.TarConstants;
@@ -23,6 +23,13 @@ import org.jspecify.annotations.Nullable;
 
 /** Files on the disk of an image, or of a VM that does not run, as tar archives. */
 public final class DiskFolder implements Closeable {
+    /** The inode number of the root folder. */
+    public static final long ROOT = 2;
+
+    /** The modification time that marks the folders which Queztl adds to an image for its guest. */
+    public static final long ADDED_SECONDS = 2;
+
+    private final Set<Long> listed = new HashSet<>();
     private final DiskImage image;
     private final Ext4Reader files;
 
@@ -69,25 +76,33 @@ public final class DiskFolder implements Closeable {
         return null;
     }
 
+    /** The bytes of a regular file of at most so many; null if there is none. */
+    byte @Nullable [] read(String path, int most) throws IOException {
+        return files.read(bytes(path), most);
+    }
+
+    /** The description of the root folder. */
+    public FileNode root() throws IOException {
+        return Objects.requireNonNull(find("/"));
+    }
+
     /**
-     * Paths of files below a folder.
+     * Passes on the entries of a folder, by name. Each folder can be listed once: a damaged disk
+     * could have one within itself.
      *
-     * @param wanted asked with what is behind the folder
+     * @param folder {@link #ROOT}, or an inode number that this method has passed on
      */
-    public List<String> find(String folder, Predicate<String> wanted) throws IOException {
-        List<String> found = new ArrayList<>();
-        boolean _ =
-                files.visit(
-                        bytes(folder),
-                        (below, file, inode, content) -> {
-                            byte[] name = below.getBytes(StandardCharsets.ISO_8859_1);
-                            String text = new String(name, StandardCharsets.UTF_8);
-                            if (wanted.test(text)) {
-                                found.add(folder.replaceFirst("/*$", "/") + text);
-                            }
-                        });
-        found.sort(null);
-        return found;
+    public void list(long folder, Ext4Reader.Visitor visitor) throws IOException {
+        if (!listed.add(folder)) {
+            throw new IOException("its file system is damaged: a folder has two names");
+        }
+        files.visitEntries(
+                folder,
+                (name, file, inode, content) -> {
+                    if (folder != ROOT || !name.equals("lost+found")) {
+                        visitor.visit(name, file, inode, content);
+                    }
+                });
     }
 
     /** Takes a file: its path, empty for the root, with one character for each byte. */

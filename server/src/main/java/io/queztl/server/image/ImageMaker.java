@@ -27,6 +27,9 @@ final class ImageMaker {
     private static final List<String> FOLDERS =
             List.of("dev", "proc", "sys", "etc", "run", "root", "var");
 
+    /** No guest starts without these, so they replace files of the same names. */
+    private static final List<String> MOUNT_POINTS = List.of("dev", "proc", "sys");
+
     private final Registry registry;
     private final LayerDownloads downloads;
     private final Path folder;
@@ -187,7 +190,7 @@ final class ImageMaker {
             Consumer<String> progress)
             throws IOException {
         addFolders(tree, config.volumes());
-        Account account = Account.find(config.user(), tree);
+        Account account = Account.ofImage(config.user(), tree::contents);
         long bytes = tree.spool().length();
         progress.accept("writing its file system, " + mebibytes(bytes));
         writeDisk(tree, config.volumes(), work.resolve("disk.raw"));
@@ -198,7 +201,11 @@ final class ImageMaker {
     /** Adds what every guest needs, and the image wants. */
     private static void addFolders(FileTree tree, List<String> volumes) throws IOException {
         for (String name : FOLDERS) {
-            tree.directory(name, name.equals("root") ? 0700 : 0755);
+            if (tree.find(name, false) == null) {
+                tree.add(name, addedFolder(name.equals("root") ? 0700 : 0755));
+            } else if (MOUNT_POINTS.contains(name)) {
+                tree.directory(name, 0755);
+            }
         }
         for (String volume : volumes) {
             try {
@@ -209,8 +216,13 @@ final class ImageMaker {
             }
         }
         if (tree.find("tmp", false) == null) {
-            tree.add("tmp", new FileNode(FileNode.Kind.DIRECTORY, 01777));
+            tree.add("tmp", addedFolder(01777));
         }
+    }
+
+    private static FileNode addedFolder(int permissions) {
+        return new FileNode(FileNode.Kind.DIRECTORY, permissions)
+                .changed(DiskFolder.ADDED_SECONDS, 0);
     }
 
     /**

@@ -375,9 +375,10 @@ public final class ImageStore {
     }
 
     private static void write(DiskConfig disk, byte[] document, Path work) throws IOException {
-        Account account = Account.find(ImageConfig.parse(document).user(), disk);
+        Account account;
         long bytes;
         try (DiskFolder files = DiskFolder.open(disk)) {
+            account = Account.ofImage(ImageConfig.parse(document).user(), files::read);
             bytes = files.size("/");
         }
         Path raw = work.resolve("disk.raw");

@@ -95,6 +95,9 @@ final class ImageGuest {
             requireInit(disk);
         }
         String user = image.changes().user();
+        if (user == null && pulled.account().isMissing()) {
+            user = pulled.config().user();
+        }
         Account account = user == null ? pulled.account() : Account.find(user, disk);
         Path initrd = files.folder().resolve("initrd");
         List<List<String>> modules = new ArrayList<>(devices.modules());

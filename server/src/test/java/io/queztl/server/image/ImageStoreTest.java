@@ -174,8 +174,6 @@ class ImageStoreTest {
         assertRefused("its layer 1 is bad: the path ../../x leads out of it");
         images.publish("", "application/x-secret", tar("x", "y"));
         assertRefused("is of the kind 'application/x-secret', which is not supported");
-        images.publish("nobody", GZIP, tar("x", "y"));
-        assertRefused("is to run as 'nobody'");
         byte[] half = Arrays.copyOf(gzip(tar("x", "y".repeat(5000))), 40);
         images.manifest(
                 """

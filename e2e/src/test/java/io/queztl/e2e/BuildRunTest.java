@@ -1,0 +1,69 @@
+package io.queztl.e2e;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import org.junit.jupiter.api.Test;
+
+/** The parts of a build that buildah cannot check: options, here-documents and missing users. */
+class BuildRunTest extends DockerFixture {
+    private Queztl.Result build(String text, String... options) throws Exception {
+        Path context = Files.createDirectories(folder.resolve("context"));
+        Files.writeString(context.resolve("Dockerfile"), "FROM " + image + "\n" + text);
+        List<String> words = new ArrayList<>(List.of("build", "--no-cache"));
+        words.addAll(List.of(options));
+        words.add(context.toString());
+        return docker("", words.toArray(String[]::new));
+    }
+
+    @Test
+    void optionsAndHereDocuments_reachTheStep() throws Exception {
+        Queztl.Result result =
+                build(
+                        """
+                        ARG A=argument
+                        COPY <<TEXT /note
+                        "$A" \\$A
+                        TEXT
+                        RUN <<'SCRIPT'
+                        #!/bin/sh
+                        cat /note
+                        echo "cards:" $(ls /sys/class/net)
+                        grep x.test /etc/hosts
+                        grep -o 'size=204800k' /proc/mounts
+                        echo complaint >&2
+                        SCRIPT
+                        """,
+                        "-t",
+                        "options:1",
+                        "--network",
+                        "none",
+                        "--add-host",
+                        "x.test:127.0.0.9",
+                        "--shm-size",
+                        "200m",
+                        "--cache-from",
+                        "other",
+                        "--build-arg",
+                        "UNUSED=1");
+        assertThat(result.status()).as(result.toString()).isZero();
+        done("rmi", "options:1");
+        assertThat(result.out())
+                .contains("\"argument\" $A\n", "cards: lo\n", "127.0.0.9", "size=204800k\n")
+                .contains("\033[91mcomplaint")
+                .contains("[Warning] --cache-from has no effect", "build-args [UNUSED]");
+    }
+
+    @Test
+    void missingUser_failsTheStartButNotTheBuild() throws Exception {
+        Queztl.Result result = build("COPY Dockerfile /\nUSER later\n", "-t", "later:1");
+        assertThat(result.status()).as(result.toString()).isZero();
+        Queztl.Result run = docker("", "run", "--rm", "later:1", "id");
+        done("rmi", "-f", "later:1");
+        assertThat(run.status()).isNotZero();
+        assertThat(run.err()).contains("no user or group 'later'");
+    }
+}
