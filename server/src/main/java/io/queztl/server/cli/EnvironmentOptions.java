@@ -4,7 +4,7 @@ import static io.queztl.server.CommandException.usage;
 
 import io.queztl.server.CommandException;
 import io.queztl.server.ExitStatus;
-import io.queztl.server.guest.ByteText;
+import io.queztl.server.guest.UserText;
 import io.queztl.vmm.config.FileFailure;
 import java.io.IOException;
 import java.io.InputStream;
@@ -92,14 +92,16 @@ final class EnvironmentOptions {
     private static List<String> lines(String file) {
         try (InputStream in = Files.newInputStream(Path.of(file))) {
             byte[] bytes = in.readNBytes(MAX_FILE_BYTES + 1);
-            String text = ByteText.of(bytes);
+            String text = bytes.length > MAX_FILE_BYTES ? "" : UserText.decodeKeepingBytes(bytes);
             if (bytes.length > MAX_FILE_BYTES || text.indexOf('\0') >= 0) {
                 throw usage(
                         "--env-file: %s is no file of variables: it has a NUL character or more"
                                         .formatted(file)
                                 + " than 1 MiB.");
             }
-            return text.replaceFirst("^\ufeff", "").lines().toList();
+            return text.lines().toList();
+        } catch (UserText.EncodingException e) {
+            throw usage("--env-file: %s is %s.".formatted(file, e.getMessage()));
         } catch (InvalidPathException e) {
             throw usage("--env-file: '%s' is no path.".formatted(file));
         } catch (IOException e) {

@@ -14,7 +14,9 @@ import tools.jackson.core.JsonToken;
 import tools.jackson.core.ObjectReadContext;
 import tools.jackson.core.ObjectWriteContext;
 import tools.jackson.core.PrettyPrinter;
-import tools.jackson.core.StreamReadConstraints;
+import tools.jackson.core.TokenStreamLocation;
+import tools.jackson.core.exc.StreamConstraintsException;
+import tools.jackson.core.exc.UnexpectedEndOfInputException;
 import tools.jackson.core.json.JsonFactory;
 import tools.jackson.core.util.DefaultPrettyPrinter;
 
@@ -26,13 +28,13 @@ import tools.jackson.core.util.DefaultPrettyPrinter;
  * which a restored VM loads, and keeps.
  */
 public final class Json {
-    private static final int MAX_DEPTH = 32;
+    /** How deep arrays and objects may be nested. */
+    public static final int MAX_DEPTH = 32;
 
-    private static final JsonFactory FACTORY =
-            JsonFactory.builder()
-                    .streamReadConstraints(
-                            StreamReadConstraints.builder().maxNestingDepth(MAX_DEPTH).build())
-                    .build();
+    /** How many characters on each side of a syntax error its message quotes. */
+    private static final int QUOTED = 12;
+
+    private static final JsonFactory FACTORY = new JsonFactory();
 
     private Json() {}
 
@@ -51,51 +53,99 @@ public final class Json {
      * @throws SyntaxException if the text is anything else, or nested deeper than 32
      */
     public static @Nullable Object parse(String text) throws SyntaxException {
+        return parse(text, Integer.MAX_VALUE);
+    }
+
+    /**
+     * Reads one value in bounded memory: a parsed {@code {}} is twenty times as large as its text.
+     *
+     * @param maxValues how many values it may hold, at all depths and including itself
+     */
+    public static @Nullable Object parse(String text, int maxValues) throws SyntaxException {
         try (JsonParser in = FACTORY.createParser(ObjectReadContext.empty(), text)) {
             JsonToken first = in.nextToken();
             if (first == null) {
-                throw new SyntaxException("there is nothing", null);
+                throw new SyntaxException("it is empty", null);
             }
-            Object value = value(in, first);
+            Object value = new TreeReader(in, maxValues).value(first, 1);
             if (in.nextToken() != null) {
-                throw new SyntaxException("there is something behind its end", null);
+                throw new SyntaxException(
+                        "more text follows its end" + place(text, in.currentTokenLocation()), null);
             }
             return value;
+        } catch (UnexpectedEndOfInputException e) {
+            throw new SyntaxException("it ends too early", e);
+        } catch (StreamConstraintsException e) {
+            throw new SyntaxException("a name, number or string in it is too long", e);
         } catch (JacksonException e) {
-            throw new SyntaxException(e.getOriginalMessage(), e);
+            // Jackson's own messages advise programmers which of its features to enable.
+            throw new SyntaxException("syntax error" + place(text, e.getLocation()), e);
         }
     }
 
-    private static @Nullable Object value(JsonParser in, JsonToken token) {
-        return switch (token) {
-            case START_OBJECT -> {
-                Map<String, @Nullable Object> members = new LinkedHashMap<>();
-                while (in.nextToken() != JsonToken.END_OBJECT) {
-                    String name = in.currentName();
-                    members.put(name, value(in, in.nextToken()));
-                }
-                yield members;
+    private static String place(String text, @Nullable TokenStreamLocation location) {
+        if (location == null || location.getCharOffset() < 0) {
+            return "";
+        }
+        int at = (int) Math.min(location.getCharOffset(), text.length());
+        String near =
+                text.substring(Math.max(0, at - QUOTED), Math.min(text.length(), at + QUOTED));
+        return " at line %d, column %d, near '%s'"
+                .formatted(
+                        location.getLineNr(),
+                        location.getColumnNr(),
+                        near.replaceAll("[\\p{C}\\s]+", " ").strip());
+    }
+
+    /** Builds values from tokens, and counts them. */
+    private static final class TreeReader {
+        private final JsonParser in;
+        private final int maxValues;
+        private int values;
+
+        TreeReader(JsonParser in, int maxValues) {
+            this.in = in;
+            this.maxValues = maxValues;
+        }
+
+        @Nullable Object value(JsonToken token, int depth) throws SyntaxException {
+            if (values++ == maxValues) {
+                throw new SyntaxException("it has more than %d values".formatted(maxValues), null);
             }
-            case START_ARRAY -> {
-                List<@Nullable Object> elements = new ArrayList<>();
-                for (JsonToken next = in.nextToken();
-                        next != JsonToken.END_ARRAY;
-                        next = in.nextToken()) {
-                    elements.add(value(in, next));
-                }
-                yield elements;
+            if (token.isStructStart() && depth > MAX_DEPTH) {
+                throw new SyntaxException(
+                        "it is nested deeper than %d levels".formatted(MAX_DEPTH), null);
             }
-            case VALUE_STRING -> in.getString();
-            case VALUE_NUMBER_INT ->
-                    in.getNumberType() == JsonParser.NumberType.BIG_INTEGER
-                            ? in.getBigIntegerValue()
-                            : (Object) in.getLongValue();
-            case VALUE_NUMBER_FLOAT -> in.getDoubleValue();
-            case VALUE_TRUE -> true;
-            case VALUE_FALSE -> false;
-            case VALUE_NULL -> null;
-            default -> throw new IllegalStateException("no value begins with " + token);
-        };
+            return switch (token) {
+                case START_OBJECT -> {
+                    Map<String, @Nullable Object> members = new LinkedHashMap<>();
+                    while (in.nextToken() != JsonToken.END_OBJECT) {
+                        String name = in.currentName();
+                        members.put(name, value(in.nextToken(), depth + 1));
+                    }
+                    yield members;
+                }
+                case START_ARRAY -> {
+                    List<@Nullable Object> elements = new ArrayList<>();
+                    for (JsonToken next = in.nextToken();
+                            next != JsonToken.END_ARRAY;
+                            next = in.nextToken()) {
+                        elements.add(value(next, depth + 1));
+                    }
+                    yield elements;
+                }
+                case VALUE_STRING -> in.getString();
+                case VALUE_NUMBER_INT ->
+                        in.getNumberType() == JsonParser.NumberType.BIG_INTEGER
+                                ? in.getBigIntegerValue()
+                                : (Object) in.getLongValue();
+                case VALUE_NUMBER_FLOAT -> in.getDoubleValue();
+                case VALUE_TRUE -> true;
+                case VALUE_FALSE -> false;
+                case VALUE_NULL -> null;
+                default -> throw new IllegalStateException("no value begins with " + token);
+            };
+        }
     }
 
     /** The text of a value, on one line. */

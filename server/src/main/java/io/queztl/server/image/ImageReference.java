@@ -24,7 +24,9 @@ public record ImageReference(
             Pattern.compile(
                     "([A-Za-z0-9]([A-Za-z0-9.-]*[A-Za-z0-9])?|\\[[0-9A-Fa-f:]+])(:[0-9]{1,5})?");
     private static final String DEFAULT_REGISTRY = "docker.io";
-    private static final int MAX_REPOSITORY = 255;
+
+    /** The most characters of a repository's path, and of a registry's name. */
+    public static final int MAX_NAME = 255;
 
     /**
      * Reads a name.
@@ -54,9 +56,15 @@ public record ImageReference(
         if (registry.equals(DEFAULT_REGISTRY) && rest.indexOf('/') < 0) {
             rest = "library/" + rest;
         }
+        // Before the patterns: they need stack in proportion to the length of the text.
+        if (registry.length() > MAX_NAME || rest.length() > MAX_NAME) {
+            throw new CommandException(
+                    ExitStatus.USAGE,
+                    "'%.40s...' is no name of an image: it has more than %d characters."
+                            .formatted(text, MAX_NAME));
+        }
         if (!REGISTRY.matcher(registry).matches()
                 || !REPOSITORY.matcher(rest).matches()
-                || rest.length() > MAX_REPOSITORY
                 || tag != null && !TAG.matcher(tag).matches()
                 || digest != null && !Digest.isOne(digest)) {
             throw new CommandException(

@@ -6,6 +6,7 @@ import io.queztl.server.CommandException;
 import io.queztl.server.ExitStatus;
 import io.queztl.server.control.Json;
 import io.queztl.server.control.RecordJson;
+import io.queztl.server.guest.UserText;
 import io.queztl.vmm.config.FileFailure;
 import io.queztl.vmm.config.Limits;
 import io.queztl.vmm.config.VmConfig;
@@ -14,9 +15,6 @@ import java.io.IOException;
 import java.io.InputStream;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
-import java.nio.ByteBuffer;
-import java.nio.charset.CharacterCodingException;
-import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.LinkedHashMap;
@@ -115,11 +113,9 @@ public final class VmSpecJson {
                         ExitStatus.USAGE,
                         "%s has more than 16 MiB, and describes no VM.".formatted(file));
             }
-            return read(
-                    StandardCharsets.UTF_8.newDecoder().decode(ByteBuffer.wrap(bytes)).toString(),
-                    file.toString());
-        } catch (CharacterCodingException e) {
-            throw wrong(file.toString(), "it is not in UTF-8");
+            return read(UserText.decode(bytes), file.toString());
+        } catch (UserText.EncodingException e) {
+            throw wrong(file.toString(), "it is " + e.getMessage());
         } catch (IOException e) {
             throw new CommandException(
                     ExitStatus.USAGE,

@@ -330,7 +330,7 @@ class VmSpecJsonTest {
         Files.write(file, new byte[] {'"', (byte) 0xff, '"'});
         assertThatExceptionOfType(CommandException.class)
                 .isThrownBy(() -> VmSpecJson.read(file))
-                .withMessage("%s describes no VM: it is not in UTF-8.", file);
+                .withMessageStartingWith("%s describes no VM: it is not valid UTF-8 at byte", file);
         Files.writeString(file, VmSpecJson.write(spec(new Guest.Stock(null, PLAIN), List.of())));
         assertThat(VmSpecJson.read(file).name()).isEqualTo("web");
     }

@@ -18,6 +18,9 @@ class MemorySizeTest {
         "1GiB, 1073741824",
         "1T, 1099511627776",
         "0, 0",
+        "1.5G, 1610612736",
+        "0.1g, 108003328",
+        "0.5M, 524288",
     })
     void parse_size_isBytes(String text, long bytes) {
         assertThat(MemorySize.parse(text)).isEqualTo(bytes);
@@ -29,7 +32,7 @@ class MemorySizeTest {
     }
 
     @ParameterizedTest
-    @ValueSource(strings = {"", "M", "-1M", "1.5G", "0x10", "1P", "99999999999999999999"})
+    @ValueSource(strings = {"", "M", "-1M", "1.G", "1,5G", "0x10", "1P", "99999999999999999999"})
     void parse_noSize_isConfigurationError(String text) {
         assertThatThrownBy(() -> MemorySize.parse(text))
                 .isInstanceOfSatisfying(
