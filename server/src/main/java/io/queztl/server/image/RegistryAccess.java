@@ -7,11 +7,15 @@ import java.net.URLEncoder;
 import java.net.http.HttpRequest;
 import java.net.http.HttpResponse;
 import java.nio.charset.StandardCharsets;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
+import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /** Who asks a registry for a repository, as the registry wants to hear it. */
@@ -34,6 +38,8 @@ final class RegistryAccess {
     private final RegistryClient client;
     private final Map<String, String> environment;
     private volatile @Nullable String authorization;
+    private volatile List<String> challenges = List.of();
+    private volatile @Nullable String source;
     private @Nullable RegistryLogin login;
 
     /**
@@ -64,7 +70,23 @@ final class RegistryAccess {
 
     /** Has the header be what an answer with status 401 asks for. */
     void authorize(HttpResponse<?> answer) throws IOException {
-        authorization = authorize(answer.headers().allValues("WWW-Authenticate"));
+        challenges = answer.headers().allValues("WWW-Authenticate");
+        authorization = authorize();
+    }
+
+    /**
+     * Has the token cover reading another repository too, as a mount needs it. A registry does not
+     * ask for that scope: it just does not mount.
+     *
+     * @param repository null for none
+     */
+    void alsoPull(@Nullable String repository) throws IOException {
+        if (!Objects.equals(source, repository)) {
+            source = repository;
+            if (!challenges.isEmpty()) {
+                authorization = authorize();
+            }
+        }
     }
 
     private synchronized RegistryLogin login() {
@@ -75,7 +97,7 @@ final class RegistryAccess {
     }
 
     /** What a challenge asks for (RFC 9110, 11.6.1; the distribution project's token pages). */
-    private String authorize(List<String> challenges) throws IOException {
+    private String authorize() throws IOException {
         RegistryLogin who = login();
         if (!who.bearer().isEmpty()) {
             return "Bearer " + who.bearer();
@@ -115,7 +137,15 @@ final class RegistryAccess {
                     "the registry wants a login; 'docker login %s' leaves one that is read%s"
                             .formatted(image.registry(), trouble(who)));
         }
-        return token(realm, "service=" + encoded(service) + "&scope=" + encoded(scope), who);
+        Set<String> scopes = new LinkedHashSet<>(List.of(scope.split(" ")));
+        if (source != null) {
+            scopes.add("repository:" + source + ":pull");
+        }
+        // A GET repeats the parameter; OAuth's form has one list with spaces.
+        String separator = who.identityToken().isEmpty() ? "&scope=" : "+";
+        String all =
+                scopes.stream().map(RegistryAccess::encoded).collect(Collectors.joining(separator));
+        return token(realm, "service=" + encoded(service) + "&scope=" + all, who);
     }
 
     private static String trouble(RegistryLogin who) {

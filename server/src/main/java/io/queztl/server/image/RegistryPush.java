@@ -29,9 +29,9 @@ import org.jspecify.annotations.Nullable;
 final class RegistryPush implements AutoCloseable {
     private static final String BYTES = "application/octet-stream";
     private static final int CREATED = 201;
-    private static final int ACCEPTED = 202;
     private static final int NO_CONTENT = 204;
     private static final int TOO_LARGE = 413;
+    private static final int BAD_RANGE = 416;
 
     /** What servers take that refuse larger requests; the least that is tried. */
     private static final long PART = 16L << 20;
@@ -47,6 +47,9 @@ final class RegistryPush implements AutoCloseable {
 
     /** The most that is sent at once. */
     private long part = Long.MAX_VALUE;
+
+    /** False once the registry has refused or dropped a part: blobs then go in one piece. */
+    private boolean takesParts = true;
 
     /**
      * @param environment such as {@code System.getenv()}: proxies, and where the user's logins are
@@ -115,7 +118,16 @@ final class RegistryPush implements AutoCloseable {
 
     /** Has the registry take a blob from another repository of its own, if it can. */
     boolean mount(String digest, String from) throws IOException {
-        return begin("?mount=%s&from=%s".formatted(encoded(digest), encoded(from))) == null;
+        try {
+            access.alsoPull(from);
+            return begin("?mount=%s&from=%s".formatted(encoded(digest), encoded(from))) == null;
+        } catch (PassingException e) {
+            throw e;
+        } catch (IOException e) {
+            // This user may not read the source. If they may not write either, the upload says so.
+            access.alsoPull(null);
+            return false;
+        }
     }
 
     /** Begins an upload: where to; null if there is nothing to send any more. */
@@ -131,13 +143,13 @@ final class RegistryPush implements AutoCloseable {
                 RegistryClient.close(answer);
                 return null;
             }
-            return next(uri, answer, ACCEPTED);
+            return next(uri, answer);
         });
     }
 
-    /** Where an upload goes on. */
-    private URI next(URI from, HttpResponse<InputStream> answer, int status) throws IOException {
-        if (answer.statusCode() != status) {
+    /** Where an upload continues. Registries differ in their 2xx status: ECR has 201, Pulp 204. */
+    private URI next(URI from, HttpResponse<InputStream> answer) throws IOException {
+        if (answer.statusCode() / 100 != 2) {
             throw refusal(answer);
         }
         RegistryClient.close(answer);
@@ -163,7 +175,7 @@ final class RegistryPush implements AutoCloseable {
                     URI place = upload.place;
                     long before = upload.done;
                     if (place != null) {
-                        place = resumed(upload, place);
+                        place = takesParts ? resumed(upload, place) : null;
                     }
                     if (upload.done > before) {
                         moved.run();
@@ -190,14 +202,14 @@ final class RegistryPush implements AutoCloseable {
         }
         long end = Long.parseLong(range.group(1));
         upload.done = end == 0 ? 0 : end + 1; // "0-0" is also said of nothing
-        return next(place, answer, NO_CONTENT);
+        return next(place, answer);
     }
 
-    private URI sendPart(Upload upload, URI place, Path file, long size, LongConsumer sent)
-            throws IOException {
+    private @Nullable URI sendPart(
+            Upload upload, URI place, Path file, long size, LongConsumer sent) throws IOException {
         upload.place = place;
         long from = upload.done;
-        long length = Math.min(part, size - from);
+        long length = takesParts ? Math.min(part, size - from) : size;
         AtomicLong gone = new AtomicLong();
         HttpResponse<InputStream> answer;
         try {
@@ -233,15 +245,30 @@ final class RegistryPush implements AutoCloseable {
             }
             throw e;
         }
-        if (answer.statusCode() == TOO_LARGE && length > LEAST_PART) {
+        if (answer.statusCode() == TOO_LARGE && length > LEAST_PART && takesParts) {
             RegistryClient.close(answer);
             part = Math.max(LEAST_PART, Math.min(PART, length / 4));
             return place;
         }
-        URI next = next(place, answer, ACCEPTED);
+        if (length < size && isDropped(answer, from + length)) {
+            RegistryClient.close(answer);
+            takesParts = false;
+            upload.done = 0;
+            return begin("");
+        }
+        URI next = next(place, answer);
         upload.done = from + length;
         upload.place = next;
         return next;
+    }
+
+    /** Whether a part that ends at {@code end} was refused as a part, or accepted and not kept. */
+    private static boolean isDropped(HttpResponse<?> answer, long end) {
+        Matcher range = RANGE.matcher(answer.headers().firstValue("Range").orElse(""));
+        return answer.statusCode() == BAD_RANGE
+                || answer.statusCode() / 100 == 2
+                        && range.matches()
+                        && Long.parseLong(range.group(1)) + 1 < end;
     }
 
     private static InputStream open(Path file, long from, long length, LongConsumer read) {

@@ -158,6 +158,38 @@ class ImagePushTest {
         assertThat(sent).isBetween(1L << 20, 4L << 20);
     }
 
+    @ParameterizedTest
+    @CsvSource({"201 Created", "204 No Content"})
+    void partWithAnother2xx_isTaken(String status) throws Exception {
+        registry.taken = status;
+        assertPulled("app", push("app"));
+    }
+
+    @ParameterizedTest
+    @CsvSource({"416 Range", "202 Accepted"})
+    void brokenConnectionToRegistryWithoutParts_beginsAgain(String status) throws Exception {
+        registry.cutAfter = 1 << 20;
+        registry.laterParts = status;
+        assertPulled("app", push("app"));
+    }
+
+    @Test
+    void mount_asksForBothScopes() throws Exception {
+        registry.tokens = true;
+        push("app");
+        assertPulled("copy", push("copy"));
+        assertThat(told).contains("Mounted from app");
+    }
+
+    @ParameterizedTest
+    @CsvSource({"401 Who", "403 Denied"})
+    void refusedMount_isUploaded(String status) throws Exception {
+        push("app");
+        registry.mounts = status;
+        assertPulled("copy", push("copy"));
+        assertThat(told).doesNotContain("Mounted from app");
+    }
+
     @Test
     void olderRegistry_getsItsOwnTypes() throws Exception {
         registry.old = true;

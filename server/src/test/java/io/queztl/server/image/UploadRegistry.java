@@ -43,6 +43,18 @@ final class UploadRegistry implements AutoCloseable {
     /** Whether manifests of OCI's types are unknown. */
     volatile boolean old;
 
+    /** The status for a part that was taken. */
+    volatile String taken = "202 Accepted";
+
+    /** The status for a part that continues an upload, and is dropped; empty to keep it. */
+    volatile String laterParts = "";
+
+    /** The status for a mount; empty for what is right. */
+    volatile String mounts = "";
+
+    /** Whether tokens are needed; each is the query that it was asked for with. */
+    volatile boolean tokens;
+
     private final Map<String, ByteArrayOutputStream> uploads = new ConcurrentHashMap<>();
     private final ServerSocket socket;
 
@@ -98,7 +110,29 @@ final class UploadRegistry implements AutoCloseable {
         int length = Integer.parseInt(headers.getOrDefault("content-length", "0"));
         requests.add(first[0] + " " + first[1] + " " + length);
         Matcher path = PATH.matcher(first[1]);
-        if (!path.matches()) {
+        String token =
+                URLDecoder.decode(
+                        headers.getOrDefault("authorization", ""), StandardCharsets.UTF_8);
+        if (first[1].startsWith("/token?")) {
+            send(
+                    out,
+                    "200 OK",
+                    "",
+                    "{\"token\":\"%s\"}".formatted(first[1]).getBytes(StandardCharsets.UTF_8));
+        } else if (tokens && token.isEmpty()) {
+            send(
+                    out,
+                    "401 Who",
+                    "WWW-Authenticate: Bearer realm=\"http://%s/token\"\r\n".formatted(host()),
+                    new byte[0]);
+        } else if (first[1].contains("mount=") && !mounts.isEmpty()) {
+            send(out, mounts, "", new byte[0]);
+        } else if (tokens
+                && first[1].contains("from=")
+                && !token.contains(
+                        "scope=repository:" + first[1].replaceFirst(".*from=", "") + ":pull")) {
+            send(out, "403 Denied", "", new byte[0]);
+        } else if (!path.matches()) {
             send(out, "404 Not Found", "", new byte[0]);
         } else if (!refusal.isEmpty() && !first[0].matches("GET|HEAD")) {
             send(out, refusal, "", new byte[0]);
@@ -161,12 +195,15 @@ final class UploadRegistry implements AutoCloseable {
         ByteArrayOutputStream upload = uploads.get(id);
         if (upload == null) {
             send(out, "404 Not Found", "", new byte[0]);
+        } else if (method.equals("PATCH") && upload.size() > 0 && !laterParts.isEmpty()) {
+            in.skipNBytes(length);
+            goOn(repository, id, laterParts, out);
         } else if (method.equals("PATCH")) {
             int cut = cutAfter;
             cutAfter = -1;
             upload.write(in.readNBytes(cut < 0 ? length : cut));
             if (cut < 0) {
-                goOn(repository, id, "202 Accepted", out);
+                goOn(repository, id, taken, out);
             }
         } else if (method.equals("GET")) {
             goOn(repository, id, "204 No Content", out);
