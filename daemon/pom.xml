@@ -10,8 +10,18 @@
     <dependency><groupId>org.eclipse.jetty</groupId><artifactId>jetty-server</artifactId></dependency>
     <dependency><groupId>org.eclipse.jetty</groupId><artifactId>jetty-unixdomain-server</artifactId></dependency>
     <dependency><groupId>org.eclipse.jetty.websocket</groupId><artifactId>jetty-websocket-jetty-server</artifactId></dependency>
+    <dependency>
+      <groupId>org.apache.sshd</groupId><artifactId>sshd-osgi</artifactId><version>2.20.1</version>
+      <!-- It needs SLF4J only, which comes with Jetty. -->
+      <exclusions><exclusion><groupId>*</groupId><artifactId>*</artifactId></exclusion></exclusions>
+    </dependency>
     <dependency><groupId>org.slf4j</groupId><artifactId>slf4j-jdk14</artifactId><scope>runtime</scope></dependency>
     <dependency><groupId>io.queztl</groupId><artifactId>queztl-testkit</artifactId><scope>test</scope></dependency>
+    <dependency>
+      <!-- For the SSH client in it. -->
+      <groupId>org.testcontainers</groupId><artifactId>testcontainers</artifactId><version>2.0.5</version><scope>test</scope>
+      <exclusions><exclusion><groupId>*</groupId><artifactId>*</artifactId></exclusion></exclusions>
+    </dependency>
   </dependencies>
   <build>
     <plugins>
@@ -30,7 +40,7 @@
             <configuration>
               <outputDirectory>${project.basedir}/../target/dist/daemon</outputDirectory>
               <includeScope>runtime</includeScope>
-              <includeGroupIds>io.prometheus,org.eclipse.jetty,org.eclipse.jetty.websocket,org.slf4j</includeGroupIds>
+              <includeGroupIds>io.prometheus,org.apache.sshd,org.eclipse.jetty,org.eclipse.jetty.websocket,org.slf4j</includeGroupIds>
             </configuration>
           </execution>
         </executions>

@@ -9,7 +9,7 @@ scripts/is-built.sh || scripts/build.sh
 
 # What the jars name of Java; more than 'jdeps' finds: the daemon's logging, and time zones' names.
 modules=java.base,java.desktop,java.logging,java.management,java.naming,java.net.http,java.security.sasl
-modules=$modules,jdk.crypto.ec,jdk.jfr,jdk.management,jdk.unsupported,jdk.zipfs
+modules=$modules,java.rmi,java.security.jgss,jdk.crypto.ec,jdk.jfr,jdk.management,jdk.unsupported,jdk.zipfs
 
 version=$(sed -n 's/^  <version>\(.*\)<\/version>.*/\1/p' pom.xml)
 machine=$(uname -m)
@@ -51,6 +51,8 @@ Description=Queztl's API, web console and restarts
 [Service]
 ExecStart=/usr/bin/queztl daemon
 KillMode=process
+OOMPolicy=continue
+SuccessExitStatus=143
 Restart=on-failure
 
 [Install]

@@ -8,9 +8,6 @@ import io.queztl.server.vm.HostGateway;
 import io.queztl.server.vm.Operation;
 import io.queztl.server.vm.Operations;
 import java.io.IOException;
-import java.net.InetAddress;
-import java.net.ServerSocket;
-import java.net.Socket;
 import java.util.Map;
 import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
@@ -23,15 +20,11 @@ import org.jspecify.annotations.Nullable;
 final class PortForwarder implements StandIn {
     private static final String PASSWORD = "PASSWORD=";
 
-    /** Tests that have not come by then will not come any more. */
-    private static final int PATIENCE_MILLIS = 600_000;
-
     private final String password;
     private final String session;
     private final Containers containers;
     // guarded by this
-    private @Nullable ServerSocket listener;
-    private @Nullable SshForwarder client;
+    private @Nullable SshForwarder server;
     private Map<String, Integer> ports = Map.of();
 
     /**
@@ -56,54 +49,13 @@ final class PortForwarder implements StandIn {
 
     @Override
     public synchronized int port() {
-        return listener == null || listener.isClosed() ? 0 : listener.getLocalPort();
+        return server == null ? 0 : server.port();
     }
 
     @Override
     public synchronized void start() throws IOException {
-        if (listener == null) {
-            ServerSocket open = new ServerSocket(0, 50, InetAddress.getLoopbackAddress());
-            open.setSoTimeout(PATIENCE_MILLIS);
-            listener = open;
-            Thread _ = Thread.ofVirtual().name("queztl-forwarder").start(() -> accept(open));
-        }
-    }
-
-    private void accept(ServerSocket open) {
-        try {
-            for (; ; ) {
-                Socket socket = open.accept();
-                Thread _ = Thread.ofVirtual().name("queztl-ssh").start(() -> serve(socket));
-            }
-        } catch (IOException e) {
-            // It is closed, or nobody comes any more.
-            boolean used;
-            synchronized (this) {
-                used = client != null;
-            }
-            if (!used) {
-                close();
-            }
-        }
-    }
-
-    /** Who knows the password is the tests' process: when it leaves, they are over. */
-    private void serve(Socket socket) {
-        try (socket) {
-            SshForwarder forwarder = new SshForwarder(socket, password, this::expose);
-            synchronized (this) {
-                if (client != null || port() == 0) {
-                    return;
-                }
-                client = forwarder;
-            }
-            try {
-                forwarder.serve();
-            } finally {
-                close();
-            }
-        } catch (IOException e) {
-            DebugLog.ended(PortForwarder.class, "a client of SSH", e);
+        if (server == null) {
+            server = SshForwarder.start(password, this::expose);
         }
     }
 
@@ -145,14 +97,7 @@ final class PortForwarder implements StandIn {
     public void close() {
         SshForwarder served;
         synchronized (this) {
-            served = client;
-            try {
-                if (listener != null) {
-                    listener.close();
-                }
-            } catch (IOException e) {
-                // Nobody can connect any more.
-            }
+            served = server;
         }
         if (served != null) {
             served.close();

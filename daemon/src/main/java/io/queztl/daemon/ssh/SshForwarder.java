@@ -4,195 +4,171 @@ import io.queztl.server.DebugLog;
 import java.io.Closeable;
 import java.io.IOException;
 import java.net.InetAddress;
-import java.net.ServerSocket;
-import java.net.Socket;
 import java.nio.charset.StandardCharsets;
+import java.security.GeneralSecurityException;
+import java.security.KeyPair;
+import java.security.KeyPairGenerator;
 import java.security.MessageDigest;
+import java.time.Duration;
+import java.util.Comparator;
+import java.util.List;
 import java.util.Map;
-import java.util.TreeMap;
-import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Consumer;
+import org.apache.sshd.common.NamedFactory;
+import org.apache.sshd.common.cipher.BuiltinCiphers;
+import org.apache.sshd.common.kex.BuiltinDHFactories;
+import org.apache.sshd.common.keyprovider.KeyPairProvider;
+import org.apache.sshd.common.mac.BuiltinMacs;
+import org.apache.sshd.common.session.Session;
+import org.apache.sshd.common.session.SessionListener;
+import org.apache.sshd.common.signature.BuiltinSignatures;
+import org.apache.sshd.core.CoreModuleProperties;
+import org.apache.sshd.server.ServerBuilder;
+import org.apache.sshd.server.SshServer;
+import org.apache.sshd.server.auth.password.UserAuthPasswordFactory;
 import org.jspecify.annotations.Nullable;
 
 /**
- * One client of {@code ssh -R}: for each port that it asks for, one of 127.0.0.1 here leads to its
- * host. It may do nothing else.
+ * An SSH server on the loopback address for one client of {@code ssh -R}. It closes when that
+ * client leaves, or when none has logged in within ten minutes.
  */
 public final class SshForwarder implements Closeable {
-    private static final int SERVICE_REQUEST = 5;
-    private static final int SERVICE_ACCEPT = 6;
-    private static final int AUTH_REQUEST = 50;
-    private static final int AUTH_FAILURE = 51;
-    private static final int AUTH_SUCCESS = 52;
-    private static final int GLOBAL_REQUEST = 80;
-    private static final int REQUEST_SUCCESS = 81;
-    private static final int REQUEST_FAILURE = 82;
-    private static final int CHANNEL_OPEN = 90;
-    private static final int OPEN_FAILURE = 92;
-    private static final int PROHIBITED = 1;
+    private static final Duration LOGIN_TIME = Duration.ofSeconds(30);
+    private static final Duration UNUSED_TIME = Duration.ofMinutes(10);
+    private static final int MAX_SESSIONS = 64;
+    private static final long WINDOW_BYTES = 256 << 10;
+    private static final int KEY_BITS = 2048;
 
-    private static final int LOGIN_MILLIS = 30_000;
-    private static final int MOST_TRIES = 10;
-    private static final int MOST_PORTS = 200;
-    private static final int MOST_CHANNELS = 1000;
+    private final SshServer server;
+    private final RemotePorts ports;
+    private final byte[] password;
+    private final AtomicReference<@Nullable Session> client = new AtomicReference<>();
+    private final AtomicBoolean closed = new AtomicBoolean();
 
-    private final Socket socket;
-    private final SshTransport transport;
-    private final Consumer<Map<Integer, Integer>> told;
-    private final AtomicInteger next = new AtomicInteger();
-    private final Map<Integer, SshChannel> channels = new ConcurrentHashMap<>();
-
-    /** The listeners here by the port that the client has asked for. */
-    private final Map<Integer, ServerSocket> ports = new ConcurrentHashMap<>();
+    private SshForwarder(String password, Consumer<Map<Integer, Integer>> listener) {
+        this.password = password.getBytes(StandardCharsets.UTF_8);
+        ports = new RemotePorts(listener);
+        server = SshServer.setUpDefaultServer();
+    }
 
     /**
-     * Lets a client in who knows the password.
+     * Listens on a free port.
      *
-     * @param told hears which ports there are: the client's, each with that of 127.0.0.1 here
-     * @throws IOException if it does not know it, or speaks something else
+     * @param listener receives the client's ports after each change, each with the port of
+     *     127.0.0.1 that leads to it
      */
-    public SshForwarder(Socket socket, String password, Consumer<Map<Integer, Integer>> told)
+    public static SshForwarder start(String password, Consumer<Map<Integer, Integer>> listener)
             throws IOException {
-        this.socket = socket;
-        this.told = told;
-        socket.setSoTimeout(LOGIN_MILLIS);
-        socket.setTcpNoDelay(true);
-        transport = new SshTransport(socket);
-        logIn(password.getBytes(StandardCharsets.UTF_8));
-        socket.setSoTimeout(0);
+        SshForwarder forwarder = new SshForwarder(password, listener);
+        forwarder.chooseAlgorithms();
+        forwarder.listen();
+        Thread.ofVirtual().name("queztl-ssh-unused").start(forwarder::closeIfUnused);
+        return forwarder;
     }
 
-    private void logIn(byte[] password) throws IOException {
-        for (int tries = 0; tries < MOST_TRIES; tries++) {
-            SshReader message = transport.read();
-            switch (message.u8()) {
-                case SERVICE_REQUEST ->
-                        transport.send(SshWriter.message(SERVICE_ACCEPT).string(message.text()));
-                case AUTH_REQUEST -> {
-                    String _ = message.text();
-                    String _ = message.text();
-                    if (message.text().equals("password")
-                            && !message.flag()
-                            && MessageDigest.isEqual(message.bytes(), password)) {
-                        transport.send(SshWriter.message(AUTH_SUCCESS));
-                        return;
-                    }
-                    transport.send(SshWriter.message(AUTH_FAILURE).string("password").flag(false));
-                }
-                default -> throw new IOException("a message of SSH before the login");
-            }
-        }
-        throw new IOException("a client that does not know the password");
+    /** The last of each kind is for Testcontainers for Java, whose client has only SHA-1. */
+    @SuppressWarnings("deprecation")
+    private void chooseAlgorithms() {
+        server.setKeyExchangeFactories(
+                NamedFactory.setUpTransformedFactories(
+                        true,
+                        List.of(
+                                BuiltinDHFactories.curve25519,
+                                BuiltinDHFactories.ecdhp256,
+                                BuiltinDHFactories.dhg14_256,
+                                BuiltinDHFactories.dhg14),
+                        ServerBuilder.DH2KEX));
+        server.setSignatureFactories(
+                List.of(
+                        BuiltinSignatures.rsaSHA512,
+                        BuiltinSignatures.rsaSHA256,
+                        BuiltinSignatures.rsa));
+        server.setCipherFactories(List.of(BuiltinCiphers.aes256ctr, BuiltinCiphers.aes128ctr));
+        server.setMacFactories(List.of(BuiltinMacs.hmacsha256, BuiltinMacs.hmacsha1));
     }
 
-    /** Serves the client until it leaves. */
-    public void serve() throws IOException {
-        for (; ; ) {
-            SshReader message = transport.read();
-            int type = message.u8();
-            switch (type) {
-                case GLOBAL_REQUEST -> request(message);
-                case CHANNEL_OPEN -> {
-                    String _ = message.text();
-                    transport.send(
-                            SshWriter.message(OPEN_FAILURE)
-                                    .u32(message.u32())
-                                    .u32(PROHIBITED)
-                                    .string("ports are forwarded here, and nothing else")
-                                    .string(""));
-                }
-                default -> {
-                    int number = message.u32();
-                    SshChannel channel = channels.get(number);
-                    if (channel != null && channel.take(type, message)) {
-                        SshChannel _ = channels.remove(number);
-                    }
-                }
-            }
-        }
+    private void listen() throws IOException {
+        server.setHost(InetAddress.getLoopbackAddress().getHostAddress());
+        server.setKeyPairProvider(KeyPairProvider.wrap(hostKey()));
+        server.setUserAuthFactories(List.of(UserAuthPasswordFactory.INSTANCE));
+        server.setPasswordAuthenticator((user, given, session) -> logIn(given, session));
+        server.setChannelFactories(List.of());
+        server.setGlobalRequestHandlers(List.of(ports));
+        server.addSessionListener(new Sessions());
+        CoreModuleProperties.AUTH_TIMEOUT.set(server, LOGIN_TIME);
+        CoreModuleProperties.IDLE_TIMEOUT.set(server, Duration.ZERO);
+        CoreModuleProperties.NIO2_READ_TIMEOUT.set(server, Duration.ZERO);
+        CoreModuleProperties.NIO_WORKERS.set(server, 2);
+        CoreModuleProperties.TCP_NODELAY.set(server, true);
+        CoreModuleProperties.WINDOW_SIZE.set(server, WINDOW_BYTES);
+        server.start();
     }
 
-    // ---- ports
-
-    private void request(SshReader message) throws IOException {
-        String name = message.text();
-        boolean answer = message.flag();
-        boolean done =
-                switch (name) {
-                    case "tcpip-forward" -> open(message.text(), message.u32());
-                    case "cancel-tcpip-forward" -> {
-                        String _ = message.text();
-                        yield close(ports.remove(message.u32()));
-                    }
-                    default -> false;
-                };
-        if (done) {
-            told.accept(ports());
-        }
-        if (answer) {
-            transport.send(SshWriter.message(done ? REQUEST_SUCCESS : REQUEST_FAILURE));
-        }
-    }
-
-    private Map<Integer, Integer> ports() {
-        Map<Integer, Integer> all = new TreeMap<>();
-        ports.forEach((port, listener) -> all.put(port, listener.getLocalPort()));
-        return all;
-    }
-
-    private static boolean close(@Nullable ServerSocket listener) throws IOException {
-        if (listener != null) {
-            listener.close();
-        }
-        return listener != null;
-    }
-
-    private boolean open(String address, int port) throws IOException {
-        if (port < 1 || port > 65_535 || ports.containsKey(port) || ports.size() >= MOST_PORTS) {
-            return false;
-        }
-        ServerSocket listener = new ServerSocket(0, 50, InetAddress.ofLiteral("127.0.0.1"));
-        ports.put(port, listener);
-        Thread _ =
-                Thread.ofVirtual()
-                        .name("queztl-ssh-port")
-                        .start(() -> accept(listener, address, port));
-        return true;
-    }
-
-    private void accept(ServerSocket listener, String address, int port) {
+    private static KeyPair hostKey() throws IOException {
         try {
-            for (; ; ) {
-                Socket program = listener.accept();
-                if (channels.size() >= MOST_CHANNELS) {
-                    program.close();
-                    continue;
-                }
-                int number = next.getAndIncrement();
-                SshChannel channel = new SshChannel(transport, program);
-                channels.put(number, channel);
-                channel.open(number, address, port);
-            }
-        } catch (IOException e) {
-            // It is closed, or the client has left.
-            DebugLog.ended(SshForwarder.class, "a forwarded port", e);
+            KeyPairGenerator generator = KeyPairGenerator.getInstance("RSA");
+            generator.initialize(KEY_BITS);
+            return generator.generateKeyPair();
+        } catch (GeneralSecurityException e) {
+            throw new IOException("this Java cannot make an RSA key", e);
         }
     }
 
-    /** Ends all that it has asked for. */
+    private boolean logIn(String given, Session session) {
+        return MessageDigest.isEqual(given.getBytes(StandardCharsets.UTF_8), password)
+                && client.compareAndSet(null, session);
+    }
+
+    private void closeIfUnused() {
+        try {
+            Thread.sleep(UNUSED_TIME);
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+        }
+        if (client.get() == null) {
+            close();
+        }
+    }
+
+    /** Bounds the connections that have not logged in, and notices when the client leaves. */
+    private final class Sessions implements SessionListener {
+        @Override
+        public void sessionCreated(Session created) {
+            List<? extends Session> all = server.getActiveSessions();
+            if (all.size() > MAX_SESSIONS) {
+                all.stream()
+                        .filter(each -> each != client.get())
+                        .min(Comparator.comparingLong(each -> each.getIoSession().getId()))
+                        .ifPresent(oldest -> oldest.close(true));
+            }
+        }
+
+        @Override
+        public void sessionClosed(Session session) {
+            if (session == client.get()) {
+                // Not on this thread, which belongs to the server that is stopped.
+                Thread.ofVirtual().name("queztl-ssh-end").start(SshForwarder.this::close);
+            }
+        }
+    }
+
+    /** The port that it listens on; 0 once it is closed. */
+    public int port() {
+        return closed.get() ? 0 : server.getPort();
+    }
+
     @Override
     public void close() {
-        try {
-            socket.close();
-            for (ServerSocket each : ports.values()) {
-                each.close();
-            }
-        } catch (IOException e) {
-            DebugLog.ended(SshForwarder.class, "a client of SSH", e);
+        if (closed.getAndSet(true)) {
+            return;
         }
-        ports.clear();
-        channels.values().forEach(SshChannel::close);
-        told.accept(Map.of());
+        try {
+            server.stop(true);
+        } catch (IOException e) {
+            DebugLog.ended(SshForwarder.class, "an SSH server", e);
+        }
+        ports.close();
     }
 }

@@ -1,5 +1,5 @@
 /**
- * As much of SSH's server (RFC 4251 to 4254) as {@code ssh -R} needs: programs here reach ports of
+ * An SSH server for {@code ssh -R} only, built on Apache MINA SSHD: programs here reach ports of
  * the client's host. There are no shells and no files.
  */
 @NullMarked

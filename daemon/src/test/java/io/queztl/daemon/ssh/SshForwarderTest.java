@@ -1,14 +1,16 @@
 package io.queztl.daemon.ssh;
 
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.assertj.core.api.Assertions.assertThatThrownBy;
-import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
+import io.queztl.testkit.Prerequisites;
 import io.queztl.testkit.random.Seeds;
+import java.io.BufferedReader;
 import java.io.IOException;
+import java.io.InputStreamReader;
 import java.net.InetAddress;
 import java.net.ServerSocket;
 import java.net.Socket;
+import java.net.SocketException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -27,6 +29,7 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
+import org.testcontainers.shaded.com.trilead.ssh2.Connection;
 
 @Timeout(600)
 class SshForwarderTest {
@@ -42,10 +45,10 @@ class SshForwarderTest {
     /** OpenSSH's client, which has a port of this end lead to one of the test's. */
     private Process ssh(int port, int service, String password, String... options)
             throws IOException {
-        assumeTrue(
+        Prerequisites.require(
                 Stream.of(System.getenv("PATH").split(":"))
                         .anyMatch(each -> Files.isExecutable(Path.of(each, "ssh"))),
-                "there is no ssh");
+                "ssh (openssh-client)");
         Path asked =
                 Files.writeString(
                         folder.resolve("password"), "#!/bin/sh\necho '%s'\n".formatted(password));
@@ -80,13 +83,19 @@ class SshForwarderTest {
         return builder.start();
     }
 
-    private void serve(Socket socket) {
-        try (socket;
-                SshForwarder forwarder = new SshForwarder(socket, "known", told::add)) {
-            forwarder.serve();
-        } catch (IOException e) {
-            // The client has left.
-        }
+    private static ServerSocket echoService() throws IOException {
+        ServerSocket service = listener();
+        Thread.ofVirtual()
+                .start(() -> {
+                    while (!service.isClosed()) {
+                        try (Socket each = service.accept()) {
+                            each.getInputStream().transferTo(each.getOutputStream());
+                        } catch (IOException e) {
+                            // The client has left, or the test is over.
+                        }
+                    }
+                });
+        return service;
     }
 
     /** Old clients have the second algorithms only. */
@@ -115,23 +124,10 @@ class SshForwarderTest {
                         };
         byte[] data = new byte[3 << 20];
         new Random(Seeds.seed("SshForwarderTest")).nextBytes(data);
-        try (ServerSocket service = listener();
-                ServerSocket server = listener()) {
-            Thread _ =
-                    Thread.ofVirtual()
-                            .start(() -> {
-                                while (true) {
-                                    try (Socket each = service.accept()) {
-                                        each.getInputStream().transferTo(each.getOutputStream());
-                                    } catch (IOException e) {
-                                        return;
-                                    }
-                                }
-                            });
-            Process ssh = ssh(server.getLocalPort(), service.getLocalPort(), "known", options);
+        try (ServerSocket service = echoService();
+                SshForwarder server = SshForwarder.start("known", told::add)) {
+            Process ssh = ssh(server.port(), service.getLocalPort(), "known", options);
             try {
-                Socket client = server.accept();
-                Thread session = Thread.ofVirtual().start(() -> serve(client));
                 Map<Integer, Integer> ports = told.take();
                 assertThat(ports).containsOnlyKeys(ASKED);
                 for (int i = 0; i < 3; i++) {
@@ -142,7 +138,7 @@ class SshForwarderTest {
                 }
                 ssh.destroy();
                 assertThat(told.take()).isEmpty();
-                session.join();
+                assertThat(server.port()).isZero();
             } finally {
                 ssh.destroyForcibly();
             }
@@ -167,41 +163,81 @@ class SshForwarderTest {
 
     @Test
     void whoDoesNotKnowThePassword_isNotLetIn() throws Exception {
-        try (ServerSocket server = listener()) {
-            Process ssh =
-                    ssh(
-                            server.getLocalPort(),
-                            1,
-                            "guessed",
-                            "-o",
-                            "KexAlgorithms=diffie-hellman-group14-sha256");
-            try (Socket client = server.accept()) {
-                assertThatThrownBy(() -> new SshForwarder(client, "known", told::add))
-                        .isInstanceOf(IOException.class);
-            }
+        try (SshForwarder server = SshForwarder.start("known", told::add)) {
+            Process ssh = ssh(server.port(), 1, "guessed");
             assertThat(ssh.waitFor(5, TimeUnit.MINUTES)).isTrue();
             assertThat(folder.resolve("log")).content().contains("Permission denied");
             assertThat(told).isEmpty();
+            assertThat(server.port()).isPositive();
+        }
+    }
+
+    /** That client drops its session if a message follows a channel's CLOSE. */
+    @Test
+    void testcontainersClient_survivesHalfCloses() throws Exception {
+        try (ServerSocket service = echoService();
+                SshForwarder server = SshForwarder.start("known", told::add)) {
+            Connection client = new Connection("127.0.0.1", server.port());
+            try {
+                client.setTCPNoDelay(true);
+                client.connect();
+                assertThat(client.authenticateWithPassword("root", "known")).isTrue();
+                client.requestRemotePortForwarding("", ASKED, "127.0.0.1", service.getLocalPort());
+                int port = told.take().getOrDefault(ASKED, 0);
+                byte[] data = new byte[400_000];
+                new Random(Seeds.seed("SshForwarderTest.halfClose")).nextBytes(data);
+                for (int i = 0; i < 60; i++) {
+                    // The client ends both directions at once, so the echo may be cut short.
+                    byte[] echoed = echo(port, Arrays.copyOf(data, i * 6000 + 1));
+                    assertThat(echoed).isEqualTo(Arrays.copyOf(data, echoed.length));
+                }
+                try (Socket last = new Socket("127.0.0.1", port)) {
+                    last.getOutputStream().write(data, 0, 1000);
+                    assertThat(last.getInputStream().readNBytes(1000))
+                            .isEqualTo(Arrays.copyOf(data, 1000));
+                }
+                assertThat(told).isEmpty();
+            } finally {
+                client.close();
+            }
+            assertThat(told.take()).isEmpty();
         }
     }
 
     @Test
-    void whatIsNoSsh_endsTheConnection() throws Exception {
+    void clientThatWaits_receivesTheKeyExchangeFirst() throws Exception {
+        try (SshForwarder server = SshForwarder.start("known", told::add);
+                Socket client = new Socket("127.0.0.1", server.port())) {
+            client.getOutputStream().write("SSH-2.0-x\r\n".getBytes(StandardCharsets.US_ASCII));
+            BufferedReader in =
+                    new BufferedReader(
+                            new InputStreamReader(
+                                    client.getInputStream(), StandardCharsets.ISO_8859_1));
+            assertThat(in.readLine()).startsWith("SSH-2.0-");
+            in.skip(5); // the lengths of packet and padding
+            assertThat(in.read()).as("SSH_MSG_KEXINIT").isEqualTo(20);
+        }
+    }
+
+    @Test
+    void whatIsNoSsh_endsOnlyItsConnection() throws Exception {
         Random random = new Random(Seeds.seed("SshForwarderTest.noSsh"));
-        try (ServerSocket server = listener()) {
+        try (SshForwarder server = SshForwarder.start("known", told::add)) {
             for (int i = 0; i < 200; i++) {
                 byte[] noise = new byte[random.nextInt(400)];
                 random.nextBytes(noise);
-                try (Socket client = new Socket("127.0.0.1", server.getLocalPort());
-                        Socket accepted = server.accept()) {
+                try (Socket client = new Socket("127.0.0.1", server.port())) {
                     client.getOutputStream()
                             .write("SSH-2.0-x\r\n".getBytes(StandardCharsets.US_ASCII));
                     client.getOutputStream().write(noise);
                     client.shutdownOutput();
-                    assertThatThrownBy(() -> new SshForwarder(accepted, "known", told::add))
-                            .isInstanceOf(IOException.class);
+                    client.getInputStream().readAllBytes();
+                } catch (SocketException e) {
+                    // A reset ends it too.
                 }
             }
+            assertThat(server.port()).isPositive();
+            assertThat(told).isEmpty();
         }
     }
 }
