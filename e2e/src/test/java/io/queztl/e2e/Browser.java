@@ -192,6 +192,14 @@ final class Browser implements AutoCloseable {
         send(session, "Input.dispatchKeyEvent", enter);
     }
 
+    /** Gives the page a window of so many CSS pixels. */
+    void resize(int width, int height) throws Exception {
+        send(
+                session,
+                "Emulation.setDeviceMetricsOverride",
+                Map.of("width", width, "height", height, "deviceScaleFactor", 1, "mobile", false));
+    }
+
     /** What is to be seen, as a PNG. */
     byte[] picture() throws Exception {
         Object data = send(session, "Page.captureScreenshot", Map.of()).get("data");

@@ -1,10 +1,31 @@
 // The daemon's API. The token comes behind the # of the address, which no server sees, and stays
-// in this tab.
+// in the open tabs of this origin.
 const TOKEN = 'queztl.token';
-const given = location.hash.match(/^#([0-9a-f]{64})$/);
-if (given) {
-  sessionStorage.setItem(TOKEN, given[1]);
-  history.replaceState(null, '', '#/');
+const OTHER_TABS_MILLIS = 500;
+const tabs = new BroadcastChannel(TOKEN);
+let received = () => {};
+tabs.onmessage = ({data}) => {
+  if (data === null && known()) {
+    tabs.postMessage(sessionStorage.getItem(TOKEN));
+  } else if (data !== null && !known()) {
+    sessionStorage.setItem(TOKEN, data);
+    received();
+  }
+};
+
+/** Takes the token from the address, or else from another tab. */
+export async function findToken() {
+  const given = location.hash.match(/^#([0-9a-f]{64})$/);
+  if (given) {
+    sessionStorage.setItem(TOKEN, given[1]);
+    history.replaceState(null, '', '#/');
+  } else if (!known()) {
+    await new Promise((resolve) => {
+      received = resolve;
+      setTimeout(resolve, OTHER_TABS_MILLIS);
+      tabs.postMessage(null);
+    });
+  }
 }
 
 const headers = () => ({Authorization: `Bearer ${sessionStorage.getItem(TOKEN)}`});

@@ -1,5 +1,5 @@
 // Finds the page for an address, and keeps it fresh.
-import {ask, follow, known} from './api.js';
+import {ask, findToken, follow, known} from './api.js';
 import {h, say} from './page.js';
 import {images, snapshots} from './stores.js';
 import {machine} from './machine.js';
@@ -14,7 +14,10 @@ const PAGES = [
 ];
 let leave = () => {};
 
+let listening = false;
+
 async function show() {
+  await findToken();
   leave();
   // A page hears by this that it has been left.
   const gone = new AbortController();
@@ -27,6 +30,13 @@ async function show() {
     main.replaceChildren(h('div', {class: 'card empty'},
       h('h1', {}, 'No token'), h('p', {}, 'Open the address that ', h('code', {}, 'queztl web'), ' prints.')));
     return;
+  }
+  if (!listening) {
+    listening = true;
+    ask('GET', '/v1/version').then(listen, (error) => {
+      listening = false;
+      say(error.message, true);
+    });
   }
   const [pattern, page] = PAGES.find(([each]) => each.test(location.hash));
   try {
@@ -74,9 +84,7 @@ document.getElementById('theme').addEventListener('click', () => {
 
 window.addEventListener('hashchange', async () => {
   await show();
-  main.focus();
+  main.focus({preventScroll: true});
+  window.scrollTo(0, 0);
 });
 await show();
-if (known()) {
-  ask('GET', '/v1/version').then(listen, (error) => say(error.message, true));
-}

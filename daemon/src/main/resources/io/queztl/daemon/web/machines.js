@@ -55,31 +55,50 @@ const field = (title, input, wide) => h('label', {class: wide ? 'wide' : ''}, ti
 
 function create() {
   const input = (name, attributes) => h('input', {name, autocomplete: 'off', ...attributes});
-  const form = h('form', {submit: (event) => {
+  const status = h('p', {class: 'wide', role: 'alert'});
+  const submit = h('button', {class: 'main'}, 'Create');
+  const tell = (text, bad) => {
+    status.textContent = text;
+    status.classList.toggle('bad', bad);
+    status.scrollIntoView({block: 'nearest'});
+  };
+  // The form stays until the VM exists, so that a mistake loses nothing that was typed.
+  const form = h('form', {submit: async (event) => {
     event.preventDefault();
-    make(new FormData(form));
-    dialog.close();
+    submit.disabled = true;
+    try {
+      tell('Creating the VM …', false);
+      const vm = await task('/v1/vms', request(new FormData(form)),
+        (progress) => tell(progress ?? 'Creating the VM …', false));
+      dialog.close();
+      location.hash = `#/vm/${encodeURIComponent(vm.name)}`;
+    } catch (error) {
+      (dialog.open ? tell : say)(error.message, true);
+    } finally {
+      submit.disabled = false;
+    }
   }},
     h('h1', {class: 'wide'}, 'Create VM'),
     field('Image', input('image', {placeholder: 'alpine:3.20, debian; empty for a plain Linux', autofocus: true}), true),
     field('Name', input('name', {placeholder: 'any', pattern: '[A-Za-z0-9][A-Za-z0-9_.\\-]{0,62}'})),
     field('Command', input('command', {placeholder: "the image's own"})),
     field('CPUs', input('cpus', {type: 'number', min: 1, max: 64, value: 1})),
-    field('Memory', input('memory', {value: '512M', pattern: '[0-9]+[KMGkmg]?'})),
+    field('Memory', input('memory', {value: '512M', required: true})),
     field('Ports, as in 8080:80', input('ports', {placeholder: '8080:80 2222:22'})),
     field('Start again', h('select', {name: 'restart'},
       ['no', 'on-failure', 'always', 'unless-stopped'].map((each) => h('option', {}, each)))),
     field('Folders, as in /home/me/site:/srv:ro, one a line', h('textarea', {name: 'volumes', rows: 2}), true),
     field('Variables, as in NAME=value, one a line', h('textarea', {name: 'environment', rows: 2}), true),
+    status,
     h('div', {class: 'wide bar'},
-      h('button', {class: 'main'}, 'Create'),
+      submit,
       h('button', {type: 'button', click: () => dialog.close()}, 'Cancel')));
   const dialog = h('dialog', {'aria-label': 'Create VM', close: () => dialog.remove()}, form);
   document.body.append(dialog);
   dialog.showModal();
 }
 
-async function make(data) {
+function request(data) {
   const text = (name) => data.get(name).trim();
   const body = {
     cpus: Number(text('cpus')), memory: text('memory'), restart: text('restart'), tty: true,
@@ -98,16 +117,5 @@ async function make(data) {
   if (variables.length) {
     body.environment = Object.fromEntries(variables.map(([, name, value]) => [name, value]));
   }
-  const told = say('Creating the VM …');
-  try {
-    const vm = await task('/v1/vms', body, (progress) => {
-      told.textContent = progress ?? 'Creating the VM …';
-      document.getElementById('messages').append(told);
-    });
-    location.hash = `#/vm/${encodeURIComponent(vm.name)}`;
-  } catch (error) {
-    say(error.message, true);
-  } finally {
-    told.remove();
-  }
+  return body;
 }
