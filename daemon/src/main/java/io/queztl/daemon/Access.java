@@ -64,20 +64,10 @@ final class Access {
         return token;
     }
 
-    /**
-     * Lets a request through.
-     *
-     * @throws Problem if nobody is to have an answer to it
-     */
-    void check(Exchange exchange) throws Problem {
-        Request request = exchange.request();
-        if (request.getConnectionMetaData().getConnector() instanceof UnixDomainServerConnector
-                || isToken(given(request))) {
-            return;
-        }
-        exchange.header("WWW-Authenticate", "Bearer");
-        throw new Problem(
-                401, "this needs the token: 'Authorization: Bearer TOKEN'; 'queztl web' has it.");
+    /** Whether a request came by the private socket, or has the token. */
+    boolean authorizes(Request request) {
+        return request.getConnectionMetaData().getConnector() instanceof UnixDomainServerConnector
+                || isToken(given(request));
     }
 
     private static @Nullable String given(Request request) {

@@ -1,5 +1,6 @@
 package io.queztl.daemon;
 
+import io.queztl.daemon.request.Limit;
 import io.queztl.server.CommandException;
 import io.queztl.server.DebugLog;
 import io.queztl.server.control.ControlClient;
@@ -33,7 +34,6 @@ public final class ConsoleSocket implements Session.Listener.AutoDemanding {
     private static final int SHOWN_BYTES = 1 << 16;
 
     private static final int POLL_MILLIS = 20;
-    private static final int TOO_LARGE = 1 << 20;
     private static final int NORMAL = 1000;
     private static final int REFUSED = 1008;
 
@@ -51,13 +51,16 @@ public final class ConsoleSocket implements Session.Listener.AutoDemanding {
     static void addTo(Router router, Server server) {
         ServerWebSocketContainer container = ServerWebSocketContainer.ensure(server);
         container.setIdleTimeout(Duration.ZERO);
-        container.setMaxBinaryMessageSize(TOO_LARGE);
+        container.setMaxBinaryMessageSize(Limit.WEBSOCKET_MESSAGE_BYTES.value());
+        container.setMaxTextMessageSize(Limit.WEBSOCKET_MESSAGE_BYTES.value());
         router.add(
                 "GET",
                 "/v1/vms/{vm}/console",
                 (exchange, path) -> {
                     String vm = path.getOrDefault("vm", "");
                     ControlClient client = Vms.of(System.getenv()).connect(vm);
+                    // Before, since the request may be complete when upgrade returns.
+                    exchange.upgraded(true);
                     boolean upgraded =
                             container.upgrade(
                                     (request, response, callback) -> {
@@ -70,6 +73,7 @@ public final class ConsoleSocket implements Session.Listener.AutoDemanding {
                                     exchange.response(),
                                     exchange.callback());
                     if (!upgraded) {
+                        exchange.upgraded(false);
                         client.close();
                         exchange.header("Upgrade", "websocket");
                         throw new Problem(426, "a console is a WebSocket.");
@@ -143,7 +147,7 @@ public final class ConsoleSocket implements Session.Listener.AutoDemanding {
     @Override
     public void onWebSocketText(String message) {
         try {
-            if (Json.parse(message) instanceof Map<?, ?> size
+            if (Json.parse(message, Limit.JSON_VALUES.value()) instanceof Map<?, ?> size
                     && size.get("rows") instanceof Long rows
                     && size.get("columns") instanceof Long columns) {
                 ask(new Operation.Resize(rows, columns));

@@ -1,6 +1,7 @@
 package io.queztl.daemon;
 
 import io.queztl.daemon.docker.DockerService;
+import io.queztl.daemon.request.Limit;
 import io.queztl.server.CommandException;
 import io.queztl.server.DaemonService;
 import io.queztl.server.ExitStatus;
@@ -10,7 +11,6 @@ import io.queztl.server.detached.VmStore;
 import io.queztl.server.guest.DataFolder;
 import io.queztl.server.process.ShutdownHook;
 import java.io.IOException;
-import java.io.InputStream;
 import java.io.PrintStream;
 import java.net.InetSocketAddress;
 import java.nio.channels.FileChannel;
@@ -24,8 +24,6 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
-import java.util.logging.Level;
-import java.util.logging.Logger;
 import org.eclipse.jetty.server.HttpConfiguration;
 import org.eclipse.jetty.server.HttpConnectionFactory;
 import org.eclipse.jetty.server.Server;
@@ -41,17 +39,12 @@ public final class Daemon implements DaemonService {
     private static final String SOCKET = "queztld";
     private static final long IDLE_NANOS = TimeUnit.MINUTES.toNanos(5);
     private static final int LOOK_SECONDS = 10;
-    private static final long STILL_MILLIS = TimeUnit.MINUTES.toMillis(10);
-
-    /** Loggers that nobody holds lose what was said to them. */
-    private static final Logger JETTY = Logger.getLogger("org.eclipse.jetty");
 
     /** For the service loader. */
     public Daemon() {}
 
     @Override
     public int run(Options options, PrintStream err) throws InterruptedException {
-        JETTY.setLevel(Level.WARNING);
         InetSocketAddress address = Listeners.address(options);
         Path folder = RuntimeFolder.of(System.getenv()).path();
         try (FileChannel lock =
@@ -67,6 +60,7 @@ public final class Daemon implements DaemonService {
                         ExitStatus.REFUSED, "a daemon of this user is running already.");
             }
             ServiceLog log = new ServiceLog(err, options.jsonLog());
+            log.captureLoggers();
             return serve(options, folder.resolve(SOCKET), address, log);
         } catch (IOException e) {
             throw new CommandException(
@@ -81,16 +75,21 @@ public final class Daemon implements DaemonService {
             Options options, Path socket, @Nullable InetSocketAddress address, ServiceLog log)
             throws IOException, InterruptedException {
         Access access = Access.of(DataFolder.of(System.getenv()).resolve("daemon/token"));
-        VirtualThreadPool threads = new VirtualThreadPool();
+        // No bound: handlers block, and the task that would wake one must not queue behind them.
+        // ConnectionGate bounds the work.
+        VirtualThreadPool threads = new VirtualThreadPool(0);
         threads.setName("queztl-http");
         Server server = new Server(threads);
         HttpConfiguration http = new HttpConfiguration();
         http.setSendServerVersion(false);
+        http.setRequestHeaderSize(Limit.REST_HEADER_BYTES.value());
         Files.deleteIfExists(socket); // of one that was killed
         UnixDomainServerConnector here =
                 new UnixDomainServerConnector(server, new HttpConnectionFactory(http));
         here.setUnixDomainPath(socket);
-        here.setIdleTimeout(STILL_MILLIS);
+        here.setIdleTimeout(TimeUnit.SECONDS.toMillis(Limit.SOCKET_IDLE_SECONDS.value()));
+        here.setAcceptQueueSize(Limit.WAITING_CONNECTIONS.value());
+        ConnectionGate.addTo(here);
         server.addConnector(here);
         Listeners listeners = new Listeners(server, http, options);
         Tasks tasks = new Tasks();
@@ -177,7 +176,11 @@ public final class Daemon implements DaemonService {
     /** All that can be asked for, but for what needs a daemon that runs. */
     static Router router(Access access, Tasks tasks, Starts starts, Server server) {
         Router router = new Router(access);
-        router.addOpen("/openapi.json", (exchange, path) -> resource(exchange, "openapi.json"));
+        router.addOpen(
+                "/openapi.json",
+                (exchange, path) ->
+                        exchange.answer(
+                                200, "application/json", WebFiles.resource("openapi.json")));
         router.addOpen("/health", (exchange, path) -> exchange.json(200, Map.of("status", "ok")));
         router.add(
                 "GET",
@@ -195,15 +198,6 @@ public final class Daemon implements DaemonService {
         ConsoleSocket.addTo(router, server);
         Metrics.addTo(router);
         return router;
-    }
-
-    private static void resource(Exchange exchange, String name) throws IOException {
-        try (InputStream in = Daemon.class.getResourceAsStream(name)) {
-            if (in == null) {
-                throw new IOException(name + " is missing");
-            }
-            exchange.answer(200, "application/json", in.readAllBytes());
-        }
     }
 
     private static void start(Server server) throws IOException {

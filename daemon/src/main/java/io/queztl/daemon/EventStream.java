@@ -1,6 +1,7 @@
 package io.queztl.daemon;
 
 import io.queztl.server.detached.VmStore;
+import java.io.EOFException;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.io.UncheckedIOException;
@@ -41,10 +42,22 @@ final class EventStream {
                                     last[0] = System.nanoTime();
                                 }
                                 TimeUnit.MILLISECONDS.sleep(POLL_MILLIS);
+                                requireClient(exchange);
                                 return true;
                             });
         } catch (UncheckedIOException e) {
             exchange.callback().failed(e.getCause()); // whoever listened is gone
+        }
+    }
+
+    /** Ends the stream of a client that has left, which frees its connection. */
+    private static void requireClient(Exchange exchange) {
+        try {
+            if (!exchange.awaited()) {
+                throw new EOFException("the client has left");
+            }
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
         }
     }
 

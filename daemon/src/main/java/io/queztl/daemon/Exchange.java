@@ -1,9 +1,10 @@
 package io.queztl.daemon;
 
+import io.queztl.daemon.request.JsonBody;
 import io.queztl.server.control.Json;
 import java.io.IOException;
-import java.io.InputStream;
 import java.io.OutputStream;
+import java.io.PushbackInputStream;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.util.LinkedHashMap;
@@ -15,28 +16,33 @@ import org.eclipse.jetty.server.Request;
 import org.eclipse.jetty.server.Response;
 import org.eclipse.jetty.util.BufferUtil;
 import org.eclipse.jetty.util.Callback;
-import org.eclipse.jetty.util.Fields;
 import org.jspecify.annotations.Nullable;
 
 /** A request and its answer, in words of the API. */
 final class Exchange {
-    private static final int MAX_BODY = 16 << 20;
-
     private final Request request;
     private final Response response;
     private final Callback callback;
-    private final Fields query;
+    private volatile boolean upgraded;
 
     Exchange(Request request, Response response, Callback callback) {
         this.request = request;
         this.response = response;
         this.callback = callback;
-        query = Request.extractQueryParameters(request);
     }
 
     /** The request itself, for what becomes another protocol. */
     Request request() {
         return request;
+    }
+
+    /** Says whether the connection becomes a WebSocket. */
+    void upgraded(boolean value) {
+        upgraded = value;
+    }
+
+    boolean upgraded() {
+        return upgraded;
     }
 
     Response response() {
@@ -49,7 +55,7 @@ final class Exchange {
 
     /** A parameter behind the question mark, or null. */
     @Nullable String query(String name) {
-        return query.getValue(name);
+        return Request.extractQueryParameters(request).getValue(name);
     }
 
     /** One that is {@code true} or {@code false}, which it is if it is not there. */
@@ -83,31 +89,48 @@ final class Exchange {
 
     /** The JSON object that was sent; empty if nothing was. */
     Map<String, @Nullable Object> body() throws Problem, IOException {
-        byte[] bytes;
-        try (InputStream in = Request.asInputStream(request)) {
-            bytes = in.readNBytes(MAX_BODY + 1);
+        Map<String, @Nullable Object> members = bodyOrNull();
+        return members == null ? new LinkedHashMap<>() : members;
+    }
+
+    /** The JSON object that must have been sent. */
+    Map<String, @Nullable Object> requiredBody() throws Problem, IOException {
+        Map<String, @Nullable Object> members = bodyOrNull();
+        if (members == null) {
+            throw new Problem(400, "the body is empty; send a JSON object, {} for all defaults.");
         }
-        if (bytes.length > MAX_BODY) {
-            throw new Problem(413, "the body has more than 16 MiB.");
-        }
-        Map<String, @Nullable Object> members = new LinkedHashMap<>();
-        if (bytes.length == 0) {
-            return members;
+        return members;
+    }
+
+    private @Nullable Map<String, @Nullable Object> bodyOrNull() throws Problem, IOException {
+        // Not closed: closing it before its end would fail the response, too.
+        PushbackInputStream in = new PushbackInputStream(Request.asInputStream(request));
+        if (request.getLength() <= 0) {
+            int first = in.read();
+            if (first < 0) {
+                return null;
+            }
+            in.unread(first);
         }
         String type = request.getHeaders().get(HttpHeader.CONTENT_TYPE);
         if (type == null || !type.matches("application/([a-z.-]+\\+)?json(;.*)?")) {
             // A form of a web page could send anything else without being asked.
             throw new Problem(415, "the body must be application/json.");
         }
-        try {
-            if (Json.parse(new String(bytes, StandardCharsets.UTF_8)) instanceof Map<?, ?> map) {
-                map.forEach((name, value) -> members.put(String.valueOf(name), value));
-                return members;
-            }
-        } catch (Json.SyntaxException e) {
-            throw new Problem(400, "the body is no JSON: %s.".formatted(e.getMessage()));
+        Map<String, @Nullable Object> members = JsonBody.read(in, request.getLength(), endPoint());
+        if (members == null) {
+            throw new Problem(400, "the body must be a JSON object.");
         }
-        throw new Problem(400, "the body must be a JSON object.");
+        return members;
+    }
+
+    private EndPoint endPoint() {
+        return request.getConnectionMetaData().getConnection().getEndPoint();
+    }
+
+    /** Whether the connection is still open. */
+    boolean connected() {
+        return endPoint().isOpen();
     }
 
     /** Answers with JSON. */
@@ -150,8 +173,7 @@ final class Exchange {
      * tell. Who speaks before the answer is complete is not listened to either.
      */
     boolean awaited() throws IOException {
-        EndPoint client = request.getConnectionMetaData().getConnection().getEndPoint();
-        return client.fill(BufferUtil.allocate(1)) == 0;
+        return endPoint().fill(BufferUtil.allocate(1)) == 0;
     }
 
     /** Adds a header to the answer. */

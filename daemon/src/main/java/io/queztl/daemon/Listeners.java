@@ -1,5 +1,6 @@
 package io.queztl.daemon;
 
+import io.queztl.daemon.request.Limit;
 import io.queztl.server.CommandException;
 import io.queztl.server.DaemonService;
 import io.queztl.server.ExitStatus;
@@ -8,6 +9,7 @@ import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.net.UnknownHostException;
 import java.nio.file.Path;
+import java.util.concurrent.TimeUnit;
 import org.eclipse.jetty.server.HttpConfiguration;
 import org.eclipse.jetty.server.HttpConnectionFactory;
 import org.eclipse.jetty.server.Server;
@@ -77,6 +79,9 @@ final class Listeners {
         }
         connector.setHost(address.getAddress().getHostAddress());
         connector.setPort(address.getPort());
+        connector.setIdleTimeout(TimeUnit.SECONDS.toMillis(Limit.TCP_IDLE_SECONDS.value()));
+        connector.setAcceptQueueSize(Limit.WAITING_CONNECTIONS.value());
+        ConnectionGate.addTo(connector);
         server.addConnector(connector);
         try {
             connector.start();

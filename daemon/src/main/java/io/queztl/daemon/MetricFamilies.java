@@ -13,11 +13,21 @@ import io.queztl.server.vm.HostUsage;
 import io.queztl.server.vm.Operation;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.stream.Stream;
 
 /** All that {@code /metrics} has: names are a promise to whoever watches VMs. */
 final class MetricFamilies {
     private static final double NANOS = 1e9;
+
+    /** What is no counter in the section {@code jvm}. */
+    private static final Set<String> JVM_LEVELS =
+            Set.of(
+                    "metaspaceBytes",
+                    "codeCacheBytes",
+                    "heapBytes",
+                    "classesLoaded",
+                    "uptimeSeconds");
 
     private final GaugeSnapshot.Builder count = gauge("queztl_vms", "VMs by state");
     private final CounterSnapshot.Builder cpu =
@@ -26,8 +36,14 @@ final class MetricFamilies {
             gauge("queztl_vm_resident_bytes", "Memory of the host that the VM's process has");
     private final GaugeSnapshot.Builder uptime =
             gauge("queztl_vm_uptime_seconds", "Time since the VM's start");
-    private final GaugeSnapshot.Builder counters =
-            gauge("queztl_vm_counter", "What 'queztl stats' counts, by section and name");
+    private final CounterSnapshot.Builder statistics =
+            counter("queztl_vm_stats", "The values of 'queztl stats' that only grow");
+    private final GaugeSnapshot.Builder levels =
+            gauge("queztl_vm_stats_current", "The values of 'queztl stats' that also fall");
+    private final GaugeSnapshot.Builder deprecated =
+            gauge(
+                    "queztl_vm_counter",
+                    "Deprecated: queztl_vm_stats_total and queztl_vm_stats_current in one");
     private final CounterSnapshot.Builder diskBytes =
             counter("queztl_vm_disk_bytes", "Read and written, by disk");
     private final HistogramSnapshot.Builder diskSeconds =
@@ -72,13 +88,17 @@ final class MetricFamilies {
     void counters(Labels vm, Operation.Counters all) {
         all.sections()
                 .forEach((section, values) ->
-                        values.forEach((name, value) ->
-                                counters.dataPoint(
-                                        point(
-                                                vm.merge(
-                                                        Labels.of(
-                                                                "section", section, "name", name)),
-                                                value))));
+                        values.forEach((name, value) -> statistic(vm, section, name, value)));
+    }
+
+    private void statistic(Labels vm, String section, String name, Number value) {
+        Labels labels = vm.merge(Labels.of("section", section, "name", name));
+        deprecated.dataPoint(point(labels, value));
+        if (section.equals("userPages") || section.equals("jvm") && JVM_LEVELS.contains(name)) {
+            levels.dataPoint(point(labels, value));
+        } else {
+            statistics.dataPoint(total(labels, Math.max(0, value.doubleValue())));
+        }
     }
 
     void traffic(Labels vm, Operation.TrafficState all) {
@@ -108,7 +128,9 @@ final class MetricFamilies {
                 cpu.build(),
                 resident.build(),
                 uptime.build(),
-                counters.build(),
+                statistics.build(),
+                levels.build(),
+                deprecated.build(),
                 diskBytes.build(),
                 diskSeconds.build(),
                 netBytes.build(),

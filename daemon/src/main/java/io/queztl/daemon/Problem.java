@@ -1,5 +1,6 @@
 package io.queztl.daemon;
 
+import io.queztl.daemon.request.Failures;
 import io.queztl.server.CommandException;
 import io.queztl.server.ExitStatus;
 import io.queztl.vmm.config.VmException;
@@ -15,7 +16,7 @@ final class Problem extends Exception {
     private final int status;
 
     Problem(int status, @Nullable String sentence) {
-        super(sentence);
+        super(Failures.shortened(sentence));
         this.status = status;
     }
 
@@ -40,6 +41,20 @@ final class Problem extends Exception {
                     case HOST -> 503;
                 },
                 e.getMessage());
+    }
+
+    /** Status 500, for an exception that Queztl does not expect. */
+    static Problem bug(Throwable e) {
+        Problem problem = new Problem(500, Failures.bug(e));
+        problem.initCause(e);
+        return problem;
+    }
+
+    /** Logs it if its status is 500, as the failure of a request or a task. */
+    void log(String what) {
+        if (status == 500) {
+            Failures.log(what, getMessage(), getCause());
+        }
     }
 
     int status() {

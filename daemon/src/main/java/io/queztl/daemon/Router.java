@@ -1,7 +1,8 @@
 package io.queztl.daemon;
 
+import io.queztl.daemon.request.Limit;
+import io.queztl.daemon.request.RequestException;
 import io.queztl.server.CommandException;
-import io.queztl.server.DebugLog;
 import io.queztl.server.control.Json;
 import io.queztl.vmm.config.VmException;
 import java.io.IOException;
@@ -13,8 +14,10 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.TreeSet;
+import java.util.concurrent.TimeoutException;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
+import org.eclipse.jetty.http.HttpException;
 import org.eclipse.jetty.http.HttpHeader;
 import org.eclipse.jetty.http.HttpStatus;
 import org.eclipse.jetty.io.EofException;
@@ -23,6 +26,7 @@ import org.eclipse.jetty.server.Request;
 import org.eclipse.jetty.server.Response;
 import org.eclipse.jetty.server.handler.ErrorHandler;
 import org.eclipse.jetty.util.Callback;
+import org.jspecify.annotations.Nullable;
 
 /** Finds who answers a request, and answers for whoever cannot. */
 final class Router extends Handler.Abstract {
@@ -96,7 +100,14 @@ final class Router extends Handler.Abstract {
         Exchange exchange = new Exchange(request, response, callback);
         response.getHeaders().put("X-Content-Type-Options", "nosniff");
         try {
-            answer(exchange, request.getMethod(), Request.getPathInContext(request));
+            boolean authorized = access.authorizes(request);
+            ConnectionGate.admit(exchange, authorized);
+            Limit.checkQuery(Objects.requireNonNullElse(request.getHttpURI().getQuery(), ""));
+            answer(exchange, authorized, request.getMethod(), Request.getPathInContext(request));
+        } catch (RequestException e) {
+            // The rest of the body, if there is one, is not read.
+            exchange.header("Connection", "close");
+            say(exchange, new Problem(e.status(), e.getMessage()));
         } catch (Problem e) {
             say(exchange, e);
         } catch (CommandException e) {
@@ -108,16 +119,22 @@ final class Router extends Handler.Abstract {
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
             callback.failed(e);
-        } catch (IOException | RuntimeException e) {
-            DebugLog.ended(Router.class, "the answer to a request", e);
-            say(
-                    exchange,
-                    new Problem(500, "an error in Queztl, please report it: %s.".formatted(e)));
+        } catch (IOException | RuntimeException | StackOverflowError | OutOfMemoryError e) {
+            if (e instanceof HttpException malformed) {
+                say(exchange, malformed(malformed.getCode(), malformed.getReason()));
+            } else if (e instanceof IOException
+                    && (response.isCommitted() || !exchange.connected())) {
+                callback.failed(e); // the client has left, or has stopped reading
+            } else if (e.getCause() instanceof TimeoutException) {
+                say(exchange, new Problem(408, "the rest of the request did not arrive in time."));
+            } else {
+                say(exchange, Problem.bug(e));
+            }
         }
         return true;
     }
 
-    private void answer(Exchange exchange, String method, String path)
+    private void answer(Exchange exchange, boolean authorized, String method, String path)
             throws Problem, IOException, InterruptedException {
         TreeSet<String> others = new TreeSet<>();
         for (Route route : routes) {
@@ -129,8 +146,11 @@ final class Router extends Handler.Abstract {
                 others.add(route.method());
                 continue;
             }
-            if (!route.open()) {
-                access.check(exchange);
+            if (!route.open() && !authorized) {
+                exchange.header("WWW-Authenticate", "Bearer");
+                throw new Problem(
+                        401,
+                        "this needs the token: 'Authorization: Bearer TOKEN'; 'queztl web' has it.");
             }
             Map<String, String> names = new LinkedHashMap<>();
             for (String name : found.namedGroups().keySet()) {
@@ -153,18 +173,37 @@ final class Router extends Handler.Abstract {
     static boolean refuse(Request request, Response response, Callback callback) {
         Object said = request.getAttribute(ErrorHandler.ERROR_MESSAGE);
         int status = response.getStatus();
-        String sentence =
-                "the request makes no sense: %s."
-                        .formatted(said == null ? HttpStatus.getMessage(status) : said);
-        byte[] bytes =
-                (Json.write(new Problem(status, sentence).members()) + "\n")
-                        .getBytes(StandardCharsets.UTF_8);
+        Problem problem = malformed(status, said);
+        if (status == 500
+                && request.getAttribute(ErrorHandler.ERROR_EXCEPTION) instanceof Throwable e) {
+            problem = Problem.bug(e);
+        }
+        problem.log(describe(request));
+        byte[] bytes = (Json.write(problem.members()) + "\n").getBytes(StandardCharsets.UTF_8);
         response.getHeaders().put(HttpHeader.CONTENT_TYPE, PROBLEM);
         response.write(true, ByteBuffer.wrap(bytes), callback);
         return true;
     }
 
+    private static Problem malformed(int status, @Nullable Object reason) {
+        if (status == 414 || status == 431) {
+            return new Problem(
+                    status,
+                    "the URL and the headers have more than %d KiB together."
+                            .formatted(Limit.REST_HEADER_BYTES.value() >> 10));
+        }
+        return new Problem(
+                status,
+                "the request makes no sense: %s."
+                        .formatted(reason == null ? HttpStatus.getMessage(status) : reason));
+    }
+
+    private static String describe(Request request) {
+        return request.getMethod() + " " + request.getHttpURI().getPath();
+    }
+
     private static void say(Exchange exchange, Problem problem) {
+        problem.log(describe(exchange.request()));
         if (exchange.response().isCommitted()) {
             // Half an answer must not look like a whole one.
             exchange.callback().failed(problem);

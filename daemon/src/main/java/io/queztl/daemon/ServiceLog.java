@@ -1,14 +1,23 @@
 package io.queztl.daemon;
 
+import io.queztl.daemon.request.Failures;
 import io.queztl.server.control.Json;
 import io.queztl.server.detached.StoredVm;
 import io.queztl.server.detached.VmJournal;
 import java.io.IOException;
 import java.io.PrintStream;
 import java.time.Instant;
+import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.LinkedHashMap;
+import java.util.List;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
+import java.util.logging.ConsoleHandler;
+import java.util.logging.Handler;
+import java.util.logging.Level;
+import java.util.logging.LogRecord;
+import java.util.logging.Logger;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -17,6 +26,12 @@ import org.jspecify.annotations.Nullable;
  */
 final class ServiceLog {
     private static final int POLL_MILLIS = 200;
+    private static final int FRAMES = 20;
+
+    /** Held here, since a logger that nobody refers to loses its level. */
+    private static final Logger JETTY = Logger.getLogger("org.eclipse.jetty");
+
+    private static final Logger SSHD = Logger.getLogger("org.apache.sshd");
 
     private final PrintStream out;
     private final boolean json;
@@ -27,6 +42,40 @@ final class ServiceLog {
     ServiceLog(PrintStream out, boolean json) {
         this.out = out;
         this.json = json;
+    }
+
+    /** Writes what loggers report, and what ends a thread, to this log and in its format. */
+    void captureLoggers() {
+        JETTY.setLevel(Level.WARNING);
+        SSHD.setLevel(Level.SEVERE); // it warns of every client that just disconnects
+        Logger root = Logger.getLogger("");
+        for (Handler each : root.getHandlers()) {
+            if (each instanceof ConsoleHandler) {
+                root.removeHandler(each);
+            }
+        }
+        root.addHandler(
+                new ConsoleHandler() {
+                    @Override
+                    public void publish(LogRecord entry) {
+                        report(getFormatter().formatMessage(entry), entry.getThrown());
+                    }
+                });
+        Thread.setDefaultUncaughtExceptionHandler(
+                (thread, e) -> report("the thread '%s' has died.".formatted(thread.getName()), e));
+    }
+
+    /** Logs a message, which may quote a client, and the top of a stack trace. */
+    void report(String message, @Nullable Throwable thrown) {
+        List<String> lines = new ArrayList<>(List.of(message));
+        if (thrown != null) {
+            lines.add("    " + Failures.shortened(thrown.toString()));
+            Arrays.stream(thrown.getStackTrace())
+                    .limit(FRAMES)
+                    .forEach(frame -> lines.add("    at " + frame));
+        }
+        lines.replaceAll(line -> line.replaceAll("\\p{Cc}", " "));
+        say(String.join("\n", lines));
     }
 
     /** Says something of the daemon. */

@@ -66,8 +66,15 @@ final class Tasks {
                 failed = Problem.of(e);
             } catch (VmException e) {
                 failed = Problem.of(e);
-            } catch (IOException | InterruptedException | RuntimeException e) {
-                failed = new Problem(500, "an error in Queztl, please report it: %s.".formatted(e));
+            } catch (IOException
+                    | InterruptedException
+                    | RuntimeException
+                    | StackOverflowError
+                    | OutOfMemoryError e) {
+                failed = Problem.bug(e);
+            }
+            if (failed != null) {
+                failed.log("task %d (%s)".formatted(id, kind));
             }
             synchronized (this) {
                 result = made;

@@ -1,5 +1,6 @@
 package io.queztl.daemon;
 
+import io.queztl.daemon.request.Limit;
 import io.queztl.server.CommandException;
 import io.queztl.server.control.ControlClient;
 import io.queztl.server.control.Json;
@@ -39,9 +40,7 @@ final class VmRoutes {
     private static final String KEY = "queztl.idempotency-key";
 
     private static final int POLL_MILLIS = 200;
-    private static final int MAX_OUTPUT = 16 << 20;
     private static final int MAX_LINES = 1_000_000;
-    private static final int MAX_KEY = 200;
 
     private final Vms vms = Vms.of(System.getenv());
     private final Tasks tasks;
@@ -96,7 +95,7 @@ final class VmRoutes {
 
     private void create(Exchange exchange, Map<String, String> path)
             throws Problem, IOException, InterruptedException {
-        Map<String, @Nullable Object> body = exchange.body();
+        Map<String, @Nullable Object> body = exchange.requiredBody();
         String name = text(body, "name");
         Restart restart = restart(text(body, "restart"));
         Map<String, String> labels = labels(body.remove("labels"));
@@ -107,8 +106,11 @@ final class VmRoutes {
                         : VmRequest.read(body).spec();
         String key = exchange.request().getHeaders().get("Idempotency-Key");
         if (key != null) {
-            if (key.isEmpty() || key.length() > MAX_KEY) {
-                throw new Problem(400, "an Idempotency-Key has 1 to 200 characters.");
+            if (key.isEmpty() || key.length() > Limit.IDEMPOTENCY_KEY_CHARACTERS.value()) {
+                throw new Problem(
+                        400,
+                        "an Idempotency-Key has 1 to %d characters."
+                                .formatted(Limit.IDEMPOTENCY_KEY_CHARACTERS.value()));
             }
             labels.put(KEY, key);
         }
@@ -406,7 +408,7 @@ final class VmRoutes {
     private static final class Limited extends ByteArrayOutputStream {
         @Override
         public void write(byte[] bytes) throws IOException {
-            if (size() + bytes.length > MAX_OUTPUT) {
+            if (size() + bytes.length > Limit.EXEC_OUTPUT_BYTES.value()) {
                 throw new IOException("too much");
             }
             super.write(bytes);

@@ -4,6 +4,7 @@ import java.io.IOException;
 import java.io.InputStream;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.ConcurrentHashMap;
 
 /** The web console: files that everybody may read, and that can do nothing without the token. */
 final class WebFiles {
@@ -30,6 +31,9 @@ final class WebFiles {
                     "xterm/xterm.css",
                     "xterm/xterm.mjs");
 
+    /** One copy of each file, however many clients are receiving it. */
+    private static final Map<String, byte[]> LOADED = new ConcurrentHashMap<>();
+
     private WebFiles() {}
 
     static void addTo(Router router) {
@@ -39,23 +43,33 @@ final class WebFiles {
         }
     }
 
-    private static void answer(Exchange exchange, String file) throws IOException {
-        try (InputStream in = WebFiles.class.getResourceAsStream("web/" + file)) {
-            if (in == null) {
-                throw new IOException(file + " is missing");
+    /** The bytes of a resource of this package, which the caller must not change. */
+    static byte[] resource(String name) throws IOException {
+        byte[] bytes = LOADED.get(name);
+        if (bytes == null) {
+            try (InputStream in = WebFiles.class.getResourceAsStream(name)) {
+                if (in == null) {
+                    throw new IOException(name + " is missing");
+                }
+                bytes = in.readAllBytes();
             }
-            // Nothing comes from elsewhere, and no other page shows this one. The terminal makes
-            // styles of its own.
-            exchange.header(
-                    "Content-Security-Policy",
-                    "default-src 'self'; style-src 'self' 'unsafe-inline'; img-src 'self' data:;"
-                            + " frame-ancestors 'none'; base-uri 'none'; form-action 'none'");
-            exchange.header("Referrer-Policy", "no-referrer");
-            exchange.header("Cache-Control", "no-cache");
-            exchange.answer(
-                    200,
-                    TYPES.getOrDefault(file.substring(file.lastIndexOf('.') + 1), ""),
-                    in.readAllBytes());
+            LOADED.put(name, bytes);
         }
+        return bytes;
+    }
+
+    private static void answer(Exchange exchange, String file) throws IOException {
+        // Nothing comes from elsewhere, and no other page shows this one. The terminal makes
+        // styles of its own.
+        exchange.header(
+                "Content-Security-Policy",
+                "default-src 'self'; style-src 'self' 'unsafe-inline'; img-src 'self' data:;"
+                        + " frame-ancestors 'none'; base-uri 'none'; form-action 'none'");
+        exchange.header("Referrer-Policy", "no-referrer");
+        exchange.header("Cache-Control", "no-cache");
+        exchange.answer(
+                200,
+                TYPES.getOrDefault(file.substring(file.lastIndexOf('.') + 1), ""),
+                resource("web/" + file));
     }
 }

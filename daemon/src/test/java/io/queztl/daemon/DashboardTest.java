@@ -62,6 +62,10 @@ class DashboardTest {
                     .forEach(r -> labels.addAll(List.of(r.group(1).split(", "))));
         }
         assertThat(asked).isNotEmpty().isSubsetOf(names);
+        assertThat(queries)
+                .as("rates are taken of counters only")
+                .noneMatch(query -> query.matches(".*rate\\((?!\\w+_(total|count|bucket)\\{).*"));
+        assertThat(names).as("older scripts read it").contains("queztl_vm_counter");
         assertThat(labels)
                 .isNotEmpty()
                 .isSubsetOf("vm", "id", "state", "device", "operation", "section", "name", "le");

@@ -1,12 +1,12 @@
 package io.queztl.daemon.docker;
 
+import io.queztl.daemon.request.JsonBody;
+import io.queztl.daemon.request.RequestException;
 import io.queztl.server.control.Json;
 import java.io.Closeable;
-import java.io.EOFException;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
-import java.net.URLDecoder;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.util.LinkedHashMap;
@@ -20,8 +20,6 @@ final class Call {
     /** The newest that is spoken, which is the one that clients ask for. */
     static final String VERSION = "1.44";
 
-    private static final int MAX_HEADERS = 200;
-    private static final int MAX_JSON = 16 << 20;
     private static final int SWITCHING = 101;
 
     private final Wire wire;
@@ -29,96 +27,43 @@ final class Call {
     private final String path;
     private final Map<String, String> query;
     private final Map<String, String> headers;
-    private final InputStream body;
+    private final RequestBody body;
     private Map<String, String> names = Map.of();
     private @Nullable Map<String, @Nullable Object> members;
     private boolean answered;
     private boolean last;
 
-    private Call(
-            Wire wire,
-            String method,
-            String path,
-            Map<String, String> query,
-            Map<String, String> headers) {
+    private Call(Wire wire, RequestHead head) throws RequestException {
         this.wire = wire;
-        this.method = method;
-        this.path = path;
-        this.query = query;
-        this.headers = headers;
-        this.body = body(wire, headers);
+        method = head.method();
+        path = head.path();
+        query = head.query();
+        headers = head.headers();
+        body = new RequestBody(wire, headers);
         last = "close".equalsIgnoreCase(headers.get("connection"));
     }
 
     /**
-     * Reads the next request, but for its body.
+     * Reads the next request, but for its body. One that is malformed is answered here.
      *
      * @return null if there is none
-     * @throws IOException if what comes is none
      */
     static @Nullable Call read(Wire wire) throws IOException {
-        String first = wire.line();
-        if (first == null) {
+        Call call;
+        try {
+            RequestHead head = RequestHead.read(wire);
+            if (head == null) {
+                return null;
+            }
+            call = new Call(wire, head);
+        } catch (RequestException e) {
+            new Call(wire, RequestHead.UNREADABLE).refuse(e);
             return null;
         }
-        String[] words = first.split(" ");
-        if (words.length != 3 || !words[1].startsWith("/") || !words[2].startsWith("HTTP/1.")) {
-            throw new IOException("no request of HTTP/1.1");
-        }
-        Map<String, String> headers = new LinkedHashMap<>();
-        for (String line = wire.line(); ; line = wire.line()) {
-            if (line == null || headers.size() > MAX_HEADERS) {
-                throw new IOException("a request without an end");
-            }
-            if (line.isEmpty()) {
-                break;
-            }
-            int colon = line.indexOf(':');
-            if (colon > 0) {
-                headers.put(
-                        line.substring(0, colon).toLowerCase(Locale.ROOT),
-                        line.substring(colon + 1).strip());
-            }
-        }
-        if ("100-continue".equalsIgnoreCase(headers.get("expect"))) {
+        if ("100-continue".equalsIgnoreCase(call.header("expect"))) {
             wire.write("HTTP/1.1 100 Continue\r\n\r\n");
         }
-        int mark = words[1].indexOf('?');
-        String path = mark < 0 ? words[1] : words[1].substring(0, mark);
-        return new Call(
-                wire,
-                words[0],
-                decoded(path.replace("+", "%2B")),
-                values(mark < 0 ? "" : words[1].substring(mark + 1)),
-                headers);
-    }
-
-    private static Map<String, String> values(String text) throws IOException {
-        Map<String, String> query = new LinkedHashMap<>();
-        for (String part : text.split("&")) {
-            int equals = part.indexOf('=');
-            String name = decoded(equals < 0 ? part : part.substring(0, equals));
-            String value = equals < 0 ? "" : decoded(part.substring(equals + 1));
-            // Of a name that comes several times, such as 'names' of images, all count.
-            String _ = query.merge(name, value, (one, other) -> one + "\n" + other);
-        }
-        return query;
-    }
-
-    private static String decoded(String text) throws IOException {
-        try {
-            return URLDecoder.decode(text, StandardCharsets.UTF_8);
-        } catch (IllegalArgumentException e) {
-            throw new IOException("a request for no path", e);
-        }
-    }
-
-    private static InputStream body(Wire wire, Map<String, String> headers) {
-        if ("chunked".equalsIgnoreCase(headers.get("transfer-encoding"))) {
-            return new Body(wire, -1);
-        }
-        String length = headers.getOrDefault("content-length", "0");
-        return new Body(wire, length.matches("[0-9]{1,18}") ? Long.parseLong(length) : 0);
+        return call;
     }
 
     // ---- the request
@@ -186,29 +131,11 @@ final class Call {
     Map<String, @Nullable Object> json() throws DockerException, IOException {
         Map<String, @Nullable Object> known = members;
         if (known == null) {
-            known = read();
+            Map<String, @Nullable Object> sent = JsonBody.read(body, body.length(), wire);
+            known = sent == null ? new LinkedHashMap<>() : sent;
             members = known;
         }
         return new LinkedHashMap<>(known);
-    }
-
-    private Map<String, @Nullable Object> read() throws DockerException, IOException {
-        byte[] bytes = body.readNBytes(MAX_JSON + 1);
-        String text = new String(bytes, StandardCharsets.UTF_8).strip();
-        if (text.isEmpty() || text.equals("null")) {
-            return new LinkedHashMap<>();
-        }
-        try {
-            if (bytes.length <= MAX_JSON && Json.parse(text) instanceof Map<?, ?> members) {
-                Map<String, @Nullable Object> result = new LinkedHashMap<>();
-                members.forEach((name, value) -> result.put(String.valueOf(name), value));
-                return result;
-            }
-        } catch (Json.SyntaxException e) {
-            throw new DockerException(
-                    DockerException.BAD, "the body is no JSON: %s.".formatted(e.getMessage()));
-        }
-        throw new DockerException(DockerException.BAD, "the body must be a JSON object.");
     }
 
     // ---- the answer
@@ -228,6 +155,17 @@ final class Call {
     /** Answers with a value as JSON. */
     void json(int status, @Nullable Object value) throws IOException {
         answer(status, "application/json", Json.write(value) + "\n");
+    }
+
+    /** Answers a request that is malformed or past a limit, and ends the connection. */
+    void refuse(RequestException e) throws IOException {
+        last = true;
+        answer(
+                e.status(),
+                "application/json",
+                Json.write(Map.of("message", String.valueOf(e.getMessage()))) + "\n",
+                "Connection: close");
+        wire.drain();
     }
 
     /** Answers with a text. */
@@ -359,65 +297,5 @@ final class Call {
             long _ = body.transferTo(OutputStream.nullOutputStream());
         }
         return !last;
-    }
-
-    /** A body of a known length, or in chunks (RFC 9112, 7.1). */
-    private static final class Body extends InputStream {
-        private final Wire wire;
-        private final boolean chunked;
-        private long left;
-        private boolean ended;
-
-        Body(Wire wire, long length) {
-            this.wire = wire;
-            chunked = length < 0;
-            left = Math.max(length, 0);
-            ended = length == 0;
-        }
-
-        @Override
-        public int read() throws IOException {
-            byte[] one = new byte[1];
-            return read(one, 0, 1) < 0 ? -1 : one[0] & 0xff;
-        }
-
-        @Override
-        public int read(byte[] target, int start, int most) throws IOException {
-            if (most == 0) {
-                return 0;
-            }
-            if (!ended && chunked && left == 0) {
-                begin();
-            }
-            if (ended) {
-                return -1;
-            }
-            int n = wire.read(target, start, (int) Math.min(most, left));
-            if (n < 0) {
-                throw new EOFException("the request ends within its body");
-            }
-            left -= n;
-            if (left == 0 && chunked) {
-                String _ = wire.line();
-            } else if (left == 0) {
-                ended = true;
-            }
-            return n;
-        }
-
-        private void begin() throws IOException {
-            String line = wire.line();
-            String size = line == null ? "" : line.replaceFirst("[; ].*", "");
-            if (!size.matches("[0-9A-Fa-f]{1,15}")) {
-                throw new IOException("a chunk without a size");
-            }
-            left = Long.parseLong(size, 16);
-            if (left == 0) {
-                ended = true;
-                for (String more = wire.line(); more != null && !more.isEmpty(); ) {
-                    more = wire.line();
-                }
-            }
-        }
     }
 }

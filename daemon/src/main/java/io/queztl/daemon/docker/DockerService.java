@@ -1,15 +1,17 @@
 package io.queztl.daemon.docker;
 
+import io.queztl.daemon.request.Connections;
+import io.queztl.daemon.request.RequestException;
 import io.queztl.devices.host.PrivateListener;
 import io.queztl.server.DebugLog;
 import io.queztl.server.detached.StoredVm;
 import java.io.Closeable;
 import java.io.IOException;
-import java.nio.channels.ClosedChannelException;
 import java.nio.channels.SocketChannel;
 import java.nio.file.Path;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.locks.LockSupport;
 import java.util.function.Consumer;
 
 /** Docker's API on a private socket. */
@@ -18,10 +20,12 @@ public final class DockerService implements Closeable {
     private static final String SOCKET = "docker-engine";
 
     private static final long KNOWN_NANOS = TimeUnit.DAYS.toNanos(1);
+    private static final long RETRY_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
 
     private final PrivateListener listener;
     private final Routes routes;
     private final StandIns standIns;
+    private final Connections connections = new Connections();
     private final AtomicInteger open = new AtomicInteger();
     private volatile long lastNanos;
     private volatile boolean known;
@@ -51,6 +55,7 @@ public final class DockerService implements Closeable {
         routes.first(standIns::answer);
         DockerService service =
                 new DockerService(PrivateListener.open(folder.resolve(SOCKET)), routes, standIns);
+        ArchiveFolder.clean();
         containers.goOn();
         Thread.ofPlatform().daemon().name("queztl-docker").start(service::accept);
         return service;
@@ -90,28 +95,48 @@ public final class DockerService implements Closeable {
     }
 
     private void accept() {
-        try {
-            for (; ; ) {
+        while (listener.channel().isOpen()) {
+            try {
                 SocketChannel channel = listener.channel().accept();
-                Thread _ =
-                        Thread.ofVirtual().name("queztl-docker-client").start(() -> serve(channel));
+                Connections.Slot slot = connections.open(channel);
+                Thread.ofVirtual().name("queztl-docker-client").start(() -> serve(channel, slot));
+            } catch (IOException e) {
+                // The daemon ends, or has no file descriptor left for the moment.
+                DebugLog.ended(DockerService.class, "a new client of Docker's API", e);
+                LockSupport.parkNanos(RETRY_NANOS);
             }
-        } catch (ClosedChannelException e) {
-            // The daemon ends.
-        } catch (IOException e) {
-            DebugLog.ended(DockerService.class, "Docker's API", e);
         }
     }
 
-    private void serve(SocketChannel channel) {
+    /** Answers the next request of a connection; false if no other can follow it. */
+    private boolean serveOne(Wire wire, Connections.Slot slot)
+            throws IOException, InterruptedException {
+        // No timeout between requests: Docker has none, and its clients' pools rely on that.
+        if (!wire.awaitInput()) {
+            return false;
+        }
+        slot.expectHeader();
+        Call call = Call.read(wire);
+        if (call == null) {
+            return false;
+        }
+        try {
+            slot.begin();
+        } catch (RequestException e) {
+            call.refuse(e);
+            return false;
+        }
+        routes.answer(call);
+        slot.end();
+        return call.goesOn();
+    }
+
+    private void serve(SocketChannel channel, Connections.Slot slot) {
         known = true;
         open.incrementAndGet();
         try (Wire wire = new Wire(channel)) {
-            for (Call call = Call.read(wire); call != null; call = Call.read(wire)) {
-                routes.answer(call);
-                if (!call.goesOn()) {
-                    return;
-                }
+            while (serveOne(wire, slot)) {
+                lastNanos = System.nanoTime();
             }
         } catch (IOException e) {
             // Whoever has asked is gone, or speaks something else.
@@ -120,6 +145,7 @@ public final class DockerService implements Closeable {
             Thread.currentThread().interrupt();
         } finally {
             lastNanos = System.nanoTime();
+            slot.release();
             open.decrementAndGet();
         }
     }

@@ -1,5 +1,6 @@
 package io.queztl.daemon.docker;
 
+import io.queztl.daemon.request.Limit;
 import io.queztl.server.CommandException;
 import io.queztl.server.control.Json;
 import io.queztl.server.image.Digest;
@@ -14,8 +15,7 @@ import java.io.OutputStream;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.StandardCopyOption;
-import java.security.DigestOutputStream;
+import java.security.DigestInputStream;
 import java.security.MessageDigest;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
@@ -23,14 +23,11 @@ import java.util.List;
 import java.util.Map;
 import org.apache.commons.compress.archivers.tar.TarArchiveEntry;
 import org.apache.commons.compress.archivers.tar.TarArchiveOutputStream;
-import org.apache.commons.compress.archivers.tar.TarFile;
 import org.jspecify.annotations.Nullable;
 
 /** {@code docker save}, {@code load} and {@code import}: images in archives. */
 final class ImageArchives {
     private static final String MANIFEST = "manifest.json";
-    private static final int MAX_DOCUMENT = 4 << 20;
-    private static final int MAX_LINKS = 8;
 
     private final StoredImages images;
 
@@ -53,16 +50,15 @@ final class ImageArchives {
         for (String name : names) {
             wanted.add(images.get(name));
         }
-        Path layer = Files.createTempFile("queztl-layer", ".tar");
-        try (OutputStream out = call.stream("application/x-tar");
+        try (ArchiveFolder folder = new ArchiveFolder();
+                OutputStream out = call.stream("application/x-tar");
                 TarArchiveOutputStream tar = DiskFolder.archive(out)) {
+            Path layer = folder.newFile();
             List<Map<String, Object>> manifest = new ArrayList<>();
             for (int i = 0; i < wanted.size(); i++) {
                 manifest.add(save(wanted.get(i), names[i], layer, tar));
             }
             add(tar, MANIFEST, Json.write(manifest).getBytes(StandardCharsets.UTF_8));
-        } finally {
-            Files.deleteIfExists(layer);
         }
     }
 
@@ -104,20 +100,17 @@ final class ImageArchives {
     // ---- in
 
     private void load(Call call) throws DockerException, IOException {
-        Path file = Files.createTempFile("queztl-load", ".tar");
-        try {
-            try (InputStream in = call.body()) {
-                long _ = Files.copy(in, file, StandardCopyOption.REPLACE_EXISTING);
-            }
+        try (ArchiveFolder folder = new ArchiveFolder();
+                InputStream in = AnyCompression.open(call.body())) {
+            SavedArchive archive = SavedArchive.unpack(in, folder);
+            call.body().transferTo(OutputStream.nullOutputStream());
             try (OutputStream out = call.stream("application/json")) {
-                try (TarFile tar = new TarFile(file)) {
-                    load(tar, out);
+                try {
+                    load(archive, out);
                 } catch (CommandException | DockerException e) {
                     ImageRoutes.say(out, DockerException.told(e));
                 }
             }
-        } finally {
-            Files.deleteIfExists(file);
         }
     }
 
@@ -131,13 +124,10 @@ final class ImageArchives {
         }
         StageConfig config = new StageConfig(new Fields(Map.of()));
         config.change(call.query("changes"));
-        Path layer = Files.createTempFile("queztl-layer", ".tar");
-        try {
+        try (ArchiveFolder folder = new ArchiveFolder();
+                InputStream in = AnyCompression.open(call.body())) {
             MessageDigest sum = Digest.start();
-            try (InputStream in = AnyCompression.open(call.body());
-                    OutputStream out = new DigestOutputStream(Files.newOutputStream(layer), sum)) {
-                long _ = in.transferTo(out);
-            }
+            Path layer = folder.store(new DigestInputStream(in, sum));
             byte[] document = config.document("", call.query("message"), Digest.end(sum));
             String id = StoredImages.id(document);
             String repository = call.query("repo");
@@ -149,27 +139,36 @@ final class ImageArchives {
             try (OutputStream out = call.stream("application/json")) {
                 ImageRoutes.say(out, Map.of("status", id));
             }
-        } finally {
-            Files.deleteIfExists(layer);
         }
     }
 
-    private static void load(TarFile tar, OutputStream out) throws DockerException, IOException {
+    private static void load(SavedArchive archive, OutputStream out)
+            throws DockerException, IOException {
         Object manifest;
         try {
-            manifest = Json.parse(new String(document(tar, MANIFEST), StandardCharsets.UTF_8));
+            manifest =
+                    Json.parse(
+                            new String(archive.document(MANIFEST), StandardCharsets.UTF_8),
+                            Limit.JSON_VALUES.value());
         } catch (Json.SyntaxException e) {
-            throw Build.wrong("%s is no JSON: %s".formatted(MANIFEST, e.getMessage()));
+            throw new DockerException(
+                    DockerException.BAD, "%s is no JSON: %s".formatted(MANIFEST, e.getMessage()));
         }
         Map<String, @Nullable Object> all = new LinkedHashMap<>();
         all.put("images", manifest);
         for (Fields image : new Fields(all).objects("images")) {
-            byte[] config = document(tar, image.text("Config"));
+            byte[] config = archive.document(image.text("Config"));
             List<String> names = new ArrayList<>(image.texts("RepoTags"));
             if (names.isEmpty()) {
                 names.add("loaded@" + StoredImages.id(config));
             }
-            ImageStore.Image made = make(tar, config, image.texts("Layers"), names.getFirst());
+            List<Path> layers = new ArrayList<>();
+            for (String layer : image.texts("Layers")) {
+                layers.add(archive.file(layer));
+            }
+            ImageStore.Image made =
+                    StoredImages.store()
+                            .make(config, layers, ImageReference.parse(names.getFirst()));
             for (String name : names) {
                 StoredImages.store().name(made, ImageReference.parse(name));
                 String said =
@@ -179,59 +178,5 @@ final class ImageArchives {
                 ImageRoutes.say(out, Map.of("stream", said + "\n"));
             }
         }
-    }
-
-    private static ImageStore.Image make(
-            TarFile tar, byte[] config, List<String> layers, String name)
-            throws DockerException, IOException {
-        List<Path> files = new ArrayList<>();
-        try {
-            for (String layer : layers) {
-                Path file = Files.createTempFile("queztl-layer", ".tar");
-                files.add(file);
-                try (InputStream in = open(tar, layer)) {
-                    long _ = Files.copy(in, file, StandardCopyOption.REPLACE_EXISTING);
-                }
-            }
-            return StoredImages.store().make(config, files, ImageReference.parse(name));
-        } finally {
-            for (Path each : files) {
-                Files.deleteIfExists(each);
-            }
-        }
-    }
-
-    private static byte[] document(TarFile tar, String name) throws DockerException, IOException {
-        try (InputStream in = open(tar, name)) {
-            return in.readNBytes(MAX_DOCUMENT);
-        }
-    }
-
-    /** A file of the archive; layers that several images have may be links. */
-    private static InputStream open(TarFile tar, String name) throws DockerException, IOException {
-        String wanted = name;
-        for (int i = 0; i < MAX_LINKS; i++) {
-            TarArchiveEntry found = null;
-            for (TarArchiveEntry entry : tar.getEntries()) {
-                if (entry.getName().replaceFirst("^\\./", "").equals(wanted)) {
-                    found = entry;
-                }
-            }
-            if (found == null) {
-                break;
-            }
-            if (!found.isSymbolicLink() && !found.isLink()) {
-                return tar.getInputStream(found);
-            }
-            wanted =
-                    found.isLink()
-                            ? found.getLinkName()
-                            : Path.of("/", wanted)
-                                    .resolveSibling(found.getLinkName())
-                                    .normalize()
-                                    .toString()
-                                    .substring(1);
-        }
-        throw Build.wrong("the archive has no '%s', and is none of 'docker save'".formatted(name));
     }
 }

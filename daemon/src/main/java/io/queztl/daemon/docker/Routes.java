@@ -1,7 +1,8 @@
 package io.queztl.daemon.docker;
 
+import io.queztl.daemon.request.Failures;
+import io.queztl.daemon.request.RequestException;
 import io.queztl.server.CommandException;
-import io.queztl.server.DebugLog;
 import io.queztl.server.guest.CacheFolder;
 import io.queztl.vmm.config.VmException;
 import java.io.IOException;
@@ -103,6 +104,7 @@ final class Routes {
     /** Answers a request, whatever it is. */
     void answer(Call call) throws IOException, InterruptedException {
         DockerException refusal;
+        Throwable bug = null;
         try {
             String path = path(call.path());
             if (!front.answer(call, path)) {
@@ -115,25 +117,32 @@ final class Routes {
             refusal = DockerException.of(e);
         } catch (VmException e) {
             refusal = new DockerException(DockerException.BAD, String.valueOf(e.getMessage()));
-        } catch (RuntimeException e) {
-            DebugLog.ended(Routes.class, "the answer to a request", e);
-            refusal =
-                    new DockerException(
-                            DockerException.FAILED,
-                            "an error in Queztl, please report it: %s.".formatted(e));
+        } catch (RequestException e) {
+            if (call.answered()) {
+                throw e;
+            }
+            call.refuse(e);
+            return;
+        } catch (RuntimeException | StackOverflowError | OutOfMemoryError e) {
+            bug = e;
+            refusal = new DockerException(DockerException.FAILED, Failures.bug(e));
         } catch (IOException e) {
-            // Of the host's files, or because the client has left: then nobody reads the answer.
-            DebugLog.ended(Routes.class, "the answer to a request", e);
+            if (call.answered() && !(e instanceof FileSystemException)) {
+                throw e; // the client has left
+            }
             refusal =
                     new DockerException(
                             DockerException.FAILED,
                             "this host fails at it: %s.".formatted(reason(e)));
         }
+        if (refusal.status() == DockerException.FAILED) {
+            Failures.log(call.method() + " " + call.path(), refusal.getMessage(), bug);
+        }
         if (call.answered()) {
             // Half an answer must not look like a whole one.
             throw new IOException(refusal);
         }
-        call.json(refusal.status(), Map.of("message", String.valueOf(refusal.getMessage())));
+        call.json(refusal.status(), Map.of("message", Failures.shortened(refusal.getMessage())));
     }
 
     private static String reason(IOException e) {

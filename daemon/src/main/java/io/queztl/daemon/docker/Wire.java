@@ -1,5 +1,7 @@
 package io.queztl.daemon.docker;
 
+import io.queztl.daemon.request.Deadline;
+import io.queztl.daemon.request.RequestException;
 import java.io.Closeable;
 import java.io.IOException;
 import java.io.InputStream;
@@ -7,12 +9,14 @@ import java.io.OutputStream;
 import java.nio.ByteBuffer;
 import java.nio.channels.SocketChannel;
 import java.nio.charset.StandardCharsets;
+import java.time.Duration;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /** The bytes of a connection. One thread reads while others write. */
 final class Wire implements Closeable {
     private static final int BUFFER = 1 << 15;
-    private static final int MAX_LINE = 1 << 16;
+    private static final Duration DRAIN_TIME = Duration.ofSeconds(5);
 
     private final SocketChannel channel;
     private final ByteBuffer input = ByteBuffer.allocate(BUFFER).limit(0);
@@ -24,25 +28,30 @@ final class Wire implements Closeable {
 
     /** Some bytes; -1 at the end. */
     int read(byte[] target, int start, int most) throws IOException {
-        if (!input.hasRemaining()) {
-            input.clear();
-            int n = channel.read(input);
-            input.flip();
-            if (n < 0) {
-                return -1;
-            }
+        if (!awaitInput()) {
+            return -1;
         }
         int n = Math.min(most, input.remaining());
         input.get(target, start, n);
         return n;
     }
 
+    /** Waits until there is something to read; false at the end. */
+    boolean awaitInput() throws IOException {
+        if (!input.hasRemaining()) {
+            input.clear();
+            channel.read(input);
+            input.flip();
+        }
+        return input.hasRemaining();
+    }
+
     /**
      * A line without its end; null at the end of all.
      *
-     * @throws IOException also if it is longer than any header is
+     * @param tooLong thrown if it has more than {@code most} bytes
      */
-    @Nullable String line() throws IOException {
+    @Nullable String line(int most, Supplier<RequestException> tooLong) throws IOException {
         StringBuilder line = new StringBuilder();
         byte[] one = new byte[1];
         while (read(one, 0, 1) > 0) {
@@ -52,8 +61,8 @@ final class Wire implements Closeable {
                         ? line.substring(0, end - 1)
                         : line.toString();
             }
-            if (line.length() == MAX_LINE) {
-                throw new IOException("a header is too long");
+            if (line.length() > most) {
+                throw tooLong.get();
             }
             line.append((char) (one[0] & 0xff));
         }
@@ -109,6 +118,17 @@ final class Wire implements Closeable {
     /** The other side hears that no more comes; it may go on sending. */
     void endOutput() throws IOException {
         SocketChannel _ = channel.shutdownOutput();
+    }
+
+    /**
+     * Ends the output and discards input for a moment: a client that sends its whole request before
+     * it reads would otherwise see a broken pipe in place of the answer.
+     */
+    void drain() throws IOException {
+        endOutput();
+        try (Deadline _ = new Deadline(DRAIN_TIME, this)) {
+            in().transferTo(OutputStream.nullOutputStream());
+        }
     }
 
     @Override

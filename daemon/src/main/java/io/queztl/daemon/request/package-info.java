@@ -1,0 +1,5 @@
+/** What the REST API and Docker's API share: limits, connections, JSON bodies and the error log. */
+@NullMarked
+package io.queztl.daemon.request;
+
+import org.jspecify.annotations.NullMarked;
