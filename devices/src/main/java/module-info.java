@@ -17,9 +17,11 @@ module io.queztl.devices {
     exports io.queztl.devices.net.user;
     exports io.queztl.devices.pci;
     exports io.queztl.devices.power;
+    exports io.queztl.devices.share;
     exports io.queztl.devices.virtio;
     exports io.queztl.devices.virtio.balloon;
     exports io.queztl.devices.virtio.block;
+    exports io.queztl.devices.virtio.fs;
     exports io.queztl.devices.virtio.fs9p;
     exports io.queztl.devices.virtio.net;
     exports io.queztl.devices.virtio.console;

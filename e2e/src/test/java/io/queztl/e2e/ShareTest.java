@@ -12,9 +12,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
-/**
- * Folders of the host in the stock guest, with the module {@code 9p} of Debian's generic kernel.
- */
+/** Folders of the host in the stock guest. */
 @Timeout(600)
 class ShareTest {
     @TempDir Path folder = Path.of("");

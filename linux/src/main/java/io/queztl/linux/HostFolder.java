@@ -88,6 +88,24 @@ public final class HostFolder implements AutoCloseable {
         return new HostFolder(openRoot(folder), real.substring(slash), false);
     }
 
+    /**
+     * A folder or regular file beneath this folder, as {@link #open} or {@link #ofFile} give it.
+     *
+     * @param path as for {@link #find}
+     */
+    public HostFolder beneath(String path) {
+        try (Entry found = find(path)) {
+            if (found.status().type() == FileStatus.DIRECTORY) {
+                return new HostFolder(FileCalls.duplicate(found.descriptor), only, byName);
+            }
+        }
+        int slash = path.lastIndexOf('/');
+        try (Entry parent = find(path.substring(0, Math.max(0, slash)))) {
+            return new HostFolder(
+                    FileCalls.duplicate(parent.descriptor), path.substring(slash + 1), byName);
+        }
+    }
+
     private static String realPath(byte[] path) {
         String bytes = new String(path, StandardCharsets.ISO_8859_1);
         int file = FileCalls.openat(FileCalls.AT_FDCWD, bytes, FileCalls.O_PATH, 0);
@@ -163,6 +181,11 @@ public final class HostFolder implements AutoCloseable {
             }
         }
         return new Entry(walk(path));
+    }
+
+    /** What stands for it in calls on an open file: the folder itself, or its one file. */
+    public Entry findOpenable() {
+        return find(only == null ? "" : only);
     }
 
     /** The file of a folder of one file. It may have become a folder, of which nothing is shown. */
@@ -392,7 +415,7 @@ public final class HostFolder implements AutoCloseable {
         }
 
         /** One name, that is not a way to somewhere else. */
-        private static String checked(String name) {
+        static String checked(String name) {
             if (name.isEmpty()
                     || name.equals(".")
                     || name.equals("..")
@@ -419,7 +442,7 @@ public final class HostFolder implements AutoCloseable {
         private final HostFile data;
         private boolean appends;
 
-        private OpenFile(int descriptor, @Nullable String only) {
+        OpenFile(int descriptor, @Nullable String only) {
             super(descriptor, only);
             data = HostFile.adopt(descriptor);
         }

@@ -17,8 +17,8 @@ final class ShareOptions {
             names = "--share",
             paramLabel = "FOLDER:TAG[:ro|:rw]",
             description =
-                    "a folder of this host for the guest, by 9P; read-only unless ':rw' is said;"
-                            + " the stock guest has it at /mnt/TAG")
+                    "a folder of this host for the guest; read-only unless ':rw' is said; the stock"
+                            + " guest has it at /mnt/TAG; ',9p' or ',virtiofs' at the end chooses the device")
     private List<String> shares = new ArrayList<>();
 
     @Option(

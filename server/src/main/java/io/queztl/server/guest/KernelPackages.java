@@ -49,6 +49,7 @@ final class KernelPackages {
                     "netfs",
                     "fscache",
                     "9pnet",
+                    "fuse",
                     "watchdog",
                     "pvpanic");
 

@@ -72,12 +72,27 @@ public record StockGuest(Path kernel, Path busybox, String release, Path modules
         return obtain(cache, AptSources.of(System.getenv()), flavour, progress);
     }
 
+    /** The same, but fetches again what an earlier version has unpacked without virtio-fs. */
+    public static StockGuest obtainWithVirtioFs(
+            CacheFolder cache, Flavour flavour, Consumer<String> progress) {
+        return obtain(cache, AptSources.of(System.getenv()), flavour, true, progress);
+    }
+
     /** The same with packages from certain sources. */
     static StockGuest obtain(
             CacheFolder cache, AptSources sources, Flavour flavour, Consumer<String> progress) {
+        return obtain(cache, sources, flavour, false, progress);
+    }
+
+    static StockGuest obtain(
+            CacheFolder cache,
+            AptSources sources,
+            Flavour flavour,
+            boolean virtioFs,
+            Consumer<String> progress) {
         String name = flavour.folder + sources.key();
         Path folder = cache.folder(name);
-        StockGuest cached = cached(folder);
+        StockGuest cached = cached(folder, virtioFs);
         if (cached != null) {
             return cached;
         }
@@ -87,7 +102,7 @@ public record StockGuest(Path kernel, Path busybox, String release, Path modules
                     progress,
                     () -> {
                         StockGuest old = adopted(folder, flavour);
-                        StockGuest meanwhile = cached(folder);
+                        StockGuest meanwhile = cached(folder, virtioFs);
                         if (meanwhile != null) {
                             return meanwhile;
                         }
@@ -131,9 +146,9 @@ public record StockGuest(Path kernel, Path busybox, String release, Path modules
         }
     }
 
-    private static @Nullable StockGuest cached(Path folder) {
+    private static @Nullable StockGuest cached(Path folder, boolean virtioFs) {
         StockGuest guest = read(folder);
-        return guest != null && StockModules.complete(guest.modules) ? guest : null;
+        return guest != null && StockModules.complete(guest.modules, virtioFs) ? guest : null;
     }
 
     /**

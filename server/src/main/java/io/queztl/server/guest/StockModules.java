@@ -49,7 +49,10 @@ public final class StockModules {
     /** What host sockets need. */
     public static final List<String> SOCKETS = List.of("vmw_vsock_virtio_transport");
 
-    /** What a shared folder needs; Debian's cloud kernel has none of it. */
+    /** What a folder that is shared by virtio-fs needs. */
+    public static final List<String> VIRTIO_FS = List.of("virtiofs");
+
+    /** What one that is shared by 9P needs; Debian's cloud kernel has none of it. */
     public static final List<String> SHARE = List.of("9p", "9pnet_virtio");
 
     /** What the watchdog needs. */
@@ -65,19 +68,36 @@ public final class StockModules {
         Set<String> names = new LinkedHashSet<>(BUS);
         for (List<String> more :
                 List.of(
-                        DISK, NETWORK, ENTROPY, CONSOLE, BALLOON, SOCKETS, WATCHDOG, PANIC,
-                        SHARE)) {
+                        DISK, NETWORK, ENTROPY, CONSOLE, BALLOON, SOCKETS, WATCHDOG, PANIC, SHARE,
+                        VIRTIO_FS)) {
             names.addAll(more);
         }
         return names;
     }
 
-    /** True if the folder has all that a kernel's packages have for all drivers. */
-    static boolean complete(Path folder) {
+    /** Whether a kernel is known to have a driver: one of the lists of this class. */
+    public static boolean has(Path folder, List<String> kind) {
+        try {
+            return !NONE.equals(index(folder).getProperty(kind.getFirst(), NONE));
+        } catch (IOException e) {
+            return false;
+        }
+    }
+
+    /**
+     * True if the folder has all that a kernel's packages have for all drivers.
+     *
+     * @param virtioFs whether that driver counts, which earlier versions did not unpack
+     */
+    static boolean complete(Path folder, boolean virtioFs) {
         try {
             Properties index = index(folder);
-            return index.keySet().containsAll(drivers())
-                    && drivers().stream()
+            Set<String> drivers = drivers();
+            if (!virtioFs) {
+                VIRTIO_FS.forEach(drivers::remove);
+            }
+            return index.keySet().containsAll(drivers)
+                    && drivers.stream()
                             .flatMap(driver -> load(index, driver).stream())
                             .allMatch(name -> Files.isRegularFile(folder.resolve(name)));
         } catch (IOException e) {

@@ -16,6 +16,7 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A folder or file of the host, or a volume with a name, at a path of the guest, as {@code docker
@@ -24,14 +25,24 @@ import java.util.Set;
  * @param folder of the host, or the file
  * @param path in the guest, absolute; {@link ByteText}
  * @param writable whether the guest may change it
+ * @param copy whether an empty volume is filled with what the guest has at the path
+ * @param subpath what the guest gets of the folder; null for all
  */
-public record Volume(Path folder, String path, boolean writable) {
+public record Volume(
+        Path folder, String path, boolean writable, boolean copy, @Nullable String subpath) {
     /** What other programs' options ask for here comes by itself or means nothing to a VM. */
     private static final Set<String> IGNORED =
             Set.of("", "z", "Z", "cached", "consistent", "delegated", "nocopy", "U");
 
+    private static final String SUBPATH = "subpath=";
+
     /** No tag of a user's is likely to start so. */
     private static final String TAG = "queztl-volume-";
+
+    /** The same with only a folder or file beneath it, as Docker's {@code volume-subpath}. */
+    public Volume beneath(String newSubpath) {
+        return new Volume(folder, path, writable, copy, newSubpath.isEmpty() ? null : newSubpath);
+    }
 
     /**
      * Reads several.
@@ -54,7 +65,8 @@ public record Volume(Path folder, String path, boolean writable) {
     }
 
     /**
-     * Reads {@code FOLDER:/PATH[:ro|:rw]}, where FOLDER may be a file, or the name of a volume.
+     * Reads {@code FOLDER:/PATH[:OPTION,...]}, where FOLDER may be a file, or the name of a volume.
+     * The options are {@code ro}, {@code rw}, {@code nocopy} and {@code subpath=PATH}.
      *
      * @throws CommandException if it is something else, or there is no such folder or file
      */
@@ -66,15 +78,22 @@ public record Volume(Path folder, String path, boolean writable) {
         }
         String path = text.substring(colon + 1);
         boolean writable = true;
+        boolean copy = true;
+        String subpath = "";
         int options = path.indexOf(':');
         if (options >= 0) {
             for (String option : path.substring(options + 1).split(",", -1)) {
-                if (!option.equals("ro") && !option.equals("rw") && !IGNORED.contains(option)) {
+                if (option.startsWith(SUBPATH)) {
+                    subpath = option.substring(SUBPATH.length());
+                } else if (!option.equals("ro")
+                        && !option.equals("rw")
+                        && !IGNORED.contains(option)) {
                     throw usage(
                             "--volume: '%s' knows 'ro' and 'rw' behind the path, not '%s'."
                                     .formatted(text, option));
                 }
                 writable &= !option.equals("ro");
+                copy &= !option.equals("nocopy");
             }
             path = path.substring(0, options);
         }
@@ -83,7 +102,8 @@ public record Volume(Path folder, String path, boolean writable) {
         }
         String name = text.substring(0, colon);
         VolumeStore.Kept kept = VolumeStore.of(System.getenv()).find(name);
-        return new Volume(kept == null ? folder(name) : kept.folder(), path, writable);
+        return new Volume(kept == null ? folder(name) : kept.folder(), path, writable, copy, null)
+                .beneath(subpath);
     }
 
     /**
@@ -125,7 +145,17 @@ public record Volume(Path folder, String path, boolean writable) {
                             .formatted(source));
         }
         boolean readOnly = !values.getOrDefault("readonly", "false").matches("false|0");
-        return source + ":" + target + (readOnly ? ":ro" : "");
+        List<String> options = new ArrayList<>();
+        if (readOnly) {
+            options.add("ro");
+        }
+        if (!values.getOrDefault("volume-nocopy", "false").matches("false|0")) {
+            options.add("nocopy");
+        }
+        if (values.containsKey("volume-subpath")) {
+            options.add(SUBPATH + values.get("volume-subpath"));
+        }
+        return source + ":" + target + (options.isEmpty() ? "" : ":" + String.join(",", options));
     }
 
     private static Path folder(String name) {
@@ -160,24 +190,18 @@ public record Volume(Path folder, String path, boolean writable) {
     public static List<ShareConfig> shares(List<Volume> volumes) {
         List<ShareConfig> shares = new ArrayList<>();
         for (Volume volume : volumes) {
-            shares.add(new ShareConfig(volume.folder, TAG + shares.size(), volume.writable));
+            shares.add(
+                    new ShareConfig(
+                            volume.folder,
+                            TAG + shares.size(),
+                            volume.writable,
+                            0,
+                            0,
+                            volume.subpath,
+                            volume.copy ? null : ShareConfig.Fill.NEVER,
+                            null));
         }
         return shares;
-    }
-
-    /**
-     * A line for the guest's script {@code shares}.
-     *
-     * @param path where the guest has it
-     */
-    public static String mount(ShareConfig share, String path) {
-        return "%s %s %s %s%s"
-                .formatted(
-                        share.isFile() ? "file" : "share",
-                        ShellText.quoted(share.tag()),
-                        share.writable() ? "rw" : "ro",
-                        ShellText.quoted(path),
-                        share.writable() && VolumeStore.isVolume(share.folder()) ? " fill" : "");
     }
 
     /** Where the guest has them: paths by the tags of {@link #shares}. */

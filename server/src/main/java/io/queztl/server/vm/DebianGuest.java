@@ -14,6 +14,7 @@ import io.queztl.server.image.RootDisk;
 import io.queztl.server.kernel.OwnKernel;
 import io.queztl.vmm.config.DeviceConfig;
 import io.queztl.vmm.config.DiskConfig;
+import io.queztl.vmm.config.ShareConfig.Protocol;
 import io.queztl.vmm.config.VmConfig;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -130,7 +131,7 @@ final class DebianGuest {
     /** The newest of the disk's kernels; of the same version, the one for virtual machines. */
     private DiskKernel kernel(DiskConfig disk, Path folder) {
         DiskKernel kernel = DiskKernel.newest(disk, folder, this::fits);
-        if (kernel == null && !shares.isEmpty()) {
+        if (kernel == null && devices.uses(Protocol.NINEP)) {
             throw new CommandException(
                     ExitStatus.USAGE,
                     "the disk '%s' has no kernel with 9P, as disks of earlier versions; leave --share"
@@ -142,7 +143,7 @@ final class DebianGuest {
 
     /** Whether a kernel has the drivers: that for virtual machines has no 9P. */
     private boolean fits(String kernel) {
-        return shares.isEmpty() || !kernel.contains("-cloud-");
+        return !devices.uses(Protocol.NINEP) || !kernel.contains("-cloud-");
     }
 
     private DiskConfig disk(CacheFolder cache, RunFiles files, Consumer<String> progress)
@@ -159,9 +160,9 @@ final class DebianGuest {
     }
 
     private Path image(CacheFolder cache, Consumer<String> progress) {
-        return (shares.isEmpty()
-                        ? DebianImage.obtain(cache, progress)
-                        : DebianImage.obtainForShares(cache, progress))
+        return (devices.uses(Protocol.NINEP)
+                        ? DebianImage.obtainForShares(cache, progress)
+                        : DebianImage.obtain(cache, progress))
                 .disk();
     }
 }

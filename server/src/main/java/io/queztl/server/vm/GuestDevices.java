@@ -1,8 +1,8 @@
 package io.queztl.server.vm;
 
+import io.queztl.server.guest.ShareScript;
 import io.queztl.server.guest.StockGuest;
 import io.queztl.server.guest.StockModules;
-import io.queztl.server.guest.Volume;
 import io.queztl.vmm.config.AgentConfig;
 import io.queztl.vmm.config.BalloonConfig;
 import io.queztl.vmm.config.ConsoleConfig;
@@ -12,10 +12,10 @@ import io.queztl.vmm.config.NetConfig;
 import io.queztl.vmm.config.PanicConfig;
 import io.queztl.vmm.config.PortConfig;
 import io.queztl.vmm.config.ShareConfig;
+import io.queztl.vmm.config.ShareConfig.Protocol;
 import io.queztl.vmm.config.VsockConfig;
 import io.queztl.vmm.config.WatchdogConfig;
 import java.util.ArrayList;
-import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
 
@@ -38,7 +38,10 @@ record GuestDevices(
         boolean waits) {
     /** Those of a VM; pipes need the agent's port even if nothing else does. */
     static GuestDevices of(VmSpec spec, boolean piped) {
-        List<DeviceConfig> all = new ArrayList<>(spec.devices());
+        List<DeviceConfig> all = new ArrayList<>();
+        for (DeviceConfig device : spec.devices()) {
+            all.add(device instanceof ShareConfig share ? decided(share, spec.guest()) : device);
+        }
         boolean agent = all.stream().anyMatch(AgentConfig.class::isInstance);
         boolean waits = WaitingGuest.fits(spec);
         if ((piped || waits) && !agent) {
@@ -52,6 +55,47 @@ record GuestDevices(
         return new GuestDevices(all, spec.mounts(), agent, carried, waits);
     }
 
+    /** A share with its kind of device, and with whether the guest is to fill it. */
+    private static ShareConfig decided(ShareConfig share, Guest guest) {
+        // Only a guest whose start-up is all ours may write to a read-only volume to fill it.
+        boolean trusted = guest instanceof Guest.Image || guest instanceof Guest.Stock;
+        boolean fill =
+                (trusted || share.writable() && GuestKernel.mountsShares(guest))
+                        && ShareScript.needsFilling(share);
+        Protocol asked = share.protocol();
+        return share.with(
+                fill ? ShareConfig.Fill.NOW : ShareConfig.Fill.NEVER,
+                asked != null ? asked : GuestKernel.protocol(guest));
+    }
+
+    private List<ShareConfig> shareConfigs() {
+        List<ShareConfig> shares = new ArrayList<>();
+        for (DeviceConfig device : all) {
+            if (device instanceof ShareConfig share) {
+                shares.add(share);
+            }
+        }
+        return shares;
+    }
+
+    /** Whether a share is of that kind. */
+    boolean uses(Protocol protocol) {
+        for (ShareConfig share : shareConfigs()) {
+            if (share.protocol() == protocol) {
+                return true;
+            }
+        }
+        return false;
+    }
+
+    /** The same for a kernel without virtio-fs. */
+    GuestDevices withNineP() {
+        List<DeviceConfig> others = new ArrayList<>(all);
+        others.replaceAll(device ->
+                device instanceof ShareConfig s ? s.with(s.fill(), Protocol.NINEP) : device);
+        return new GuestDevices(others, mounts, agent, piped, waits);
+    }
+
     /** Drivers to load: none without a device, since loading them costs time. */
     List<List<String>> modules() {
         List<List<String>> names = new ArrayList<>();
@@ -63,7 +107,11 @@ record GuestDevices(
                         case ConsoleConfig c -> List.of(StockModules.CONSOLE);
                         case PortConfig p -> List.of(StockModules.CONSOLE);
                         case AgentConfig a -> List.of(StockModules.CONSOLE);
-                        case ShareConfig s -> List.of(StockModules.SHARE);
+                        case ShareConfig s ->
+                                List.of(
+                                        s.protocol() == Protocol.VIRTIOFS
+                                                ? StockModules.VIRTIO_FS
+                                                : StockModules.SHARE);
                         case VsockConfig v -> List.of(StockModules.SOCKETS);
                         case BalloonConfig b -> List.of(StockModules.BALLOON);
                         case WatchdogConfig w -> List.of(StockModules.WATCHDOG);
@@ -97,8 +145,7 @@ record GuestDevices(
 
     /** The kernel that has the drivers for them. */
     StockGuest.Flavour flavour() {
-        boolean shares = all.stream().anyMatch(ShareConfig.class::isInstance);
-        return shares ? StockGuest.Flavour.GENERIC : StockGuest.Flavour.CLOUD;
+        return uses(Protocol.NINEP) ? StockGuest.Flavour.GENERIC : StockGuest.Flavour.CLOUD;
     }
 
     /** The guest's names of those interfaces that get an address by DHCP. */
@@ -123,17 +170,8 @@ record GuestDevices(
         return String.join(" ", names);
     }
 
-    /** The lines of the guest's script {@code shares}; folders above others come first. */
+    /** The lines of the guest's script {@code shares}. */
     String shares() {
-        record Mount(ShareConfig share, String path) {}
-        return String.join(
-                "\n",
-                all.stream()
-                        .filter(ShareConfig.class::isInstance)
-                        .map(ShareConfig.class::cast)
-                        .map(s -> new Mount(s, mounts.getOrDefault(s.tag(), "/mnt/" + s.tag())))
-                        .sorted(Comparator.comparing(mount -> mount.path.length()))
-                        .map(mount -> Volume.mount(mount.share, mount.path))
-                        .toList());
+        return ShareScript.lines(shareConfigs(), mounts);
     }
 }

@@ -2,8 +2,11 @@ package io.queztl.server.vm;
 
 import io.queztl.server.guest.CacheFolder;
 import io.queztl.server.guest.StockGuest;
+import io.queztl.server.guest.StockModules;
 import io.queztl.server.kernel.KernelStore;
 import io.queztl.server.kernel.OwnKernel;
+import io.queztl.vmm.config.ShareConfig.Protocol;
+import java.nio.file.Files;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
@@ -14,6 +17,52 @@ final class GuestKernel {
     /** The user's, null for Debian's. */
     static @Nullable OwnKernel own(Guest.Linux linux) {
         return KernelStore.of(System.getenv()).find(linux.kernel());
+    }
+
+    /** Whether a guest runs our script that fills and mounts shared folders when it starts. */
+    static boolean mountsShares(Guest guest) {
+        return guest instanceof Guest.Kernel kernel
+                ? kernel.initrd() == null && kernel.exec() != null
+                : linux(guest) != null;
+    }
+
+    /** Null for a guest that brings its kernel, or is restored. */
+    private static Guest.@Nullable Linux linux(Guest guest) {
+        return switch (guest) {
+            case Guest.Stock stock -> stock.linux();
+            case Guest.Image image -> image.linux();
+            case Guest.Debian debian -> debian.linux();
+            default -> null;
+        };
+    }
+
+    /** The device for shared folders: virtio-fs if the guest's kernel is known to have it. */
+    static Protocol protocol(Guest guest) {
+        Guest.Linux linux = linux(guest);
+        if (linux == null) {
+            return Protocol.NINEP;
+        }
+        OwnKernel own = own(linux);
+        boolean has =
+                own == null
+                        || Files.exists(own.config())
+                                && StockModules.has(own.folder(), StockModules.VIRTIO_FS);
+        return has ? Protocol.VIRTIOFS : Protocol.NINEP;
+    }
+
+    /**
+     * Fetches the virtio-fs driver of Debian's kernel if the devices need it. If an earlier version
+     * has fetched the kernel without, and the host is offline now, they use 9P as they did then.
+     */
+    static GuestDevices withDrivers(
+            GuestDevices devices, Guest.Linux linux, CacheFolder cache, Consumer<String> progress) {
+        if (!devices.uses(Protocol.VIRTIOFS) || own(linux) != null) {
+            return devices;
+        }
+        StockGuest guest = StockGuest.obtainWithVirtioFs(cache, devices.flavour(), progress);
+        return StockModules.has(guest.modules(), StockModules.VIRTIO_FS)
+                ? devices
+                : devices.withNineP();
     }
 
     /**

@@ -80,7 +80,7 @@ public final class PoolKinds {
         } catch (IOException e) {
             // Whoever opens it says what is wrong.
         }
-        return new ShareConfig(path, share.tag(), share.writable(), share.user(), share.group());
+        return share.at(path);
     }
 
     /**

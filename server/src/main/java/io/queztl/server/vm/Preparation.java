@@ -33,7 +33,7 @@ final class Preparation implements AutoCloseable {
 
     private final VmSpec spec;
     private final Attachment attachment;
-    private final GuestDevices devices;
+    private GuestDevices devices;
     private final Consumer<String> progress;
     private final CacheFolder cache = CacheFolder.of(System.getenv());
     private final RunFiles files;
@@ -60,7 +60,10 @@ final class Preparation implements AutoCloseable {
     VmConfig config(Accelerator accelerator) throws IOException {
         VmBuilder.check(machine(VmConfig.of(LATER)), accelerator);
         return switch (spec.guest()) {
-            case Guest.Stock stock -> linux(null, null, stock.exec(), stock.linux());
+            case Guest.Stock stock -> {
+                devices = GuestKernel.withDrivers(devices, stock.linux(), cache, progress);
+                yield linux(null, null, stock.exec(), stock.linux());
+            }
             case Guest.Kernel files ->
                     linux(files.kernel(), files.initrd(), files.exec(), files.linux());
             case Guest.Image image -> image(image);
@@ -166,6 +169,7 @@ final class Preparation implements AutoCloseable {
     }
 
     private VmConfig image(Guest.Image image) throws IOException {
+        devices = GuestKernel.withDrivers(devices, image.linux(), cache, progress);
         ImageGuest guest = imageGuest(image);
         VmConfig config = guest.prepare(stockKernel(image.linux()), cache, files, progress);
         particulars = guest.particulars();
@@ -175,6 +179,7 @@ final class Preparation implements AutoCloseable {
     /** The same for a guest of an image whose command is said later: its {@link #program}. */
     VmConfig forPool(Guest.Image image, Accelerator accelerator) throws IOException {
         VmBuilder.check(machine(VmConfig.of(LATER)), accelerator);
+        devices = GuestKernel.withDrivers(devices, image.linux(), cache, progress);
         ImageGuest guest = imageGuest(image);
         VmConfig config = guest.prepare(stockKernel(image.linux()), cache, files, progress, true);
         particulars = guest.particulars();

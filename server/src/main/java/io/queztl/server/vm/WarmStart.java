@@ -10,6 +10,7 @@ import io.queztl.server.image.ImageReference;
 import io.queztl.server.image.ImageStore;
 import io.queztl.server.snapshot.WarmStore;
 import io.queztl.vmm.builder.VirtualMachine;
+import io.queztl.vmm.config.ShareConfig;
 import io.queztl.vmm.config.VmException;
 import io.queztl.vmm.snapshot.SavedMachine;
 import java.io.IOException;
@@ -90,7 +91,10 @@ final class WarmStart {
         // What they are like, the guest sees later. The agent's port is always there.
         List<String> devices =
                 GuestDevices.of(spec, false).all().stream()
-                        .map(device -> device.getClass().getSimpleName())
+                        .map(device ->
+                                device instanceof ShareConfig share
+                                        ? share.protocol() + " " + share.tag()
+                                        : device.getClass().getSimpleName())
                         .toList();
         String disk =
                 image == null

@@ -3,8 +3,6 @@ package io.queztl.server.guest;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.queztl.vmm.config.ShareConfig;
-import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
@@ -36,23 +34,5 @@ class VolumeStoreTest {
                     .as(wrong)
                     .hasMessageContaining("is no name for a volume");
         }
-    }
-
-    @Test
-    void newVolume_beginsWithWhatTheGuestHasThere_folderDoesNot() {
-        Path volume = store().create("data", Map.of()).folder();
-        assertThat(Volume.mount(new ShareConfig(volume, "t", true), "/srv/a b"))
-                .isEqualTo("share 't' rw '/srv/a b' fill");
-        assertThat(Volume.mount(new ShareConfig(volume, "t", false), "/srv"))
-                .isEqualTo("share 't' ro '/srv'");
-        assertThat(Volume.mount(new ShareConfig(home, "t", true), "/srv"))
-                .isEqualTo("share 't' rw '/srv'");
-    }
-
-    @Test
-    void file_isMountedAsOne() throws IOException {
-        Path file = Files.writeString(home.resolve("a b"), "");
-        assertThat(Volume.mount(new ShareConfig(file, "t", false), "/etc/x"))
-                .isEqualTo("file 't' ro '/etc/x'");
     }
 }

@@ -19,8 +19,10 @@ import io.queztl.vmm.config.VmException;
 import io.queztl.vmm.config.VsockConfig;
 import io.queztl.vmm.config.WatchdogConfig;
 import io.queztl.vmm.layout.Layout;
+import io.queztl.vmm.snapshot.SavedMachine;
 import java.io.IOException;
 import java.io.OutputStream;
+import org.jspecify.annotations.Nullable;
 
 /** Adds the devices that a configuration asks for: a line for each kind, in {@link #add}. */
 final class OptionalDevices {
@@ -66,9 +68,10 @@ final class OptionalDevices {
     /**
      * Adds all of them, in order; a device with all named ports comes last.
      *
+     * @param saved what the machine is restored from, or null
      * @throws VmException if the host cannot give what one of them needs
      */
-    void add() {
+    void add(@Nullable SavedMachine saved) {
         for (DeviceConfig device : board.config.devices()) {
             switch (device) {
                 case DiskConfig disk -> disks.add(disk);
@@ -76,7 +79,7 @@ final class OptionalDevices {
                 case ConsoleConfig terminal -> consoles.addTerminal(console);
                 case PortConfig port -> consoles.note(port);
                 case AgentConfig agent -> consoles.addAgent();
-                case ShareConfig share -> SharedFolders.add(share, board, slots);
+                case ShareConfig share -> SharedFolders.add(share, saved, board, slots);
                 case VsockConfig vsock -> add(vsock);
                 case BalloonConfig balloon -> add(balloon);
                 case WatchdogConfig watchdog -> add(watchdog);

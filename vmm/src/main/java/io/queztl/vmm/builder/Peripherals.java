@@ -50,7 +50,7 @@ public final class Peripherals {
                 });
     }
 
-    /** Sets who hears of places that the guest wanted to reach and may not. */
+    /** Sets the listener for what the guest was refused: places on the network, locks. */
     public void onRefused(Consumer<String> listener) {
         refused = listener;
     }

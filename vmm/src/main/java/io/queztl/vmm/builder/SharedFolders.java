@@ -1,12 +1,17 @@
 package io.queztl.vmm.builder;
 
+import io.queztl.devices.share.Share;
+import io.queztl.devices.virtio.fs.VirtioFs;
 import io.queztl.devices.virtio.fs9p.Virtio9p;
 import io.queztl.linux.HostFolder;
 import io.queztl.linux.LinuxException;
 import io.queztl.vmm.config.ShareConfig;
 import io.queztl.vmm.config.VmException;
+import io.queztl.vmm.snapshot.SavedMachine;
+import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
+import java.nio.file.Path;
 import org.jspecify.annotations.Nullable;
 
 /** Makes the devices of {@code --share}. */
@@ -14,40 +19,84 @@ final class SharedFolders {
     private SharedFolders() {}
 
     /**
-     * Adds one.
+     * Adds one. A restored machine gets the kind of device that it was saved with.
      *
      * @throws VmException if the folder cannot be shared
      */
-    static void add(ShareConfig share, Board board, PciSlots slots) {
+    static void add(ShareConfig config, @Nullable SavedMachine saved, Board board, PciSlots slots) {
         if (!HostFolder.available()) {
-            throw cannot(share, "that needs Linux");
+            throw cannot(config, "that needs Linux");
         }
-        boolean file = share.isFile();
-        if (!file && !Files.isDirectory(share.folder())) {
-            throw cannot(share, "there is no such folder");
-        }
-        HostFolder folder;
+        Share share;
         try {
-            byte[] path = share.folder().toString().getBytes(StandardCharsets.UTF_8);
-            folder = board.closer.add(file ? HostFolder.ofFile(path) : HostFolder.open(path));
+            share =
+                    new Share(
+                            board.closer.add(open(config)),
+                            !config.writable(),
+                            config.user(),
+                            config.group(),
+                            config.fill() == ShareConfig.Fill.NOW,
+                            board.peripherals::refused);
         } catch (LinuxException e) {
-            throw cannot(share, e.getMessage());
+            throw cannot(config, e.getMessage());
         }
-        slots.add(
-                new Virtio9p(
-                        "share-" + share.tag(),
-                        board.memory,
-                        folder,
-                        share.tag(),
-                        !share.writable(),
-                        share.user(),
-                        share.group()),
-                Virtio9p.PCI_CLASS);
+        String name = "virtiofs-" + config.tag();
+        if (saved == null ? config.protocol() == ShareConfig.Protocol.VIRTIOFS : has(saved, name)) {
+            slots.add(new VirtioFs(name, board.memory, share, config.tag()), VirtioFs.PCI_CLASS);
+        } else {
+            slots.add(
+                    new Virtio9p("share-" + config.tag(), board.memory, share, config.tag()),
+                    Virtio9p.PCI_CLASS);
+        }
+    }
+
+    private static boolean has(SavedMachine saved, String part) {
+        try {
+            return saved.hasPart(part);
+        } catch (IOException e) {
+            throw saved.unusable(e);
+        }
+    }
+
+    private static HostFolder open(ShareConfig config) {
+        byte[] path = bytes(config.folder());
+        if (config.subpath() == null && config.isFile()) {
+            return HostFolder.ofFile(path);
+        }
+        if (!Files.isDirectory(config.folder())) {
+            throw cannot(config, "there is no such folder");
+        }
+        if (config.subpath() == null) {
+            return HostFolder.open(path);
+        }
+        // The links are resolved first. The result is opened without following any, so a guest
+        // that changes them meanwhile gains nothing.
+        try (HostFolder whole = HostFolder.open(path)) {
+            return whole.beneath(new String(bytes(resolved(config)), StandardCharsets.ISO_8859_1));
+        }
+    }
+
+    /** The subpath without symbolic links. */
+    private static Path resolved(ShareConfig config) {
+        try {
+            Path root = config.folder().toRealPath();
+            Path target = config.target().toRealPath();
+            if (!target.startsWith(root)) {
+                throw cannot(config, "a symbolic link in the subpath leads out of the volume");
+            }
+            return root.relativize(target);
+        } catch (IOException e) {
+            throw cannot(config, "the volume has no such subpath; make it first");
+        }
+    }
+
+    private static byte[] bytes(Path path) {
+        return path.toString().getBytes(StandardCharsets.UTF_8);
     }
 
     private static VmException cannot(ShareConfig share, @Nullable String why) {
         return new VmException(
                 VmException.Code.HOST,
-                "the folder %s cannot be shared: %s.".formatted(share.folder(), why));
+                "the folder %s cannot be shared: %s.".formatted(share.target(), why));
     }
 }

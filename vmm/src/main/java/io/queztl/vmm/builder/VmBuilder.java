@@ -230,7 +230,7 @@ public final class VmBuilder {
         PciSlots slots = new PciSlots(board, bridge);
         StandardDevices.add(board.memory, slots);
         OptionalDevices devices = new OptionalDevices(board, slots, console);
-        devices.add();
+        devices.add(saved);
         if (firmware == null) {
             board.mmio.add(Layout.ECAM, PciHostBridge.ECAM_WINDOW, bridge.ecam());
             slots.assignAddresses();

@@ -249,6 +249,11 @@ public final class SavedMachine {
                 .toList();
     }
 
+    /** Whether the machine had a part of that name. */
+    public boolean hasPart(String name) throws IOException {
+        return StateFile.has(folder.resolve(STATE), name);
+    }
+
     /**
      * Reads the states.
      *

@@ -137,6 +137,25 @@ final class StateFile {
         }
     }
 
+    /** Whether it has the state of a part. */
+    static boolean has(Path file, String part) throws IOException {
+        ByteBuffer in = open(file);
+        try {
+            int count = in.getInt();
+            in.position(in.position() + Long.BYTES + Integer.BYTES);
+            for (int i = 0; i < count; i++) {
+                if (name(in).equals(part)) {
+                    return true;
+                }
+                int length = in.getInt();
+                in.position(in.position() + length);
+            }
+            return false;
+        } catch (IllegalArgumentException | BufferUnderflowException e) {
+            throw new IOException("it makes no sense: " + e.getMessage(), e);
+        }
+    }
+
     /**
      * Compares its own checksum.
      *

@@ -1,14 +1,17 @@
 package io.queztl.devices.virtio.fs9p;
 
+import static io.queztl.devices.share.Errno.*;
 import static io.queztl.devices.virtio.fs9p.NinePLayout.*;
 
+import io.queztl.devices.share.NumberTable;
+import io.queztl.devices.share.PathTree;
+import io.queztl.devices.share.RangeLocks;
+import io.queztl.devices.share.Share;
+import io.queztl.devices.share.ShareException;
 import io.queztl.linux.HostFolder;
 import io.queztl.linux.HostFolder.Entry;
 import io.queztl.linux.HostFolder.OpenFile;
 import io.queztl.linux.LinuxException;
-import java.io.IOException;
-import java.nio.file.Files;
-import java.nio.file.Path;
 import java.util.Arrays;
 import java.util.HashMap;
 import java.util.List;
@@ -20,16 +23,6 @@ import org.jspecify.annotations.Nullable;
  * those with an open file are objects; of the others there may be millions.
  */
 final class Fids {
-    /**
-     * More than the files that a guest of 4 GiB can know. Their numbers take up to 54 bytes each
-     * while the table grows: at most a quarter of the heap, as for their paths.
-     */
-    static final int MAX_FIDS = (int) Math.min(1 << 23, Runtime.getRuntime().maxMemory() / 256);
-
-    static final int MAX_OPEN = mostOpen();
-
-    private static final long MOST_PATHS = 1L << 30;
-
     /** One fid. Its flags are those that it was opened with, or -1. */
     static final class Fid {
         final int number;
@@ -41,6 +34,9 @@ final class Fids {
         /** Where the client has seen the end of a file that it appends to. */
         long end;
 
+        /** The number of the open file, once the client has asked for a lock on it. */
+        long lockedInode;
+
         Fid(int number, int node, int user) {
             this.number = number;
             this.node = node;
@@ -49,34 +45,18 @@ final class Fids {
     }
 
     final HostFolder folder;
+    final RangeLocks ranges;
     private final Map<Integer, Fid> open = new HashMap<>();
-    private FidTable table = new FidTable();
-    private PathTree tree = newTree();
+    private NumberTable table = new NumberTable();
+    private PathTree tree = Share.newTree();
 
-    Fids(HostFolder folder) {
-        this.folder = folder;
+    Fids(Share share) {
+        folder = share.folder();
+        ranges = new RangeLocks(share);
     }
 
-    /**
-     * Half of what this process may have open, so that something is left for the rest of the VM.
-     */
-    private static int mostOpen() {
-        int most = 1 << 14;
-        try {
-            for (String line : Files.readAllLines(Path.of("/proc/self/limits"))) {
-                String[] words = line.split("\\s+");
-                if (line.startsWith("Max open files") && words[3].matches("\\d{1,9}")) {
-                    return Math.min(most, Integer.parseInt(words[3]) / 2);
-                }
-            }
-        } catch (IOException e) {
-            // No such file: whatever the kernel allows.
-        }
-        return most;
-    }
-
-    private static PathTree newTree() {
-        return new PathTree(Math.min(MOST_PATHS, Runtime.getRuntime().maxMemory() / 4));
+    boolean isEmpty() {
+        return table.size() == 0;
     }
 
     PathTree tree() {
@@ -90,15 +70,15 @@ final class Fids {
         }
         int node = table.node(number);
         if (node < 0) {
-            throw new NinePException(EBADF);
+            throw new ShareException(EBADF);
         }
-        return new Fid(number, node, table.user(number));
+        return new Fid(number, node, table.value(number));
     }
 
     static OpenFile opened(Fid fid) {
         OpenFile file = fid.file;
         if (file == null) {
-            throw new NinePException(fid.flags < 0 ? EBADF : ESTALE);
+            throw new ShareException(fid.flags < 0 ? EBADF : ESTALE);
         }
         return file;
     }
@@ -126,14 +106,14 @@ final class Fids {
                 || name.equals(".")
                 || name.indexOf('/') >= 0
                 || name.indexOf('\0') >= 0) {
-            throw new NinePException(EINVAL);
+            throw new ShareException(EINVAL);
         }
         String path = tree.path(directory);
         try {
             return folder.find(path.isEmpty() ? name : path + "/" + name);
         } catch (LinuxException e) {
             // Over a symbolic link, which is no directory for whoever looks a name up in it.
-            throw e.errno() == ELOOP ? new NinePException(ENOTDIR) : e;
+            throw e.errno() == ELOOP ? new ShareException(ENOTDIR) : e;
         }
     }
 
@@ -147,10 +127,23 @@ final class Fids {
         if (fid.flags >= 0) {
             open.remove(fid.number);
         }
-        if (fid.file != null) {
-            fid.file.close();
-        }
+        makeStale(fid);
         tree.release(fid.node);
+    }
+
+    /** Closes the host's file of a fid, if it has one, and ends its locks. */
+    void makeStale(Fid fid) {
+        OpenFile file = fid.file;
+        if (file != null) {
+            ranges.release(fid.lockedInode, fid.number);
+            file.close();
+            fid.file = null;
+        }
+    }
+
+    /** Null unless the client has opened it. */
+    @Nullable Fid getOpen(int number) {
+        return open.get(number);
     }
 
     /** Forgets the client. */
@@ -160,17 +153,18 @@ final class Fids {
                 fid.file.close();
             }
         }
+        ranges.reset();
         open.clear();
-        table = new FidTable();
-        tree = newTree();
+        table = new NumberTable();
+        tree = Share.newTree();
     }
 
     void checkFree(int number) {
         if (number == NO_FID || table.node(number) >= 0) {
-            throw new NinePException(EBADF);
+            throw new ShareException(EBADF);
         }
-        if (table.size() >= MAX_FIDS) {
-            throw new NinePException(ENFILE);
+        if (table.size() >= Share.MAX_KNOWN) {
+            throw new ShareException(ENFILE);
         }
     }
 
@@ -181,10 +175,10 @@ final class Fids {
 
     void checkOpen(Fid fid) {
         if (fid.flags >= 0) {
-            throw new NinePException(EBADF);
+            throw new ShareException(EBADF);
         }
-        if (open.size() >= MAX_OPEN) {
-            throw new NinePException(EMFILE);
+        if (open.size() >= Share.MAX_OPEN) {
+            throw new ShareException(EMFILE);
         }
     }
 
@@ -196,7 +190,7 @@ final class Fids {
 
     void checkNotRoot(int node) {
         if (node == PathTree.ROOT) {
-            throw new NinePException(EBUSY);
+            throw new ShareException(EBUSY);
         }
     }
 
@@ -222,7 +216,7 @@ final class Fids {
             if (state.flags() >= 0) {
                 fid.flags = state.flags();
                 open.put(fid.number, fid);
-                if (state.path() != null && open.size() <= MAX_OPEN) {
+                if (state.path() != null && open.size() <= Share.MAX_OPEN) {
                     fid.file = reopened(state.path(), state.flags());
                 }
             }

@@ -1,7 +1,10 @@
 package io.queztl.devices.virtio.fs9p;
 
+import static io.queztl.devices.share.Errno.*;
 import static io.queztl.devices.virtio.fs9p.NinePLayout.*;
 
+import io.queztl.devices.share.Notes;
+import io.queztl.devices.share.ShareException;
 import io.queztl.devices.virtio.fs9p.Fids.Fid;
 import io.queztl.linux.FileStatus;
 import io.queztl.linux.FileSystemStatus;
@@ -11,9 +14,6 @@ import io.queztl.linux.HostFolder.OpenFile;
 
 /** The requests about attributes, of files and of the file system. */
 final class NinePAttributes {
-    private static final int TYPE = 0170000;
-    private static final int OWNER_READS = 0400;
-    private static final int MODE = 01777;
     private static final long OMIT = 0x3fff_fffe;
     private static final long NOW = 0x3fff_ffff;
 
@@ -46,22 +46,14 @@ final class NinePAttributes {
     }
 
     private void answer(Inode inode, FileStatus s) {
-        Notes.Note seen = session.notes.of(inode, s);
-        int type = seen.mode() & TYPE;
-        int mode = (type == 0 ? s.mode() : s.mode() & ~TYPE) | seen.mode();
-        long deviceNumber =
-                type != 0
-                        ? seen.device()
-                        : (s.specialDevice() & 0xff)
-                                | (s.specialDevice() >>> 32 & 0xfff) << 8
-                                | (s.specialDevice() & 0xfff00) << 12;
+        Notes.Note seen = session.share.notes().of(inode, s);
         reply.u64(ATTRIBUTES)
-                .qid(s, session.home)
-                .u32(mode)
+                .qid(s, session.share.home())
+                .u32(seen.modeOf(s))
                 .u32(seen.user())
                 .u32(seen.group())
                 .u64(s.links())
-                .u64(deviceNumber)
+                .u64(seen.deviceOf(s))
                 .u64(s.size())
                 .u64(s.blockSize())
                 .u64(s.blocks())
@@ -87,7 +79,7 @@ final class NinePAttributes {
                         r.u32(),
                         r.u64(),
                         new long[] {r.u64(), r.u64(), r.u64(), r.u64()});
-        session.checkWritable();
+        session.share.checkWritable();
         OpenFile file = fid.file;
         if (file != null && !fids.tree().alive(fid.node)) {
             apply(change, file);
@@ -104,7 +96,13 @@ final class NinePAttributes {
     private void apply(Change c, Inode target) {
         int which = c.which;
         if ((which & (SET_USER | SET_GROUP | SET_MODE)) != 0) {
-            owner(c, target);
+            session.share
+                    .notes()
+                    .change(
+                            target,
+                            (which & SET_USER) != 0 ? c.user : null,
+                            (which & SET_GROUP) != 0 ? c.group : null,
+                            (which & SET_MODE) != 0 ? c.mode : null);
         }
         if ((which & (SET_ACCESSED | SET_MODIFIED)) != 0) {
             time(c.times, 0, which, SET_ACCESSED, SET_ACCESSED_TO);
@@ -116,27 +114,6 @@ final class NinePAttributes {
         }
     }
 
-    /** Owner and permissions: what the host can have it gets, the rest is noted. */
-    private void owner(Change c, Inode target) {
-        FileStatus before = target.status();
-        Notes.Note seen = session.notes.of(target, before);
-        int wantedUser = (c.which & SET_USER) != 0 ? c.user : seen.user();
-        int wantedGroup = (c.which & SET_GROUP) != 0 ? c.group : seen.group();
-        boolean mode = (c.which & SET_MODE) != 0;
-        int special = mode ? seen.mode() & ~Notes.SET_ID | c.mode & Notes.SET_ID : seen.mode();
-        Notes.Note wanted = new Notes.Note(wantedUser, wantedGroup, special, seen.device());
-        boolean other = !wanted.equals(seen);
-        if (other && !session.notes.ours(before)) {
-            throw new NinePException(EPERM);
-        }
-        if (mode) {
-            target.mode(c.mode & MODE);
-        }
-        if (other || mode && (c.mode & OWNER_READS) == 0 && session.notes.ours(before)) {
-            session.notes.put(target, mode ? target.status() : before, wanted);
-        }
-    }
-
     private static void time(long[] times, int at, int which, int set, int setTo) {
         if ((which & set) == 0) {
             times[at] = 0;
@@ -145,14 +122,14 @@ final class NinePAttributes {
             times[at] = 0;
             times[at + 1] = NOW;
         } else if (times[at + 1] < 0 || times[at + 1] > 999_999_999) {
-            throw new NinePException(EINVAL);
+            throw new ShareException(EINVAL);
         }
     }
 
     void readLink(NinePRequest r) {
         try (Entry entry = fids.find(fids.get(r.u32()))) {
             if (entry.status().type() != FileStatus.SYMBOLIC_LINK) {
-                throw new NinePException(EINVAL);
+                throw new ShareException(EINVAL);
             }
             reply.string(entry.target());
         }

@@ -1,7 +1,12 @@
 package io.queztl.devices.virtio.fs9p;
 
+import static io.queztl.devices.share.Errno.*;
 import static io.queztl.devices.virtio.fs9p.NinePLayout.*;
 
+import io.queztl.devices.share.DirectoryEntry;
+import io.queztl.devices.share.Notes;
+import io.queztl.devices.share.PathTree;
+import io.queztl.devices.share.ShareException;
 import io.queztl.devices.virtio.DescriptorChain;
 import io.queztl.devices.virtio.fs9p.Fids.Fid;
 import io.queztl.images.disk.ScatterList;
@@ -9,19 +14,15 @@ import io.queztl.linux.FileStatus;
 import io.queztl.linux.HostFolder.Entry;
 import io.queztl.linux.HostFolder.OpenFile;
 import io.queztl.linux.LinuxException;
-import java.nio.ByteBuffer;
-import java.nio.ByteOrder;
-import java.nio.charset.StandardCharsets;
 
 /** The requests that open, read and write files and directories. */
 final class NinePFiles {
     private static final int PERMISSIONS = 0777;
     private static final int HOST_SYNC = 04010000;
 
-    /** What one entry of a directory takes beside its name, here and in the kernel's form. */
+    /** What one entry of a directory takes beside its name. */
     private static final int ENTRY = QID + 8 + 1 + 2;
 
-    private static final int KERNEL_ENTRY = 19;
     private static final int LONGEST_ENTRY = ENTRY + 255;
     private static final int MAX_ENTRIES = 1 << 15;
 
@@ -39,10 +40,10 @@ final class NinePFiles {
     private int hostFlags(int flags) {
         int access = flags & O_ACCESS;
         if (access == O_ACCESS) {
-            throw new NinePException(EINVAL);
+            throw new ShareException(EINVAL);
         }
         if (access != 0 || (flags & O_TRUNC) != 0) {
-            session.checkWritable();
+            session.share.checkWritable();
         }
         int host = access | flags & (O_TRUNC | O_APPEND | O_DSYNC);
         return (flags & O_SYNC) != 0 ? host | HOST_SYNC : host;
@@ -54,8 +55,8 @@ final class NinePFiles {
         fids.checkOpen(fid);
         try (Entry entry = fids.find(fid)) {
             FileStatus status = entry.status();
-            reply.qid(status, session.home).u32(0);
-            OpenFile file = session.entitled(entry, () -> entry.open(flags & ~O_APPEND));
+            reply.qid(status, session.share.home()).u32(0);
+            OpenFile file = session.share.entitled(entry, () -> entry.open(flags & ~O_APPEND));
             fids.setOpen(fid, file, flags);
             fid.end = (flags & O_TRUNC) != 0 ? 0 : status.size();
         }
@@ -67,7 +68,7 @@ final class NinePFiles {
         int wanted = r.u32();
         int mode = r.u32();
         int group = r.u32();
-        session.checkWritable();
+        session.share.checkWritable();
         int flags = hostFlags(wanted);
         fids.checkOpen(fid);
         try (Entry directory = fids.find(fid)) {
@@ -78,7 +79,7 @@ final class NinePFiles {
             try {
                 try {
                     file =
-                            session.entitled(
+                            session.share.entitled(
                                     directory,
                                     () ->
                                             directory.create(
@@ -90,7 +91,7 @@ final class NinePFiles {
                     file = existing(directory, name, flags & ~O_APPEND);
                     made = false;
                 }
-            } catch (LinuxException | NinePException e) {
+            } catch (LinuxException | ShareException e) {
                 fids.tree().release(child);
                 throw e;
             }
@@ -101,18 +102,18 @@ final class NinePFiles {
             FileStatus status = file.status();
             fid.end = status.size();
             if (made) {
-                session.notes.made(file, status, fid.user, group, mode & Notes.SET_ID, 0);
+                session.share.notes().made(file, status, fid.user, group, mode & Notes.SET_ID, 0);
             }
-            reply.qid(status, session.home).u32(0);
+            reply.qid(status, session.share.home()).u32(0);
         }
     }
 
     private OpenFile existing(Entry directory, String name, int flags) {
         try (Entry there = directory.find(name)) {
             if (there.status().type() != FileStatus.REGULAR) {
-                throw new NinePException(EEXIST);
+                throw new ShareException(EEXIST);
             }
-            return session.entitled(there, () -> there.open(flags));
+            return session.share.entitled(there, () -> there.open(flags));
         }
     }
 
@@ -122,7 +123,7 @@ final class NinePFiles {
         long count = Integer.toUnsignedLong(r.u32());
         long room = Math.min(chain.writable(), session.messageSize) - READ_HEADER;
         if (room < 0) {
-            throw new NinePException(EMSGSIZE);
+            throw new ShareException(EMSGSIZE);
         }
         long wanted = Math.min(count, room);
         reply.u32(0);
@@ -158,11 +159,11 @@ final class NinePFiles {
         Fid fid = fids.get(r.u32());
         long offset = r.u64();
         long count = Integer.toUnsignedLong(r.u32());
-        session.checkWritable();
+        session.share.checkWritable();
         OpenFile file = Fids.opened(fid);
         // Before 4.19 Linux does not count data in the size if they are in buffers of their own.
         if (count > r.left() && (r.left() != 0 || count > chain.readable())) {
-            throw new NinePException(EPROTO);
+            throw new ShareException(EPROTO);
         }
         boolean append = (fid.flags & O_APPEND) != 0;
         if (append) {
@@ -195,36 +196,16 @@ final class NinePFiles {
         OpenFile directory = Fids.opened(fid);
         int room = (int) Math.min(Math.min(count, session.messageSize - READ_HEADER), MAX_ENTRIES);
         if (room < LONGEST_ENTRY) {
-            throw new NinePException(EINVAL);
+            throw new ShareException(EINVAL);
         }
         reply.u32(0);
-        long device = directory.status().device();
-        byte[] entries = directory.entries(offset, room);
         boolean root = fid.node == PathTree.ROOT;
-        ByteBuffer b = ByteBuffer.wrap(entries).order(ByteOrder.nativeOrder());
-        int end = READ_HEADER + room;
-        for (int at = 0; at + KERNEL_ENTRY <= entries.length; ) {
-            long inode = b.getLong(at);
-            long next = b.getLong(at + 8);
-            int bytes = Short.toUnsignedInt(b.getShort(at + 16));
-            int kind = entries[at + 18] & 0xff;
-            int length = 0;
-            while (entries[at + KERNEL_ENTRY + length] != 0) {
-                length++;
-            }
-            if (reply.length() + ENTRY + length > end) {
+        for (DirectoryEntry e : DirectoryEntry.read(session.share, directory, root, offset, room)) {
+            if (reply.length() + ENTRY + e.name().length() > READ_HEADER + room) {
                 break;
             }
-            String name =
-                    new String(entries, at + KERNEL_ENTRY, length, StandardCharsets.ISO_8859_1);
-            // What is above the shared folder is none of the guest's business.
-            long number = root && name.equals("..") ? session.homeInode : inode;
-            int qidType = kind == 4 ? QID_DIRECTORY : kind == 10 ? QID_SYMBOLIC_LINK : 0;
-            reply.qid(qidType, 0, NinePReply.path(number, device, session.home))
-                    .u64(next)
-                    .u8(kind)
-                    .string(name);
-            at += bytes;
+            int qidType = e.type() == 4 ? QID_DIRECTORY : e.type() == 10 ? QID_SYMBOLIC_LINK : 0;
+            reply.qid(qidType, 0, e.inode()).u64(e.next()).u8(e.type()).string(e.name());
         }
         reply.patch32(HEADER, reply.length() - READ_HEADER);
     }
@@ -233,24 +214,5 @@ final class NinePFiles {
         Fid fid = fids.get(r.u32());
         boolean dataOnly = r.left() >= 4 && r.u32() != 0;
         Fids.opened(fid).sync(dataOnly);
-    }
-
-    void lock(NinePRequest r) {
-        fids.get(r.u32());
-        reply.u8(LOCK_SUCCESS);
-    }
-
-    void getLock(NinePRequest r) {
-        fids.get(r.u32());
-        int wanted = r.u8();
-        long start = r.u64();
-        long length = r.u64();
-        int process = r.u32();
-        String client = r.string();
-        reply.u8(wanted == LOCK_UNLOCKED ? wanted : LOCK_UNLOCKED)
-                .u64(start)
-                .u64(length)
-                .u32(process)
-                .string(client.length() > 256 ? "" : client);
     }
 }

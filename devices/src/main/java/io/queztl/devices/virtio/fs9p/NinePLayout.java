@@ -82,29 +82,13 @@ final class NinePLayout {
 
     static final int REMOVE_DIRECTORY = 0x200;
     static final int LOCK_SUCCESS = 0;
+    static final int LOCK_BLOCKED = 1;
+    static final int LOCK_READ = 0;
+    static final int LOCK_WRITE = 1;
     static final int LOCK_UNLOCKED = 2;
 
     /** The magic number of the file system in Linux. */
     static final int FILE_SYSTEM = 0x0102_1997;
-
-    static final int EPERM = 1;
-    static final int ENOENT = 2;
-    static final int EIO = 5;
-    static final int EBADF = 9;
-    static final int EACCES = 13;
-    static final int EEXIST = 17;
-    static final int EBUSY = 16;
-    static final int ENOTDIR = 20;
-    static final int EINVAL = 22;
-    static final int ENFILE = 23;
-    static final int EMFILE = 24;
-    static final int EROFS = 30;
-    static final int ENAMETOOLONG = 36;
-    static final int ELOOP = 40;
-    static final int EPROTO = 71;
-    static final int EMSGSIZE = 90;
-    static final int EOPNOTSUPP = 95;
-    static final int ESTALE = 116;
 
     private NinePLayout() {}
 }

@@ -1,7 +1,10 @@
 package io.queztl.devices.virtio.fs9p;
 
+import static io.queztl.devices.share.Errno.*;
 import static io.queztl.devices.virtio.fs9p.NinePLayout.*;
 
+import io.queztl.devices.share.Notes;
+import io.queztl.devices.share.ShareException;
 import io.queztl.devices.virtio.fs9p.Fids.Fid;
 import io.queztl.linux.FileStatus;
 import io.queztl.linux.HostFolder.Entry;
@@ -30,18 +33,13 @@ final class NinePNames {
     private void made(Entry directory, String name, Fid by, int group, int mode) {
         try (Entry made = directory.find(name)) {
             FileStatus status = made.status();
-            session.notes.made(made, status, by.user, group, mode & Notes.SET_ID, 0);
-            reply.qid(status, session.home);
+            session.share.notes().made(made, status, by.user, group, mode & Notes.SET_ID, 0);
+            reply.qid(status, session.share.home());
         }
     }
 
     private void in(Entry directory, Runnable change) {
-        session.entitled(
-                directory,
-                () -> {
-                    change.run();
-                    return true;
-                });
+        session.share.change(directory, change);
     }
 
     void symbolicLink(NinePRequest r) {
@@ -49,9 +47,9 @@ final class NinePNames {
         String name = r.name();
         String target = r.string();
         int group = r.u32();
-        session.checkWritable();
+        session.share.checkWritable();
         if (target.indexOf('\0') >= 0) {
-            throw new NinePException(EINVAL);
+            throw new ShareException(EINVAL);
         }
         try (Entry directory = fids.find(fid)) {
             in(directory, () -> directory.symlink(name, target));
@@ -64,7 +62,7 @@ final class NinePNames {
         String name = r.name();
         int mode = r.u32();
         int group = r.u32();
-        session.checkWritable();
+        session.share.checkWritable();
         try (Entry directory = fids.find(fid)) {
             in(directory, () -> directory.mkdir(name, mode & (PERMISSIONS | STICKY)));
             made(directory, name, fid, group, mode);
@@ -78,7 +76,7 @@ final class NinePNames {
         long major = Integer.toUnsignedLong(r.u32());
         long minor = Integer.toUnsignedLong(r.u32());
         int group = r.u32();
-        session.checkWritable();
+        session.share.checkWritable();
         int type = mode & TYPE;
         int noted = mode & Notes.SET_ID;
         long device = 0;
@@ -89,15 +87,15 @@ final class NinePNames {
                 noted |= type;
                 device = minor & 0xff | (major & 0xfff) << 8 | (minor & 0xfff00) << 12;
             }
-            default -> throw new NinePException(EINVAL);
+            default -> throw new ShareException(EINVAL);
         }
         try (Entry directory = fids.find(fid);
                 OpenFile file =
-                        session.entitled(
+                        session.share.entitled(
                                 directory, () -> directory.create(name, 0, mode & PERMISSIONS))) {
             FileStatus status = file.status();
-            session.notes.made(file, status, fid.user, group, noted, device);
-            reply.qid(status, session.home);
+            session.share.notes().made(file, status, fid.user, group, noted, device);
+            reply.qid(status, session.share.home());
         }
     }
 
@@ -105,7 +103,7 @@ final class NinePNames {
         Fid to = fids.get(r.u32());
         Fid from = fids.get(r.u32());
         String name = r.name();
-        session.checkWritable();
+        session.share.checkWritable();
         fids.checkNotRoot(from.node);
         try (Entry directory = fids.find(fids.tree().parent(from.node));
                 Entry target = fids.find(to)) {
@@ -131,7 +129,7 @@ final class NinePNames {
     }
 
     private void rename(int from, String name, int to, String newName) {
-        session.checkWritable();
+        session.share.checkWritable();
         try (Entry directory = fids.find(from);
                 Entry target = fids.find(to)) {
             in(directory, () -> in(target, () -> directory.rename(name, target, newName)));
@@ -143,7 +141,7 @@ final class NinePNames {
         int parent = fids.get(r.u32()).node;
         String name = r.name();
         int flags = r.u32();
-        session.checkWritable();
+        session.share.checkWritable();
         unlink(parent, name, (flags & REMOVE_DIRECTORY) != 0);
     }
 
@@ -158,7 +156,7 @@ final class NinePNames {
         int number = r.u32();
         Fid fid = fids.get(number);
         try {
-            session.checkWritable();
+            session.share.checkWritable();
             fids.checkNotRoot(fid.node);
             int parent = fids.tree().parent(fid.node);
             boolean directory;

@@ -2,6 +2,7 @@ package io.queztl.devices.virtio.fs9p;
 
 import static io.queztl.devices.virtio.fs9p.NinePLayout.*;
 
+import io.queztl.devices.share.Share;
 import io.queztl.devices.virtio.DescriptorChain;
 import io.queztl.linux.FileStatus;
 import java.nio.charset.StandardCharsets;
@@ -77,12 +78,7 @@ final class NinePReply {
                     default -> 0;
                 };
         long version = status.modified() * 1_000_000_000 + status.modifiedNanos() ^ status.size();
-        return qid(qidType, (int) version, path(status.inode(), status.device(), home));
-    }
-
-    /** The number of a file among those of all devices. */
-    static long path(long inode, long device, long home) {
-        return inode ^ (device ^ home) * 0x9e37_79b9_7f4a_7c15L;
+        return qid(qidType, (int) version, Share.number(status.inode(), status.device(), home));
     }
 
     /** Overwrites 16 bits. */

@@ -1,7 +1,9 @@
 package io.queztl.devices.virtio.fs9p;
 
+import static io.queztl.devices.share.Errno.*;
 import static io.queztl.devices.virtio.fs9p.NinePLayout.*;
 
+import io.queztl.devices.share.ShareException;
 import io.queztl.devices.virtio.DescriptorChain;
 import java.nio.charset.StandardCharsets;
 
@@ -23,7 +25,7 @@ final class NinePRequest {
         left = chain.readable();
         long size = Integer.toUnsignedLong(u32());
         if (size < HEADER || size > chain.readable() + 4) {
-            throw new NinePException(EPROTO);
+            throw new ShareException(EPROTO);
         }
         left = size - 4;
         return size;
@@ -36,7 +38,7 @@ final class NinePRequest {
 
     private void take(int bytes) {
         if (left < bytes) {
-            throw new NinePException(EPROTO);
+            throw new ShareException(EPROTO);
         }
         left -= bytes;
     }
@@ -78,7 +80,7 @@ final class NinePRequest {
                 || name.equals("..")
                 || name.indexOf('/') >= 0
                 || name.indexOf('\0') >= 0) {
-            throw new NinePException(EINVAL);
+            throw new ShareException(EINVAL);
         }
         return name;
     }

@@ -1,7 +1,13 @@
 package io.queztl.devices.virtio.fs9p;
 
+import static io.queztl.devices.share.Errno.*;
 import static io.queztl.devices.virtio.fs9p.NinePLayout.*;
 
+import io.queztl.devices.share.Notes;
+import io.queztl.devices.share.PathTree;
+import io.queztl.devices.share.RangeLock;
+import io.queztl.devices.share.Share;
+import io.queztl.devices.share.ShareException;
 import io.queztl.devices.virtio.DescriptorChain;
 import io.queztl.devices.virtio.fs9p.Fids.Fid;
 import io.queztl.images.disk.ScatterList;
@@ -17,8 +23,8 @@ import org.jspecify.annotations.Nullable;
  * at each request by {@link HostFolder}, or once it is open, the open file.
  *
  * <p>On the host all that the guest makes belongs to the user who runs the VM, and is a regular
- * file, directory or symbolic link; what the guest has it for is in {@link Notes}. Locks are among
- * the guest's processes, whose kernel keeps them. Extended attributes there are none for the guest.
+ * file, directory or symbolic link; what the guest has it for is in {@link Notes}. The guest has no
+ * extended attributes.
  *
  * <p>One thread at a time.
  */
@@ -34,20 +40,16 @@ final class NinePServer {
     private final NinePFiles files;
     private final NinePAttributes attributes;
     private final NinePNames names;
+    private final NinePLocks locks;
 
-    /**
-     * @param folder closed by its owner
-     * @param readOnly whether everything that changes a file is refused
-     * @param owner whom the guest sees as owner of the files of the user who runs the VM
-     * @param ownerGroup the same for the group
-     */
-    NinePServer(HostFolder folder, boolean readOnly, int owner, int ownerGroup) {
-        session = new NinePSession(folder, readOnly, owner, ownerGroup);
+    NinePServer(Share share) {
+        session = new NinePSession(share);
         fids = session.fids;
         reply = session.reply;
         files = new NinePFiles(session);
         attributes = new NinePAttributes(session);
         names = new NinePNames(session);
+        locks = new NinePLocks(session);
     }
 
     /**
@@ -67,7 +69,7 @@ final class NinePServer {
             tag = request.u16();
             reply.begin(type, tag);
             if (size > (type == T_VERSION ? MAX_MESSAGE : session.messageSize)) {
-                throw new NinePException(session.messageSize == 0 ? EPROTO : EMSGSIZE);
+                throw new ShareException(session.messageSize == 0 ? EPROTO : EMSGSIZE);
             }
             if (type != T_WALK && type != T_GETATTR && type != T_CLUNK) {
                 session.lastFound.forget();
@@ -79,7 +81,7 @@ final class NinePServer {
             } else {
                 dispatch(type, request);
             }
-        } catch (NinePException e) {
+        } catch (ShareException e) {
             reply.begin(type, tag);
             reply.error(e.errno());
         } catch (LinuxException e) {
@@ -120,9 +122,9 @@ final class NinePServer {
             case T_RENAMEAT -> names.renameAt(r);
             case T_UNLINKAT -> names.unlinkAt(r);
             case T_REMOVE -> names.remove(r);
-            case T_LOCK -> files.lock(r);
-            case T_GETLOCK -> files.getLock(r);
-            default -> throw new NinePException(EOPNOTSUPP);
+            case T_LOCK -> locks.lock(r);
+            case T_GETLOCK -> locks.test(r);
+            default -> throw new ShareException(EOPNOTSUPP);
         }
     }
 
@@ -131,6 +133,9 @@ final class NinePServer {
             session.lastFound.forget(); // the number of its path may soon be another's
         }
         fids.clunk(number);
+        if (fids.isEmpty()) {
+            session.share.unmounted();
+        }
     }
 
     private void version(NinePRequest r) {
@@ -139,7 +144,7 @@ final class NinePServer {
         session.reset();
         int size = (int) Math.min(wanted, MAX_MESSAGE);
         if (size < MIN_MESSAGE) {
-            throw new NinePException(EMSGSIZE);
+            throw new ShareException(EMSGSIZE);
         }
         session.messageSize = known ? size : 0;
         reply.u32(size).string(known ? VERSION : "unknown");
@@ -148,14 +153,14 @@ final class NinePServer {
     private void attach(NinePRequest r) {
         int number = r.u32();
         if (r.u32() != NO_FID) {
-            throw new NinePException(EINVAL); // there is nobody to say who the client is
+            throw new ShareException(EINVAL); // there is nobody to say who the client is
         }
         String ignoredName = r.string();
         String ignoredTree = r.string();
         int user = r.left() >= 4 ? r.u32() : NO_FID;
         fids.checkFree(number);
         try (Entry root = fids.folder.find("")) {
-            reply.qid(root.status(), session.home);
+            reply.qid(root.status(), session.share.home());
         }
         fids.tree().keep(PathTree.ROOT);
         fids.put(number, PathTree.ROOT, user);
@@ -166,7 +171,7 @@ final class NinePServer {
         int number = r.u32();
         int count = r.u16();
         if (count > MAX_WALK || from.flags >= 0 && count > 0) {
-            throw new NinePException(EINVAL);
+            throw new ShareException(EINVAL);
         }
         boolean same = number == from.number;
         if (!same) {
@@ -196,13 +201,13 @@ final class NinePServer {
                     node = child;
                 }
                 status = entry.status();
-                reply.qid(status, session.home);
+                reply.qid(status, session.share.home());
             }
             if (entry != null && status != null) {
                 session.lastFound.keep(node, entry, status);
                 entry = null;
             }
-        } catch (LinuxException | NinePException e) {
+        } catch (LinuxException | ShareException e) {
             // 9P: with some names found, the answer is how many; only the first is an error.
             if (done == 0) {
                 tree.release(node);
@@ -247,14 +252,19 @@ final class NinePServer {
         return fids.state();
     }
 
+    List<RangeLock> locks() {
+        return fids.ranges.all();
+    }
+
     /** Forgets the client. */
     void reset() {
         session.reset();
     }
 
     /** Replaces what the client has; files that cannot be opened any more are stale. */
-    void restore(int messageSize, List<FidState> states) {
+    void restore(int messageSize, List<FidState> states, List<RangeLock> held) {
         fids.restore(states);
+        locks.restore(held);
         session.messageSize = messageSize;
     }
 }

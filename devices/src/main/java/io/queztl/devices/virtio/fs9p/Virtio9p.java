@@ -1,5 +1,7 @@
 package io.queztl.devices.virtio.fs9p;
 
+import io.queztl.devices.share.RetryTimer;
+import io.queztl.devices.share.Share;
 import io.queztl.devices.virtio.DescriptorChain;
 import io.queztl.devices.virtio.MalformedRingException;
 import io.queztl.devices.virtio.VirtioDevice;
@@ -10,6 +12,8 @@ import io.queztl.machine.memory.GuestMemory;
 import io.queztl.machine.state.Snapshottable;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
+import java.util.List;
+import java.util.Objects;
 
 /**
  * A folder of the host for the guest: 9P over VirtIO (device type 9, which VirtIO 1.2 reserves in
@@ -29,7 +33,9 @@ public final class Virtio9p extends VirtioDevice implements Snapshottable<Virtio
     private static final int QUEUE_SIZE = 128;
     private static final long F_MOUNT_TAG = 1;
 
+    private final Share share;
     private final NinePServer server;
+    private final RetryTimer retry;
     private final DescriptorChain chain;
     private final ScatterList list;
     private volatile boolean busy;
@@ -50,8 +56,15 @@ public final class Virtio9p extends VirtioDevice implements Snapshottable<Virtio
             boolean readOnly,
             int owner,
             int ownerGroup) {
+        this(name, memory, new Share(folder, readOnly, owner, ownerGroup, false, line -> {}), tag);
+    }
+
+    /** The same for a share that this device closes. */
+    public Virtio9p(String name, GuestMemory memory, Share share, String tag) {
         super(name, DEVICE_ID, memory, 2 + tag.length(), 1, QUEUE_SIZE);
-        server = new NinePServer(folder, readOnly, owner, ownerGroup);
+        this.share = share;
+        server = new NinePServer(share);
+        retry = new RetryTimer(name, () -> kick(0));
         chain = new DescriptorChain(memory);
         list = new ScatterList(memory.ram());
         byte[] ascii = tag.getBytes(StandardCharsets.US_ASCII);
@@ -68,6 +81,10 @@ public final class Virtio9p extends VirtioDevice implements Snapshottable<Virtio
 
     @Override
     protected void process(int queue, Virtqueue ring) {
+        if (ring.waiting() && !share.mayServe()) {
+            retry.schedule();
+            return;
+        }
         do {
             ring.disableNotifications();
             while (ring.pop(chain)) {
@@ -96,7 +113,9 @@ public final class Virtio9p extends VirtioDevice implements Snapshottable<Virtio
     /** A copy of its state. */
     @Override
     public Virtio9pState state() {
-        return atRest(() -> new Virtio9pState(commonState(), server.messageSize(), server.state()));
+        return atRest(() ->
+                new Virtio9pState(
+                        commonState(), server.messageSize(), server.state(), server.locks()));
     }
 
     /** Replaces its state; files that are not there any more are stale for the guest. */
@@ -104,7 +123,11 @@ public final class Virtio9p extends VirtioDevice implements Snapshottable<Virtio
     public void restore(Virtio9pState state) {
         atRest(() -> {
             restoreCommon(state.common());
-            server.restore(state.messageSize(), state.fids());
+            share.restoreFilling(state.messageSize() == 0);
+            server.restore(
+                    state.messageSize(),
+                    state.fids(),
+                    Objects.requireNonNullElse(state.locks(), List.of()));
             return true;
         });
     }
@@ -112,9 +135,11 @@ public final class Virtio9p extends VirtioDevice implements Snapshottable<Virtio
     @Override
     public void close() {
         super.close();
+        retry.close();
         // A request that the host does not end keeps its files: nobody may wait for it for ever.
         if (!busy) {
             server.reset();
+            share.close();
         }
     }
 }

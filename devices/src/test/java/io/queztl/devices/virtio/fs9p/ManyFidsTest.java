@@ -3,6 +3,9 @@ package io.queztl.devices.virtio.fs9p;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.queztl.devices.share.NumberTable;
+import io.queztl.devices.share.PathTree;
+import io.queztl.devices.share.ShareException;
 import io.queztl.testkit.random.Seeds;
 import java.util.Arrays;
 import java.util.HashMap;
@@ -15,7 +18,7 @@ class ManyFidsTest {
     @Test
     void aMillionFiles_fitIntoAHundredMegabytes() {
         PathTree tree = new PathTree(100 << 20);
-        FidTable fids = new FidTable();
+        NumberTable fids = new NumberTable();
         int folder = PathTree.ROOT;
         for (int i = 0; i < 1_000_000; i++) {
             if (i % 1000 == 0) {
@@ -44,14 +47,14 @@ class ManyFidsTest {
                                 tree.child(PathTree.ROOT, "x".repeat(200) + i);
                             }
                         })
-                .isInstanceOf(NinePException.class);
+                .isInstanceOf(ShareException.class);
         assertThat(tree.nodes()).isBetween(1_000, 5_000);
     }
 
     @Test
     void table_doesWhatAMapDoes() {
         Random random = new Random(Seeds.seed("ManyFidsTest.table"));
-        FidTable table = new FidTable();
+        NumberTable table = new NumberTable();
         Map<Integer, Integer> map = new HashMap<>();
         for (int i = 0; i < 300_000; i++) {
             int number = random.nextInt(4) == 0 ? random.nextInt() : random.nextInt(5_000) << 8;
@@ -61,7 +64,7 @@ class ManyFidsTest {
             } else {
                 table.put(number, i, ~i);
                 map.put(number, i);
-                assertThat(table.user(number)).isEqualTo(~i);
+                assertThat(table.value(number)).isEqualTo(~i);
             }
             assertThat(table.size()).isEqualTo(map.size());
             assertThat(table.node(number)).isEqualTo(map.getOrDefault(number, -1));

@@ -1,8 +1,10 @@
 package io.queztl.devices.virtio.fs9p;
 
+import static io.queztl.devices.share.Errno.*;
 import static io.queztl.devices.virtio.fs9p.NinePLayout.*;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.queztl.devices.share.Share;
 import io.queztl.linux.HostFolder;
 import io.queztl.testkit.random.Seeds;
 import java.io.IOException;
@@ -86,7 +88,7 @@ class NinePConfinementTest extends NinePFixture {
     void fidsAndOpenFiles_areLimited() throws Exception {
         attach();
         int opened = 0;
-        for (int i = 1; i <= Fids.MAX_OPEN + 1; i++) {
+        for (int i = 1; i <= Share.MAX_OPEN + 1; i++) {
             go(i, "hello");
             ByteBuffer b = send(client.begin(T_OPEN).u32(i).u32(0).end());
             if (b.get() == R_ERROR) {
@@ -95,7 +97,7 @@ class NinePConfinementTest extends NinePFixture {
             }
             opened++;
         }
-        assertThat(opened).isEqualTo(Fids.MAX_OPEN);
+        assertThat(opened).isEqualTo(Share.MAX_OPEN);
         send(NinePClient.version());
         assertThat(fails(walk(0, 1, "hello"))).isEqualTo(EBADF);
     }

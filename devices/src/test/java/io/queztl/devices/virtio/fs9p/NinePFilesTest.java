@@ -1,5 +1,6 @@
 package io.queztl.devices.virtio.fs9p;
 
+import static io.queztl.devices.share.Errno.*;
 import static io.queztl.devices.virtio.fs9p.NinePLayout.*;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assumptions.assumeThat;
@@ -243,7 +244,8 @@ class NinePFilesTest extends NinePFixture {
         assertThat(((Virtio9p) device).state()).isNotEqualTo(saved);
         // As the driver's ring is now, only with what was there before.
         VirtioDeviceState rings = ((Virtio9p) device).state().common();
-        ((Virtio9p) device).restore(new Virtio9pState(rings, saved.messageSize(), saved.fids()));
+        ((Virtio9p) device)
+                .restore(new Virtio9pState(rings, saved.messageSize(), saved.fids(), null));
         device.resume();
         assertThat(((Virtio9p) device).state().fids()).isEqualTo(saved.fids());
         assertThat(read(1)).isEqualTo("hello, guest");

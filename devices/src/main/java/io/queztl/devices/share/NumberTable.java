@@ -1,22 +1,26 @@
-package io.queztl.devices.virtio.fs9p;
+package io.queztl.devices.share;
 
 import java.util.Arrays;
 import java.util.concurrent.ThreadLocalRandom;
 
 /**
- * The numbers of a client's fids with what each stands for: a hash table of plain numbers (open
- * addressing, linear probes), because there may be millions.
+ * The numbers by which a guest names files, each with its {@link PathTree} node and one more value
+ * (9P: the user; FUSE: the lookup count). A hash table of plain numbers (open addressing, linear
+ * probes), because there may be millions.
  */
-final class FidTable {
+public final class NumberTable {
     private static final int FIRST = 64;
 
     /** Odd and unknown to the client, so that it cannot choose numbers that collide. */
     private final int spread = ThreadLocalRandom.current().nextInt() | 1;
 
     private int[] numbers = new int[FIRST];
-    private int[] nodes = emptied(FIRST); // -1 where there is no fid
-    private int[] users = new int[FIRST];
+    private int[] nodes = emptied(FIRST); // -1 where a slot is free
+    private int[] values = new int[FIRST];
     private int size;
+
+    /** An empty table. */
+    public NumberTable() {}
 
     private static int[] emptied(int length) {
         int[] nodes = new int[length];
@@ -24,7 +28,8 @@ final class FidTable {
         return nodes;
     }
 
-    int size() {
+    /** How many numbers there are. */
+    public int size() {
         return size;
     }
 
@@ -43,18 +48,18 @@ final class FidTable {
         return at;
     }
 
-    /** The path of a fid, or -1 if there is none of the number. */
-    int node(int number) {
+    /** The node of a number, or -1 if it is not in the table. */
+    public int node(int number) {
         return nodes[slot(number)];
     }
 
-    /** The user who attached, for a fid that there is. */
-    int user(int number) {
-        return users[slot(number)];
+    /** The value of a number that is in the table. */
+    public int value(int number) {
+        return values[slot(number)];
     }
 
-    /** Adds a fid, or has it stand for something else. */
-    void put(int number, int node, int user) {
+    /** Adds a number, or replaces its node and value. */
+    public void put(int number, int node, int value) {
         int at = slot(number);
         if (nodes[at] < 0 && ++size > nodes.length / 3 * 2) {
             grow();
@@ -62,29 +67,29 @@ final class FidTable {
         }
         numbers[at] = number;
         nodes[at] = node;
-        users[at] = user;
+        values[at] = value;
     }
 
     private void grow() {
         int[] oldNumbers = numbers;
         int[] oldNodes = nodes;
-        int[] oldUsers = users;
+        int[] oldValues = values;
         int length = oldNodes.length * 2;
         numbers = new int[length];
         nodes = emptied(length);
-        users = new int[length];
+        values = new int[length];
         for (int i = 0; i < oldNodes.length; i++) {
             if (oldNodes[i] >= 0) {
                 int at = slot(oldNumbers[i]);
                 numbers[at] = oldNumbers[i];
                 nodes[at] = oldNodes[i];
-                users[at] = oldUsers[i];
+                values[at] = oldValues[i];
             }
         }
     }
 
-    /** Takes a fid out that there is. */
-    void remove(int number) {
+    /** Removes a number that is in the table. */
+    public void remove(int number) {
         int hole = slot(number);
         size--;
         // Those behind move up where that brings them nearer to their home.
@@ -94,7 +99,7 @@ final class FidTable {
             if ((at - home & mask) >= (at - hole & mask)) {
                 numbers[hole] = numbers[at];
                 nodes[hole] = nodes[at];
-                users[hole] = users[at];
+                values[hole] = values[at];
                 hole = at;
             }
         }
@@ -102,7 +107,7 @@ final class FidTable {
     }
 
     /** All numbers, in no order. */
-    int[] numbers() {
+    public int[] numbers() {
         int[] all = new int[size];
         int n = 0;
         for (int i = 0; i < nodes.length; i++) {

@@ -1,22 +1,22 @@
-package io.queztl.devices.virtio.fs9p;
+package io.queztl.devices.share;
 
-import static io.queztl.devices.virtio.fs9p.NinePLayout.*;
+import static io.queztl.devices.share.Errno.*;
 
 import java.nio.charset.StandardCharsets;
 import java.util.Arrays;
 import java.util.concurrent.ThreadLocalRandom;
 
 /**
- * The paths that fids stand for. They are a tree, so that the rename of a directory is one change
+ * The paths that a guest knows. They are a tree, so that the rename of a directory is one change
  * for all that is beneath it; a path that was removed stays dead, whatever gets its name later.
  *
- * <p>A guest that caches names keeps a fid for each file that it has ever seen, a million after a
- * {@code find}. So a path is no object but a number, its row in a few arrays, found by a hash table
- * over parent and name whose chains go through the rows.
+ * <p>A guest that caches names keeps a number for each file that it has ever seen, a million after
+ * a {@code find}. So a path is no object but a number, its row in a few arrays, found by a hash
+ * table over parent and name whose chains go through the rows.
  */
-final class PathTree {
+public final class PathTree {
     /** The shared folder. */
-    static final int ROOT = 0;
+    public static final int ROOT = 0;
 
     /** The longest path that the host takes, in bytes. */
     private static final int MAX_PATH = 4095;
@@ -47,7 +47,7 @@ final class PathTree {
     /**
      * @param mostBytes how much memory all paths together may take
      */
-    PathTree(long mostBytes) {
+    public PathTree(long mostBytes) {
         this.mostBytes = mostBytes;
         Arrays.fill(chains, NONE);
         parent[ROOT] = NONE;
@@ -57,25 +57,25 @@ final class PathTree {
     /**
      * The directory above; that of the root is the root.
      *
-     * @throws NinePException ENOENT if the path was removed
+     * @throws ShareException ENOENT if the path was removed
      */
-    int parent(int node) {
+    public int parent(int node) {
         if (node == ROOT) {
             return ROOT;
         }
         if (parent[node] == NONE) {
-            throw new NinePException(ENOENT);
+            throw new ShareException(ENOENT);
         }
         return parent[node];
     }
 
     /** The last name of a path. */
-    String name(int node) {
+    public String name(int node) {
         return new String(names[node], StandardCharsets.ISO_8859_1);
     }
 
     /** True unless the path, or one above, was removed. */
-    boolean alive(int node) {
+    public boolean alive(int node) {
         int at = node;
         while (parent[at] != NONE) {
             at = parent[at];
@@ -86,19 +86,19 @@ final class PathTree {
     /**
      * The path as names with {@code /} between them.
      *
-     * @throws NinePException ENOENT if it was removed, ENAMETOOLONG if it has become too long
+     * @throws ShareException ENOENT if it was removed, ENAMETOOLONG if it has become too long
      */
-    String path(int node) {
+    public String path(int node) {
         int length = 0;
         int at = node;
         for (; parent[at] != NONE; at = parent[at]) {
             length += names[at].length + 1;
             if (length > MAX_PATH + 1) {
-                throw new NinePException(ENAMETOOLONG);
+                throw new ShareException(ENAMETOOLONG);
             }
         }
         if (at != ROOT) {
-            throw new NinePException(ENOENT);
+            throw new ShareException(ENOENT);
         }
         byte[] path = new byte[Math.max(0, length - 1)];
         int end = path.length;
@@ -116,14 +116,14 @@ final class PathTree {
     /**
      * A path in a directory, kept for the caller.
      *
-     * @throws NinePException ENFILE if there are too many
+     * @throws ShareException ENFILE if there are too many
      */
-    int child(int directory, String name) {
+    public int child(int directory, String name) {
         int node = find(directory, name);
         if (node == NONE) {
             byte[] raw = name.getBytes(StandardCharsets.ISO_8859_1);
             if (bytes + ROW_BYTES + raw.length > mostBytes) {
-                throw new NinePException(ENFILE);
+                throw new ShareException(ENFILE);
             }
             node = newRow();
             nodes++;
@@ -227,11 +227,13 @@ final class PathTree {
         parent[node] = NONE;
     }
 
-    void keep(int node) {
+    /** Adds a use of a path. */
+    public void keep(int node) {
         uses[node]++;
     }
 
-    void release(int released) {
+    /** Ends a use of a path; its number is free after the last. */
+    public void release(int released) {
         int node = released;
         while (--uses[node] == 0 && node != ROOT) {
             int above = parent[node];
@@ -251,7 +253,7 @@ final class PathTree {
     }
 
     /** A name was removed from a directory. */
-    void removed(int directory, String name) {
+    public void removed(int directory, String name) {
         int node = find(directory, name);
         if (node != NONE) {
             detach(node);
@@ -260,7 +262,7 @@ final class PathTree {
     }
 
     /** A name was changed; what had the new one is gone. */
-    void renamed(int directory, String name, int newDirectory, String newName) {
+    public void renamed(int directory, String name, int newDirectory, String newName) {
         if (directory == newDirectory && name.equals(newName)) {
             return;
         }
@@ -279,8 +281,16 @@ final class PathTree {
         release(directory);
     }
 
+    /** Two names were exchanged. */
+    public void exchanged(int directory, String name, int otherDirectory, String otherName) {
+        String aside = "/"; // no file has this name
+        renamed(directory, name, directory, aside);
+        renamed(otherDirectory, otherName, directory, name);
+        renamed(directory, aside, otherDirectory, otherName);
+    }
+
     /** Paths beside the root, for tests. */
-    int nodes() {
+    public int nodes() {
         return nodes;
     }
 }

@@ -1,6 +1,6 @@
-package io.queztl.devices.virtio.fs9p;
+package io.queztl.devices.share;
 
-import static io.queztl.devices.virtio.fs9p.NinePLayout.*;
+import static io.queztl.devices.share.Errno.*;
 
 import io.queztl.linux.FileStatus;
 import io.queztl.linux.HostFolder;
@@ -18,13 +18,14 @@ import org.jspecify.annotations.Nullable;
  * device. It is noted in the extended attribute {@value #ATTRIBUTE} of the file, so that the next
  * VM knows it, too; where the host keeps no such attributes, as for symbolic links, in memory.
  */
-final class Notes {
+public final class Notes {
     static final String ATTRIBUTE = "user.queztl";
 
     /** Set-user-id and set-group-id. */
-    static final int SET_ID = 06000;
+    public static final int SET_ID = 06000;
 
     private static final int TYPE = 0170000;
+    private static final int HOST_MODE = 01777;
     private static final int NOBODY = 65534;
     private static final int OWNER_READS = 0400;
     private static final int OWNER_WRITES = 0200;
@@ -38,7 +39,20 @@ final class Notes {
      * @param mode the set-id bits, and the type if it is none of the host's
      * @param device the number of a device node, as the guest's kernel writes it
      */
-    record Note(int user, int group, int mode, long device) {
+    public record Note(int user, int group, int mode, long device) {
+        /** Type and permissions as the guest sees them. */
+        public int modeOf(FileStatus s) {
+            return ((mode & TYPE) == 0 ? s.mode() : s.mode() & ~TYPE) | mode;
+        }
+
+        /** The number of a device node as the guest sees it. */
+        public long deviceOf(FileStatus s) {
+            long host = s.specialDevice();
+            return (mode & TYPE) != 0
+                    ? device
+                    : (host & 0xff) | (host >>> 32 & 0xfff) << 8 | (host & 0xfff00) << 12;
+        }
+
         @Override
         public String toString() {
             return "%d %d %o %d"
@@ -92,16 +106,16 @@ final class Notes {
     }
 
     private long key(FileStatus s) {
-        return NinePReply.path(s.inode(), s.device(), home);
+        return Share.number(s.inode(), s.device(), home);
     }
 
     /** True for a file whose note counts; another's could make any of it. */
-    boolean ours(FileStatus s) {
+    public boolean ours(FileStatus s) {
         return s.user() == user;
     }
 
     /** A file as the guest sees it. */
-    Note of(Inode inode, FileStatus s) {
+    public Note of(Inode inode, FileStatus s) {
         Note noted = ours(s) ? noted(inode, s) : null;
         if (noted != null) {
             return noted;
@@ -129,7 +143,7 @@ final class Notes {
     }
 
     /** Notes something of a file that is ours; what goes without saying is not written. */
-    void put(Inode inode, FileStatus s, Note note) {
+    public void put(Inode inode, FileStatus s, Note note) {
         long key = key(s);
         boolean plain =
                 note.user == owner
@@ -143,6 +157,35 @@ final class Notes {
         if (!write(inode, s, plain ? null : note.toString()) && !plain
                 || (s.mode() & OWNER_READS) == 0) {
             inMemory.put(key, note);
+        }
+    }
+
+    /**
+     * Changes owner, group and permissions, each unless it is null: the host's file gets what it
+     * can have, and the rest is noted.
+     */
+    public void change(
+            Inode target,
+            @Nullable Integer newUser,
+            @Nullable Integer newGroup,
+            @Nullable Integer mode) {
+        FileStatus before = target.status();
+        Note seen = of(target, before);
+        Note wanted =
+                new Note(
+                        newUser == null ? seen.user : newUser,
+                        newGroup == null ? seen.group : newGroup,
+                        mode == null ? seen.mode : seen.mode & ~SET_ID | mode & SET_ID,
+                        seen.device);
+        boolean other = !wanted.equals(seen);
+        if (other && !ours(before)) {
+            throw new ShareException(EPERM);
+        }
+        if (mode != null) {
+            target.mode(mode & HOST_MODE);
+        }
+        if (other || mode != null && (mode & OWNER_READS) == 0 && ours(before)) {
+            put(target, mode == null ? before : target.status(), wanted);
         }
     }
 
@@ -180,9 +223,9 @@ final class Notes {
         }
     }
 
-    /** The note of a file that somebody in the guest has just made. */
-    void made(Inode inode, FileStatus s, int maker, int makerGroup, int mode, long device) {
-        int by = maker == NO_FID ? owner : maker;
+    /** The note of a file that somebody in the guest has just made; -1 is an unknown maker. */
+    public void made(Inode inode, FileStatus s, int maker, int makerGroup, int mode, long device) {
+        int by = maker == -1 ? owner : maker;
         put(inode, s, new Note(by, makerGroup, mode, device));
     }
 }

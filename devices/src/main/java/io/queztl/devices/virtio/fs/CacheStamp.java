@@ -1,0 +1,49 @@
+package io.queztl.devices.virtio.fs;
+
+import io.queztl.linux.FileStatus;
+
+/**
+ * Makes the guest drop its cached pages of an open file when they may be out of date.
+ *
+ * <p>A virtio-fs device cannot tell the guest so. But before each {@code read} the guest asks for
+ * the attributes of the open file, and drops the pages if size or modification time differ. The
+ * time alone misses changes: those within one tick of the host's clock, those through a mapping,
+ * and those after which it was set back. In such cases the reply to that request, which no program
+ * sees, gets other nanoseconds. Replies for {@code stat} have the true time.
+ */
+final class CacheStamp {
+    /** More than a tick of the clock that the host's kernel takes file times from. */
+    private static final long TICK_MILLIS = 20;
+
+    /** The same for file systems that keep whole seconds, or every other. */
+    private static final long COARSE_TICK_MILLIS = 2_000;
+
+    private static final int SECOND = 1_000_000_000;
+
+    private long locksSeen = -1;
+    private long changeSeen;
+    private boolean recent;
+    private int offset;
+
+    /**
+     * The nanoseconds of the modification time for a reply that precedes a read.
+     *
+     * @param locks how many locks the guest has taken in the share so far
+     */
+    int beforeRead(FileStatus status, long locks) {
+        long change = status.changed() * SECOND + status.changedNanos();
+        if (recent || locks != locksSeen || change != changeSeen) {
+            offset = offset % (SECOND - 1) + 1;
+        }
+        locksSeen = locks;
+        changeSeen = change;
+        long age = System.currentTimeMillis() - change / 1_000_000;
+        recent = Math.abs(age) < (status.changedNanos() == 0 ? COARSE_TICK_MILLIS : TICK_MILLIS);
+        return (status.modifiedNanos() + offset) % SECOND;
+    }
+
+    /** The guest was told the true time, so that it may keep the pages that it reads next. */
+    void toldTruth() {
+        offset = 0;
+    }
+}

@@ -1,0 +1,192 @@
+package io.queztl.devices.virtio.fs;
+
+import static io.queztl.devices.share.Errno.*;
+import static io.queztl.devices.virtio.fs.FuseLayout.*;
+
+import io.queztl.devices.share.DirectoryEntry;
+import io.queztl.devices.share.Notes;
+import io.queztl.devices.share.PathTree;
+import io.queztl.devices.share.ShareException;
+import io.queztl.devices.virtio.DescriptorChain;
+import io.queztl.images.disk.ScatterList;
+import io.queztl.linux.FileStatus;
+import io.queztl.linux.FolderCalls;
+import io.queztl.linux.HostFolder.Entry;
+import io.queztl.linux.HostFolder.OpenFile;
+import io.queztl.linux.LinuxException;
+
+/**
+ * The requests that open, read and write files and directories. The guest writes through its page
+ * cache at once, drops that when it opens a file, and sends FSYNC itself for O_SYNC.
+ */
+final class FuseFiles {
+    private static final int PERMISSIONS = 0777;
+
+    /** Before the name in {@code fuse_dirent}. */
+    private static final int ENTRY = 24;
+
+    private FuseFiles() {}
+
+    private static int access(FuseSession s, int flags) {
+        int access = flags & O_ACCESS;
+        if (access == O_ACCESS) {
+            throw new ShareException(EINVAL);
+        }
+        if (access != 0) {
+            s.share.checkWritable();
+        }
+        s.handles.checkRoom();
+        return access;
+    }
+
+    static void open(FuseSession s, FuseRequest r) {
+        int node = s.nodes.node(r.node);
+        int access = access(s, r.u32());
+        try (Entry entry = s.find(node)) {
+            FileStatus status = s.status(node, entry);
+            replyOpen(s, node, access, s.share.entitled(entry, () -> entry.open(access)), status);
+        }
+    }
+
+    private static void replyOpen(
+            FuseSession s, int node, int access, OpenFile file, FileStatus status) {
+        s.reply.u64(s.handles.add(node, access, s.target(node, file, status)).number).u64(0);
+    }
+
+    /** CREATE, or TMPFILE for a file without a name. */
+    static void create(FuseSession s, FuseRequest r, boolean named) {
+        int parent = s.nodes.node(r.node);
+        int flags = r.u32();
+        int mode = r.u32();
+        r.skip(8);
+        String name = named ? r.name() : "";
+        int access = access(s, flags);
+        int permissions = mode & PERMISSIONS;
+        try (Entry directory = s.toChange(parent)) {
+            OpenFile file;
+            boolean made = true;
+            try {
+                file =
+                        s.share.entitled(
+                                directory,
+                                () ->
+                                        named
+                                                ? directory.create(name, access, permissions)
+                                                : FolderCalls.createUnnamed(
+                                                        directory, access, permissions));
+            } catch (LinuxException e) {
+                if (e.errno() != EEXIST || (flags & O_EXCL) != 0) {
+                    throw e;
+                }
+                file = existing(s, directory, name, access | flags & O_TRUNC);
+                made = false;
+            }
+            try {
+                if (made) {
+                    s.made(r, directory, file, mode & Notes.SET_ID, 0);
+                }
+                FileStatus status = file.status();
+                int node = named ? s.replyEntry(parent, name, file) : s.nodes.unnamed();
+                if (!named) {
+                    s.replyEntry(node, file, status);
+                }
+                replyOpen(s, node, access, file, status);
+            } catch (ShareException | LinuxException e) {
+                file.close();
+                throw e;
+            }
+        }
+    }
+
+    /** Opens what the host or another VM has made since the guest looked. */
+    private static OpenFile existing(FuseSession s, Entry directory, String name, int flags) {
+        try (Entry there = directory.find(name)) {
+            if (there.status().type() != FileStatus.REGULAR) {
+                throw new ShareException(ESTALE);
+            }
+            return s.share.entitled(there, () -> there.open(flags));
+        }
+    }
+
+    static void read(FuseSession s, FuseRequest r, DescriptorChain chain, ScatterList list) {
+        OpenFile file = s.handles.get(r.u64()).file();
+        long offset = r.u64();
+        long count = Math.min(Integer.toUnsignedLong(r.u32()), MAX_DATA);
+        chain.skipWritable(OUT_HEADER);
+        list.clear();
+        if (chain.scatter(count, list) > 0) {
+            chain.wrote(
+                    file.data()
+                            .read(
+                                    offset,
+                                    list.memory(),
+                                    list.offsets(),
+                                    list.lengths(),
+                                    list.count()));
+        }
+    }
+
+    static void write(FuseSession s, FuseRequest r, DescriptorChain chain, ScatterList list) {
+        Handle handle = s.handles.get(r.u64());
+        long offset = r.u64();
+        long count = Integer.toUnsignedLong(r.u32());
+        boolean mapped = (r.u32() & WRITE_CACHE) != 0;
+        r.skip(8);
+        boolean append = (r.u32() & O_APPEND) != 0;
+        s.share.checkWritable();
+        if (count > Math.min(chain.readable(), MAX_DATA)) {
+            throw new ShareException(EINVAL);
+        }
+        OpenFile file = handle.file();
+        // The end may not be where the guest has seen it last.
+        file.appending(append && !mapped);
+        s.unsynced.add(handle.node);
+        list.clear();
+        long written = 0;
+        if (chain.gather(count, list) > 0) {
+            written =
+                    file.data()
+                            .write(
+                                    offset,
+                                    list.memory(),
+                                    list.offsets(),
+                                    list.lengths(),
+                                    list.count());
+        }
+        s.reply.u32((int) written).u32(0);
+    }
+
+    static void readDirectory(FuseSession s, FuseRequest r) {
+        Handle handle = s.handles.get(r.u64());
+        long offset = r.u64();
+        int room = (int) Math.min(Integer.toUnsignedLong(r.u32()), FuseReply.MAX_RESULTS);
+        boolean root = handle.node == PathTree.ROOT;
+        for (DirectoryEntry e : DirectoryEntry.read(s.share, handle.file(), root, offset, room)) {
+            int length = e.name().length();
+            int padding = -length & 7;
+            if (s.reply.length() + ENTRY + length + padding > room) {
+                break;
+            }
+            s.reply.u64(e.inode()).u64(e.next()).u32(length).u32(e.type());
+            s.reply.text(e.name()).zeros(padding);
+        }
+    }
+
+    static void sync(FuseSession s, FuseRequest r) {
+        OpenFile file = s.handles.get(r.u64()).file();
+        file.sync((r.u32() & FSYNC_DATA_ONLY) != 0);
+    }
+
+    static void allocate(FuseSession s, FuseRequest r) {
+        Handle handle = s.handles.get(r.u64());
+        long offset = r.u64();
+        long bytes = r.u64();
+        s.share.checkWritable();
+        FolderCalls.allocate(handle.file(), r.u32(), offset, bytes);
+        s.unsynced.add(handle.node);
+    }
+
+    static void seek(FuseSession s, FuseRequest r) {
+        s.reply.u64(FolderCalls.seek(s.handles.get(r.u64()).file(), r.u64(), r.u32()));
+    }
+}

@@ -1,0 +1,60 @@
+package io.queztl.devices.virtio.fs;
+
+/**
+ * The numbers of FUSE 7.37, from Linux's {@code include/uapi/linux/fuse.h}. All is little-endian.
+ *
+ * <pre>
+ *   request: length[4] opcode[4] unique[8] node[8] uid[4] gid[4] pid[4] unused[4] arguments
+ *   reply:   length[4] -errno[4] unique[8] results
+ * </pre>
+ */
+final class FuseLayout {
+    static final int MAJOR = 7;
+    static final int MINOR = 37;
+
+    /** The version of Linux 5.4, the first with virtio-fs. */
+    static final int OLDEST_MINOR = 31;
+
+    static final int IN_HEADER = 40;
+    static final int OUT_HEADER = 16;
+    static final int ROOT_ID = 1;
+
+    /** The most data of a read or write, in pages of 4 KiB and in bytes. */
+    static final int MAX_PAGES = 256;
+
+    static final int MAX_DATA = MAX_PAGES << 12;
+
+    // Opcodes.
+    static final int LOOKUP = 1, FORGET = 2, GETATTR = 3, SETATTR = 4, READLINK = 5, SYMLINK = 6;
+    static final int MKNOD = 8, MKDIR = 9, UNLINK = 10, RMDIR = 11, RENAME = 12, LINK = 13;
+    static final int OPEN = 14, READ = 15, WRITE = 16, STATFS = 17, RELEASE = 18, FSYNC = 20;
+    static final int FLUSH = 25, INIT = 26, OPENDIR = 27, READDIR = 28, RELEASEDIR = 29;
+    static final int FSYNCDIR = 30, GETLK = 31, SETLK = 32, SETLKW = 33, CREATE = 35;
+    static final int INTERRUPT = 36, DESTROY = 38, BATCH_FORGET = 42, FALLOCATE = 43;
+    static final int RENAME2 = 45, LSEEK = 46, SYNCFS = 50, TMPFILE = 51;
+
+    // Flags of INIT.
+    static final int ASYNC_READ = 1, POSIX_LOCKS = 1 << 1, BIG_WRITES = 1 << 5;
+    static final int FLOCK_LOCKS = 1 << 10, AUTO_INVAL_DATA = 1 << 12;
+    static final int PARALLEL_DIROPS = 1 << 18, HAS_MAX_PAGES = 1 << 22;
+
+    // What SETATTR sets.
+    static final int SET_MODE = 1, SET_USER = 1 << 1, SET_GROUP = 1 << 2, SET_SIZE = 1 << 3;
+    static final int SET_ACCESSED = 1 << 4, SET_MODIFIED = 1 << 5, SET_BY_HANDLE = 1 << 6;
+    static final int SET_ACCESSED_NOW = 1 << 7, SET_MODIFIED_NOW = 1 << 8;
+
+    static final int GETATTR_BY_HANDLE = 1;
+    static final int FSYNC_DATA_ONLY = 1;
+
+    /** A write of pages that a mapping has changed. */
+    static final int WRITE_CACHE = 1;
+
+    // Locks: the flag of flock(2), and the types.
+    static final int LOCK_FLOCK = 1;
+    static final int F_RDLCK = 0, F_WRLCK = 1, F_UNLCK = 2;
+
+    // Flags of open(2).
+    static final int O_ACCESS = 3, O_EXCL = 0200, O_TRUNC = 01000, O_APPEND = 02000;
+
+    private FuseLayout() {}
+}

@@ -1,0 +1,145 @@
+package io.queztl.devices.virtio.fs;
+
+import static io.queztl.devices.share.Errno.*;
+
+import io.queztl.devices.share.Notes;
+import io.queztl.devices.share.PathTree;
+import io.queztl.devices.share.RangeLocks;
+import io.queztl.devices.share.ShareException;
+import io.queztl.linux.FileStatus;
+import io.queztl.linux.FolderCalls;
+import io.queztl.linux.HostFolder.Entry;
+import io.queztl.linux.HostFolder.OpenFile;
+import io.queztl.linux.LinuxException;
+
+/** The requests that look up, make, rename and remove the names in directories. */
+final class FuseNames {
+    private static final int PERMISSIONS = 0777;
+    private static final int STICKY = 01000;
+    private static final int TYPE = 0170000;
+    private static final int FIFO = 0010000;
+    private static final int CHARACTER_DEVICE = 0020000;
+    private static final int BLOCK_DEVICE = 0060000;
+    private static final int SOCKET = 0140000;
+
+    private FuseNames() {}
+
+    static void lookUp(FuseSession s, FuseRequest r) {
+        int parent = s.nodes.node(r.node);
+        String name = r.name();
+        String path = s.tree.path(parent);
+        try (Entry entry = s.share.folder().find(path.isEmpty() ? name : path + "/" + name)) {
+            s.replyEntry(parent, name, entry);
+        } catch (LinuxException e) {
+            // The directory has become something else.
+            throw e.errno() == ELOOP || e.errno() == ENOTDIR ? new ShareException(ESTALE) : e;
+        }
+    }
+
+    private static void replyMade(
+            FuseSession s, FuseRequest r, int parent, Entry directory, String name, int mode) {
+        try (Entry made = directory.find(name)) {
+            s.made(r, directory, made, mode & Notes.SET_ID, 0);
+            s.replyEntry(parent, name, made);
+        }
+    }
+
+    static void symbolicLink(FuseSession s, FuseRequest r) {
+        int parent = s.nodes.node(r.node);
+        String name = r.name();
+        String target = r.string();
+        try (Entry directory = s.toChange(parent)) {
+            s.share.change(directory, () -> directory.symlink(name, target));
+            replyMade(s, r, parent, directory, name, 0);
+        }
+    }
+
+    static void makeDirectory(FuseSession s, FuseRequest r) {
+        int parent = s.nodes.node(r.node);
+        int mode = r.u32();
+        r.skip(4);
+        String name = r.name();
+        try (Entry directory = s.toChange(parent)) {
+            s.share.change(directory, () -> directory.mkdir(name, mode & (PERMISSIONS | STICKY)));
+            replyMade(s, r, parent, directory, name, mode);
+        }
+    }
+
+    /** On the host it is an empty regular file, whatever the guest makes. */
+    static void makeNode(FuseSession s, FuseRequest r) {
+        int parent = s.nodes.node(r.node);
+        int mode = r.u32();
+        long device = Integer.toUnsignedLong(r.u32());
+        r.skip(8);
+        String name = r.name();
+        int noted =
+                switch (mode & TYPE) {
+                    case FileStatus.REGULAR -> mode & Notes.SET_ID;
+                    case FIFO, SOCKET, CHARACTER_DEVICE, BLOCK_DEVICE ->
+                            mode & (Notes.SET_ID | TYPE);
+                    default -> throw new ShareException(EINVAL);
+                };
+        try (Entry directory = s.toChange(parent);
+                OpenFile file =
+                        s.share.entitled(
+                                directory, () -> directory.create(name, 0, mode & PERMISSIONS))) {
+            s.made(r, directory, file, noted, device);
+            s.replyEntry(parent, name, file);
+        }
+    }
+
+    static void link(FuseSession s, FuseRequest r) {
+        int parent = s.nodes.node(r.node);
+        int node = s.nodes.node(r.u64());
+        String name = r.name();
+        if (node == PathTree.ROOT) {
+            throw new ShareException(EPERM);
+        }
+        try (Entry directory = s.toChange(parent)) {
+            RangeLocks.Target open = s.handles.of(node);
+            if (open != null) {
+                s.share.change(directory, () -> FolderCalls.link(open.file(), directory, name));
+            } else {
+                try (Entry from = s.find(s.tree.parent(node))) {
+                    s.share.change(directory, () -> from.link(s.tree.name(node), directory, name));
+                }
+            }
+            try (Entry made = directory.find(name)) {
+                s.replyEntry(parent, name, made);
+            }
+        }
+    }
+
+    static void rename(FuseSession s, FuseRequest r, boolean hasFlags) {
+        int from = s.nodes.node(r.node);
+        int to = s.nodes.node(r.u64());
+        int flags = hasFlags ? (int) r.u64() : 0;
+        String name = r.name();
+        String newName = r.name();
+        try (Entry source = s.toChange(from);
+                Entry target = s.toChange(to);
+                Entry moved = source.find(name)) {
+            Runnable rename =
+                    flags == 0
+                            ? () -> source.rename(name, target, newName)
+                            : () -> FolderCalls.rename(source, name, target, newName, flags);
+            // A directory that moves must be writable itself, for its "..".
+            s.share.change(
+                    moved, () -> s.share.change(source, () -> s.share.change(target, rename)));
+        }
+        if (flags != FolderCalls.RENAME_EXCHANGE) {
+            s.tree.renamed(from, name, to, newName);
+        } else if (from != to || !name.equals(newName)) {
+            s.tree.exchanged(from, name, to, newName);
+        }
+    }
+
+    static void remove(FuseSession s, FuseRequest r, boolean isDirectory) {
+        int parent = s.nodes.node(r.node);
+        String name = r.name();
+        try (Entry directory = s.toChange(parent)) {
+            s.share.change(directory, () -> directory.unlink(name, isDirectory));
+        }
+        s.tree.removed(parent, name);
+    }
+}

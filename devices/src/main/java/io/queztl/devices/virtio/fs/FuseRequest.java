@@ -1,0 +1,88 @@
+package io.queztl.devices.virtio.fs;
+
+import static io.queztl.devices.share.Errno.*;
+import static io.queztl.devices.virtio.fs.FuseLayout.*;
+
+import io.queztl.devices.share.ShareException;
+import io.queztl.devices.virtio.DescriptorChain;
+import java.nio.ByteBuffer;
+import java.nio.ByteOrder;
+import java.nio.charset.StandardCharsets;
+
+/**
+ * The request that is being served, copied out of the guest's memory except for the data of a
+ * write. Reading past its end is EINVAL. The object is reused.
+ */
+final class FuseRequest {
+    /** Room for the longest: a name and the target of a symbolic link. */
+    private static final int MAX_ARGUMENTS = 8192;
+
+    private static final int WRITE_ARGUMENTS = 40;
+    private static final int MAX_NAME = 255;
+
+    private final byte[] bytes = new byte[MAX_ARGUMENTS];
+    private final ByteBuffer buffer = ByteBuffer.wrap(bytes).order(ByteOrder.LITTLE_ENDIAN);
+
+    int opcode;
+    long unique;
+    long node;
+    int user;
+    int group;
+
+    /** Reads the next one; false if it has no header. */
+    boolean begin(DescriptorChain chain) {
+        if (chain.read(bytes, 0, IN_HEADER) < IN_HEADER) {
+            return false;
+        }
+        buffer.clear();
+        opcode = buffer.getInt(4);
+        unique = buffer.getLong(8);
+        node = buffer.getLong(16);
+        user = buffer.getInt(24);
+        group = buffer.getInt(28);
+        int most = opcode == WRITE ? WRITE_ARGUMENTS : opcode == BATCH_FORGET ? 8 : MAX_ARGUMENTS;
+        buffer.limit(chain.read(bytes, 0, most));
+        return true;
+    }
+
+    private ByteBuffer having(int count) {
+        if (buffer.remaining() < count) {
+            throw new ShareException(EINVAL);
+        }
+        return buffer;
+    }
+
+    int u32() {
+        return having(4).getInt();
+    }
+
+    long u64() {
+        return having(8).getLong();
+    }
+
+    void skip(int count) {
+        having(count).position(buffer.position() + count);
+    }
+
+    /** Bytes up to a zero, one in each character. */
+    String string() {
+        int start = buffer.position();
+        int length = 0;
+        while (having(1).get() != 0) {
+            length++;
+        }
+        return new String(bytes, start, length, StandardCharsets.ISO_8859_1);
+    }
+
+    /** One name in a directory, which leads nowhere else. */
+    String name() {
+        String name = string();
+        if (name.isEmpty() || name.equals(".") || name.equals("..") || name.indexOf('/') >= 0) {
+            throw new ShareException(EINVAL);
+        }
+        if (name.length() > MAX_NAME) {
+            throw new ShareException(ENAMETOOLONG);
+        }
+        return name;
+    }
+}

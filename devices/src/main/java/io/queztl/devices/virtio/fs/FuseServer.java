@@ -1,0 +1,146 @@
+package io.queztl.devices.virtio.fs;
+
+import static io.queztl.devices.share.Errno.*;
+import static io.queztl.devices.virtio.fs.FuseLayout.*;
+
+import io.queztl.devices.share.Share;
+import io.queztl.devices.share.ShareException;
+import io.queztl.devices.virtio.DescriptorChain;
+import io.queztl.devices.virtio.MalformedRingException;
+import io.queztl.images.disk.ScatterList;
+import io.queztl.linux.LinuxException;
+
+/**
+ * A FUSE server for one guest and one {@link Share}; one thread at a time. The guest's kernel
+ * checks permissions. Extended attributes and other requests that are not here get ENOSYS, after
+ * which Linux does without them.
+ */
+final class FuseServer {
+    private static final int FLAGS =
+            ASYNC_READ
+                    | POSIX_LOCKS
+                    | BIG_WRITES
+                    | FLOCK_LOCKS
+                    | AUTO_INVAL_DATA
+                    | PARALLEL_DIROPS
+                    | HAS_MAX_PAGES;
+
+    /** Requests that the guest may have under way without waiting for them, such as read-ahead. */
+    private static final int BACKGROUND = 64;
+
+    final FuseReply reply = new FuseReply();
+    final FuseLocks locks = new FuseLocks();
+    FuseSession session;
+
+    private final Share share;
+    private final FuseRequest request = new FuseRequest();
+
+    FuseServer(Share share) {
+        this.share = share;
+        session = new FuseSession(share, reply);
+    }
+
+    /**
+     * Serves a request.
+     *
+     * @param list over guest RAM, for data
+     * @return false if the request waits for a lock, so that its chain is not to be given back yet
+     * @throws MalformedRingException if the chain has no header, or no room for one
+     */
+    boolean serve(DescriptorChain chain, ScatterList list) {
+        if (!request.begin(chain)) {
+            throw new MalformedRingException("a request without a header");
+        }
+        if (request.opcode == FORGET
+                || request.opcode == BATCH_FORGET
+                || request.opcode == INTERRUPT) {
+            forget(chain);
+            return true;
+        }
+        if (chain.writable() < OUT_HEADER) {
+            throw new MalformedRingException("a request without room for its reply");
+        }
+        reply.begin(request.unique);
+        try {
+            if (request.opcode != SETLK && request.opcode != SETLKW) {
+                dispatch(session, request, chain, list);
+            } else if (!locks.set(session, request, chain)) {
+                return false;
+            }
+        } catch (ShareException e) {
+            reply.error(e.errno());
+        } catch (LinuxException e) {
+            reply.error(e.errno());
+        }
+        reply.writeTo(chain);
+        return true;
+    }
+
+    /** Serves the requests that have no reply. */
+    private void forget(DescriptorChain chain) {
+        if (request.opcode == BATCH_FORGET) {
+            for (int i = 0; i < MAX_DATA / 16 && chain.readable() >= 16; i++) {
+                session.nodes.forget(chain.read64(), chain.read64());
+            }
+        } else if (request.opcode == FORGET) {
+            try {
+                session.nodes.forget(request.node, request.u64());
+            } catch (ShareException e) {
+                throw new MalformedRingException("a FORGET without a count");
+            }
+        }
+    }
+
+    private void dispatch(FuseSession s, FuseRequest r, DescriptorChain chain, ScatterList list) {
+        switch (r.opcode) {
+            case INIT -> init(r);
+            case DESTROY -> {
+                reset();
+                share.unmounted();
+            }
+            case LOOKUP -> FuseNames.lookUp(s, r);
+            case SYMLINK -> FuseNames.symbolicLink(s, r);
+            case MKNOD -> FuseNames.makeNode(s, r);
+            case MKDIR -> FuseNames.makeDirectory(s, r);
+            case LINK -> FuseNames.link(s, r);
+            case UNLINK, RMDIR -> FuseNames.remove(s, r, r.opcode == RMDIR);
+            case RENAME, RENAME2 -> FuseNames.rename(s, r, r.opcode == RENAME2);
+            case GETATTR -> FuseAttributes.get(s, r);
+            case SETATTR -> FuseAttributes.set(s, r);
+            case READLINK -> FuseAttributes.readLink(s, r);
+            case STATFS -> FuseAttributes.fileSystem(s, r);
+            case OPEN, OPENDIR -> FuseFiles.open(s, r);
+            case CREATE, TMPFILE -> FuseFiles.create(s, r, r.opcode == CREATE);
+            case READ -> FuseFiles.read(s, r, chain, list);
+            case WRITE -> FuseFiles.write(s, r, chain, list);
+            case READDIR -> FuseFiles.readDirectory(s, r);
+            case FSYNC, FSYNCDIR -> FuseFiles.sync(s, r);
+            case FALLOCATE -> FuseFiles.allocate(s, r);
+            case LSEEK -> FuseFiles.seek(s, r);
+            case SYNCFS -> s.unsynced.sync(s);
+            case GETLK -> FuseLocks.test(s, r);
+            case FLUSH -> locks.flush(s, r);
+            case RELEASE, RELEASEDIR -> locks.release(s, r);
+            default -> throw new ShareException(ENOSYS);
+        }
+    }
+
+    private void init(FuseRequest r) {
+        if (r.u32() != MAJOR || r.u32() < OLDEST_MINOR) {
+            throw new ShareException(EPROTO);
+        }
+        int readAhead = r.u32();
+        int offered = r.u32();
+        reset();
+        reply.u32(MAJOR).u32(MINOR).u32(readAhead).u32(offered & FLAGS);
+        reply.u16(BACKGROUND).u16(BACKGROUND * 3 / 4).u32(MAX_DATA);
+        reply.u32(1); // times are exact to the nanosecond
+        reply.u16(MAX_PAGES).zeros(34);
+    }
+
+    /** Forgets the guest's nodes, and closes its files. Its waiters find their handles gone. */
+    void reset() {
+        session.close();
+        session = new FuseSession(share, reply);
+    }
+}

@@ -1,0 +1,155 @@
+package io.queztl.devices.virtio.fs;
+
+import static io.queztl.devices.share.Errno.*;
+import static io.queztl.devices.virtio.fs.FuseLayout.ROOT_ID;
+
+import io.queztl.devices.share.NumberTable;
+import io.queztl.devices.share.PathTree;
+import io.queztl.devices.share.Share;
+import io.queztl.devices.share.ShareException;
+import io.queztl.linux.FileStatus;
+import java.util.Arrays;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The files that the guest knows: its node IDs, each for a node of a {@link PathTree}. They are
+ * paths and hold no descriptor, since there may be millions.
+ */
+final class Nodes {
+    private static final int TYPE_SHIFT = 12;
+
+    final PathTree tree = Share.newTree();
+
+    /** By ID: the node, and how many lookups the guest has not forgotten. */
+    private final NumberTable known = new NumberTable();
+
+    /** By node: its ID or 0, and its type. */
+    private int[] ids = new int[64];
+
+    private byte[] types = new byte[ids.length];
+    private int lastId = ROOT_ID;
+
+    Nodes() {
+        note(PathTree.ROOT, ROOT_ID, FileStatus.DIRECTORY);
+    }
+
+    /** The node of an ID; ESTALE if there is none. */
+    int node(long id) {
+        int node = id == ROOT_ID ? PathTree.ROOT : id == (int) id ? known.node((int) id) : -1;
+        if (node < 0) {
+            throw new ShareException(ESTALE);
+        }
+        return node;
+    }
+
+    /** The ID of a node; 0 if the guest has none. */
+    int id(int node) {
+        return node < ids.length ? ids[node] : 0;
+    }
+
+    /** The type of file that the guest was told a node is. */
+    int type(int node) {
+        return types[node] << TYPE_SHIFT;
+    }
+
+    /** Throws ENFILE unless there is room for one more. */
+    void checkRoom() {
+        if (known.size() >= Share.MAX_KNOWN) {
+            throw new ShareException(ENFILE);
+        }
+    }
+
+    /** Counts a lookup, and takes over the caller's use of the node; returns its ID. */
+    int lookedUp(int node, int type) {
+        int id = id(node);
+        if (id != 0) {
+            known.put(id, node, (int) Math.min(Integer.MAX_VALUE, known.value(id) + 1L));
+            tree.release(node);
+            return id;
+        }
+        do {
+            lastId = lastId == Integer.MAX_VALUE ? ROOT_ID + 1 : lastId + 1;
+        } while (known.node(lastId) >= 0);
+        known.put(lastId, node, 1);
+        note(node, lastId, type);
+        return lastId;
+    }
+
+    private void note(int node, int id, int type) {
+        if (node >= ids.length) {
+            ids = Arrays.copyOf(ids, node * 2);
+            types = Arrays.copyOf(types, ids.length);
+        }
+        ids[node] = id;
+        types[node] = (byte) (type >>> TYPE_SHIFT & 0xf);
+    }
+
+    /** Takes lookups back; what the guest never had is ignored. */
+    void forget(long id, long lookups) {
+        int node = id == (int) id ? known.node((int) id) : -1;
+        if (node < 0) {
+            return;
+        }
+        int had = known.value((int) id);
+        if (lookups >= 0 && lookups < had) {
+            known.put((int) id, node, had - (int) lookups);
+        } else {
+            known.remove((int) id);
+            ids[node] = 0;
+            tree.release(node);
+        }
+    }
+
+    /** A node without a path, kept for the caller. */
+    int unnamed() {
+        int node = tree.child(PathTree.ROOT, "");
+        tree.removed(PathTree.ROOT, "");
+        return node;
+    }
+
+    /** The path of a node; null if it was removed, or has become too long. */
+    @Nullable String path(int node) {
+        try {
+            return tree.path(node);
+        } catch (ShareException e) {
+            return null;
+        }
+    }
+
+    List<VirtioFsState.Node> state() {
+        return Arrays.stream(known.numbers())
+                .sorted()
+                .mapToObj(id -> {
+                    int node = known.node(id);
+                    return new VirtioFsState.Node(id, path(node), type(node), known.value(id));
+                })
+                .toList();
+    }
+
+    /** Adds a node of a snapshot. */
+    void restore(VirtioFsState.Node state) {
+        checkRoom();
+        int node = state.path() == null ? unnamed() : walk(state.path());
+        if (state.id() <= ROOT_ID || known.node(state.id()) >= 0 || id(node) != 0) {
+            throw new IllegalArgumentException("node %d is not unique".formatted(state.id()));
+        }
+        known.put(state.id(), node, state.lookups());
+        note(node, state.id(), state.type());
+        lastId = Math.max(lastId, state.id());
+    }
+
+    private int walk(String path) {
+        int node = PathTree.ROOT;
+        tree.keep(node);
+        for (String name : path.split("/", -1)) {
+            if (name.isEmpty() || name.equals(".") || name.equals("..") || name.contains("\0")) {
+                throw new IllegalArgumentException("a node's path is not beneath the folder");
+            }
+            int child = tree.child(node, name);
+            tree.release(node);
+            node = child;
+        }
+        return node;
+    }
+}

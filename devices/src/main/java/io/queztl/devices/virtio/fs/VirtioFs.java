@@ -1,0 +1,201 @@
+package io.queztl.devices.virtio.fs;
+
+import static io.queztl.devices.share.Errno.EINTR;
+import static io.queztl.devices.virtio.fs.FuseLayout.OUT_HEADER;
+
+import io.queztl.devices.share.RetryTimer;
+import io.queztl.devices.share.Share;
+import io.queztl.devices.share.ShareException;
+import io.queztl.devices.virtio.DescriptorChain;
+import io.queztl.devices.virtio.MalformedRingException;
+import io.queztl.devices.virtio.VirtioDevice;
+import io.queztl.devices.virtio.Virtqueue;
+import io.queztl.devices.virtio.fs.VirtioFsState.Waiter;
+import io.queztl.images.disk.ScatterList;
+import io.queztl.machine.memory.GuestMemory;
+import io.queztl.machine.state.Snapshottable;
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.util.Iterator;
+import java.util.List;
+
+/**
+ * A folder of the host for the guest: the file system device (VirtIO 1.2, section 5.11), without a
+ * DAX window. One worker serves both queues with a {@link FuseServer}.
+ */
+public final class VirtioFs extends VirtioDevice implements Snapshottable<VirtioFsState> {
+    /** VirtIO device type. */
+    public static final int DEVICE_ID = 26;
+
+    /** PCI class: other mass storage controller. */
+    public static final int PCI_CLASS = 0x01_8000;
+
+    static final int QUEUE_SIZE = 1024;
+
+    /** The queue of all requests that have a reply; queue 0 is for the others. */
+    private static final int REQUESTS = 1;
+
+    private static final int TAG_BYTES = 36;
+
+    private final Share share;
+    private final FuseServer server;
+    private final DescriptorChain chain;
+    private final ScatterList list;
+    private final RetryTimer retry;
+    private volatile boolean retryDue;
+    private volatile boolean busy;
+
+    /**
+     * @param name for threads and messages
+     * @param share closed with this device
+     * @param tag what the guest mounts, at most 36 ASCII characters
+     */
+    public VirtioFs(String name, GuestMemory memory, Share share, String tag) {
+        super(name, DEVICE_ID, memory, TAG_BYTES + 4, 1, QUEUE_SIZE, QUEUE_SIZE);
+        this.share = share;
+        server = new FuseServer(share);
+        chain = new DescriptorChain(memory);
+        list = new ScatterList(memory.ram());
+        retry =
+                new RetryTimer(
+                        name,
+                        () -> {
+                            retryDue = true;
+                            kick(REQUESTS);
+                        });
+        byte[] ascii = tag.getBytes(StandardCharsets.US_ASCII);
+        for (int i = 0; i < ascii.length; i++) {
+            setConfig(i, 1, ascii[i]);
+        }
+        setConfig(TAG_BYTES, 4, 1); // the number of request queues
+    }
+
+    @Override
+    protected long deviceFeatures() {
+        return 0;
+    }
+
+    @Override
+    protected void process(int queue, Virtqueue ring) {
+        if (ring.waiting() && !share.mayServe()) {
+            retry.schedule();
+            return;
+        }
+        do {
+            ring.disableNotifications();
+            retryWaiters(queue, ring);
+            // FORGETs must get their turn, however busy the other queue is.
+            for (int served = 0; ring.pop(chain); served++) {
+                if (serve(queue)) {
+                    ring.push(chain, chain.written());
+                    complete(queue, ring);
+                } else if (queue != REQUESTS) {
+                    throw new MalformedRingException("a lock request in the wrong queue");
+                }
+                retryWaiters(queue, ring);
+                if (served == QUEUE_SIZE) {
+                    kick(queue);
+                    return;
+                }
+            }
+        } while (ring.enableNotifications());
+    }
+
+    private boolean serve(int queue) {
+        busy = true;
+        try {
+            return unlocked(queue, () -> server.serve(chain, list) ? 1 : 0) == 1;
+        } catch (IOException e) {
+            throw new IllegalStateException(e); // the server throws none
+        } finally {
+            busy = false;
+        }
+    }
+
+    /** Replies to the waiters that can have their lock now, or have received a signal. */
+    private void retryWaiters(int queue, Virtqueue ring) {
+        FuseLocks locks = server.locks;
+        if (queue != REQUESTS || locks.waiters.isEmpty()) {
+            return;
+        }
+        if (retryDue || locks.released) {
+            retryDue = false;
+            locks.released = false;
+            for (Iterator<Waiter> all = locks.waiters.iterator(); all.hasNext(); ) {
+                Waiter waiter = all.next();
+                int errno =
+                        PendingSignal.isNoted(memory, waiter.chain())
+                                ? EINTR
+                                : FuseLocks.retry(server.session, waiter);
+                if (errno != FuseLocks.STILL_WAITING) {
+                    all.remove();
+                    waiter.chain().resume(chain, OUT_HEADER);
+                    server.reply.begin(waiter.unique());
+                    server.reply.error(errno);
+                    server.reply.writeTo(chain);
+                    ring.push(chain, chain.written());
+                    complete(queue, ring);
+                }
+            }
+        }
+        retry.schedule();
+    }
+
+    @Override
+    protected void queueReset(int queue) {
+        if (queue == REQUESTS) {
+            server.locks.waiters.clear();
+        }
+    }
+
+    @Override
+    protected void deviceReset() {
+        server.locks.waiters.clear();
+        server.reset();
+    }
+
+    /** A copy of its state. */
+    @Override
+    public VirtioFsState state() {
+        return atRest(() ->
+                new VirtioFsState(
+                        commonState(),
+                        share.filling(),
+                        server.session.nodes.state(),
+                        SessionSnapshot.files(server.session),
+                        server.session.ranges.all(),
+                        List.copyOf(server.locks.waiters)));
+    }
+
+    /** Replaces its state; see {@link SessionSnapshot} for what becomes of files and locks. */
+    @Override
+    public void restore(VirtioFsState state) {
+        if (state.waiting().size() > FuseLocks.MAX_WAITERS
+                || !state.waiting().stream().allMatch(waiter -> FuseLocks.isValid(waiter.lock()))) {
+            throw new IllegalArgumentException("the requests that wait for locks are impossible");
+        }
+        atRest(() -> {
+            restoreCommon(state.common());
+            deviceReset();
+            share.restoreFilling(state.filling());
+            try {
+                SessionSnapshot.restore(server.session, state);
+            } catch (ShareException e) {
+                throw new IllegalArgumentException("a shared folder's files do not add up", e);
+            }
+            server.locks.waiters.addAll(state.waiting());
+            return true;
+        });
+    }
+
+    @Override
+    public void close() {
+        super.close();
+        retry.close();
+        // A request that the host does not end keeps its files: nobody may wait for it for ever.
+        if (!busy) {
+            server.reset();
+            share.close();
+        }
+    }
+}
