@@ -2,6 +2,7 @@ package io.queztl.daemon;
 
 import io.queztl.server.CommandException;
 import io.queztl.server.detached.Restart;
+import io.queztl.server.detached.Restarts;
 import io.queztl.server.detached.StoredVm;
 import io.queztl.server.detached.VmFacts;
 import io.queztl.server.detached.VmRun;
@@ -125,7 +126,8 @@ final class Supervisor {
             Thread.sleep(delay);
             vm = store.get(vm.id());
             // A stop during the delay counts.
-            if (always || vm.facts().wanted()) {
+            if (always || Restarts.pending(vm)) {
+                Restarts.note(vm, last);
                 starts.start(vm, line -> {});
             }
         } catch (CommandException e) {

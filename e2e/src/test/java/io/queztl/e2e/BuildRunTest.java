@@ -54,7 +54,8 @@ class BuildRunTest extends DockerFixture {
         assertThat(result.out())
                 .contains("\"argument\" $A\n", "cards: lo\n", "127.0.0.9", "size=204800k\n")
                 .contains("\033[91mcomplaint")
-                .contains("[Warning] --cache-from has no effect", "build-args [UNUSED]");
+                .contains(
+                        "[Warning] --cache-from (cachefrom) is not applied", "build-args [UNUSED]");
     }
 
     @Test

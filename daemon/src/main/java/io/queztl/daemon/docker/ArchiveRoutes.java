@@ -35,7 +35,7 @@ final class ArchiveRoutes {
 
     /** Files that Docker has beside a container's disk. */
     private static final Set<String> OF_ENGINE =
-            Set.of("/etc/hosts", "/etc/hostname", "/etc/resolv.conf");
+            Set.of("/etc/hosts", "/etc/hostname", "/etc/resolv.conf", "/etc/mtab", "/.dockerenv");
 
     private final Containers containers;
 
@@ -73,6 +73,14 @@ final class ArchiveRoutes {
     /** What Docker's clients ask before they copy. */
     private String stat(Container container, String path) throws DockerException, IOException {
         if (!container.vm().running()) {
+            MountedFiles mounted = new MountedFiles(container);
+            if (mounted.covers(path)) {
+                MountedFiles.Status file = mounted.status(path);
+                if (file == null) {
+                    throw missing(container, path);
+                }
+                return stat(path, file.mode(), file.size(), file.seconds(), file.target());
+            }
             try (ContainerDisk at = ContainerDisk.of(containers, container);
                     DiskFolder disk = at.open()) {
                 FileNode file = disk.find(path);
@@ -175,7 +183,11 @@ final class ArchiveRoutes {
                     DiskFolder disk = at.open();
                     OutputStream out = call.stream("application/x-tar", PATH_STAT + stat);
                     TarArchiveOutputStream tar = DiskFolder.archive(out)) {
-                boolean _ = disk.copy(bare, name.isEmpty() ? "." : name, tar, entry -> {});
+                MountedFiles mounted = new MountedFiles(container);
+                if (!mounted.covers(bare)) {
+                    disk.copy(bare, name.isEmpty() ? "." : name, tar, entry -> {});
+                }
+                mounted.copy(bare, name.isEmpty() ? "." : name, tar);
             }
             return;
         }
@@ -231,10 +243,38 @@ final class ArchiveRoutes {
         call.json(200, answer.isEmpty() ? null : answer); // as Docker does
     }
 
+    /** A container's configuration with what a request to commit it adds or replaces. */
+    private static Fields committed(Fields config, Fields wanted) throws DockerException {
+        Fields all = Fields.of(config.members());
+        for (String name : wanted.members().keySet()) {
+            if (!wanted.says(name)) {
+                continue;
+            }
+            switch (name) {
+                case "Env" -> {
+                    Map<String, String> variables = new LinkedHashMap<>();
+                    for (Fields each : List.of(config, wanted)) {
+                        each.texts(name)
+                                .forEach(text -> variables.put(text.split("=", 2)[0], text));
+                    }
+                    all.members().put(name, List.copyOf(variables.values()));
+                }
+                case "Labels", "ExposedPorts", "Volumes" -> {
+                    Fields both = config.object(name);
+                    both.members().putAll(wanted.object(name).members());
+                    all.members().put(name, both.members());
+                }
+                default -> all.members().put(name, wanted.members().get(name));
+            }
+        }
+        return all;
+    }
+
     /** An image of one. */
     private void commit(Call call) throws DockerException, IOException {
         Container container = containers.get(call.query("container"));
-        StageConfig config = new StageConfig(container.config());
+        StageConfig config =
+                new StageConfig(committed(container.config(), new Fields(call.json())));
         config.change(call.query("changes"));
         byte[] document =
                 config.document(

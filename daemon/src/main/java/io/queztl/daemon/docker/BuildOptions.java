@@ -5,7 +5,6 @@ import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -40,31 +39,9 @@ record BuildOptions(
                     "cpuperiod", "CpuPeriod",
                     "cpuquota", "CpuQuota");
 
-    /** Parameters that have no effect, with their warnings. */
-    private static final Map<String, String> WITHOUT_EFFECT =
-            new TreeMap<>(
-                    Map.of(
-                            "cachefrom",
-                                    "--cache-from has no effect: only this host's build cache is used.",
-                            "cgroupparent",
-                                    "--cgroup-parent has no effect: VMs are not placed in cgroups.",
-                            "cpusetcpus", "--cpuset-cpus has no effect; use --cpu-quota.",
-                            "cpusetmems", "--cpuset-mems has no effect; use --memory.",
-                            "isolation", "--isolation has no effect: each RUN is a VM.",
-                            "memswap", "--memory-swap has no effect: VMs have no swap.",
-                            "outputs",
-                                    "--output has no effect: the result is an image; use 'docker save'.",
-                            "securityopt", "--security-opt has no effect: each RUN is a VM."));
-
     static BuildOptions of(Call call) throws DockerException {
-        if (call.query("version").equals("2") || !call.query("remote").isEmpty()) {
-            throw new DockerException(
-                    DockerException.UNKNOWN_HERE,
-                    "images are built of the files that the client sends, without BuildKit; set"
-                            + " DOCKER_BUILDKIT=0.");
-        }
         requireThisPlatform(call.query("platform"));
-        List<String> warnings = new ArrayList<>();
+        List<String> warnings = new ArrayList<>(call.warnings());
         String dockerfile = call.query("dockerfile").lines().findFirst().orElse("");
         return new BuildOptions(
                 dockerfile.isEmpty() ? "Dockerfile" : dockerfile,
@@ -100,19 +77,10 @@ record BuildOptions(
             }
         }
         String network = call.query("networkmode");
-        if (network.equals("host") || network.startsWith("container:")) {
-            warnings.add(
-                    "--network %s has no effect: each RUN is a VM with a network of its own."
-                            .formatted(network));
-        } else if (!network.isEmpty()) {
+        if (!network.matches("|host|container:.*")) {
             host.put("NetworkMode", network);
         }
         host.put("ExtraHosts", call.query("extrahosts").lines().toList());
-        WITHOUT_EFFECT.forEach((name, warning) -> {
-            if (!call.query(name).matches("|0|false|null|\\[]|default")) {
-                warnings.add(warning);
-            }
-        });
         if (call.has("rm") && !call.flag("rm")) {
             warnings.add("--rm=false has no effect: the VM of each step is always removed.");
         }

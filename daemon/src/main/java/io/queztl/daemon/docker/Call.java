@@ -9,7 +9,9 @@ import java.io.InputStream;
 import java.io.OutputStream;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
+import java.util.ArrayList;
 import java.util.LinkedHashMap;
+import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.concurrent.atomic.AtomicBoolean;
@@ -30,6 +32,7 @@ final class Call {
     private final RequestBody body;
     private Map<String, String> names = Map.of();
     private @Nullable Map<String, @Nullable Object> members;
+    private final List<String> warnings = new ArrayList<>();
     private boolean answered;
     private boolean last;
 
@@ -138,7 +141,33 @@ final class Call {
         return new LinkedHashMap<>(known);
     }
 
+    /**
+     * Checks the query and the body; {@link #json()} then has only the fields that the table knows.
+     *
+     * @throws DockerException if an option is refused
+     */
+    void check(OptionCheck options) throws DockerException, IOException {
+        OptionCheck.Result result = options.check(query, options.readsBody() ? json() : Map.of());
+        if (options.readsBody()) {
+            members = result.body();
+        }
+        warnings.addAll(result.warnings());
+    }
+
     // ---- the answer
+
+    /** Adds a warning that the table of options cannot give, since it depends on several fields. */
+    void warn(String warning) {
+        warnings.add(warning);
+    }
+
+    /**
+     * What of the request is not applied. Each is a {@code Warning} header of the answer; a route
+     * whose answer has a place that clients display puts them there, too.
+     */
+    List<String> warnings() {
+        return List.copyOf(warnings);
+    }
 
     private void head(int status, String... lines) throws IOException {
         answered = true;
@@ -146,6 +175,11 @@ final class Call {
         head.append("HTTP/1.1 ").append(status).append(status < 400 ? " OK\r\n" : " Error\r\n");
         head.append("Api-Version: ").append(VERSION).append("\r\n");
         head.append("Docker-Experimental: false\r\nOstype: linux\r\nServer: Queztl (linux)\r\n");
+        for (String warning : warnings) {
+            // RFC 7234, 5.5. The text quotes the client, so only printable ASCII is let through.
+            String text = warning.replaceAll("[^ -~]|[\"\\\\]", "?");
+            head.append("Warning: 299 - \"").append(text).append("\"\r\n");
+        }
         for (String line : lines) {
             head.append(line).append("\r\n");
         }

@@ -3,26 +3,30 @@ package io.queztl.daemon.docker;
 import io.queztl.linux.DurableFiles;
 import io.queztl.server.CommandException;
 import io.queztl.server.control.Json;
+import io.queztl.server.detached.Restarts;
 import io.queztl.server.detached.StoredVm;
 import io.queztl.server.vm.Guest;
 import io.queztl.server.vm.VmConnections;
 import io.queztl.server.vm.VmDamage;
 import io.queztl.server.vm.VmSpec;
 import io.queztl.server.vm.VmSpecJson;
+import io.queztl.vmm.config.DeviceConfig;
 import io.queztl.vmm.config.Membership;
+import io.queztl.vmm.config.NetConfig;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /**
  * A VM of an image as Docker sees it.
  *
  * @param about what was asked for, with what the image adds: {@code Image}, {@code Config}, {@code
- *     HostConfig}
+ *     HostConfig}, {@code Mounts}
  */
 record Container(StoredVm vm, Fields about) {
     private static final String FILE = VmDamage.CONTAINER;
@@ -119,6 +123,55 @@ record Container(StoredVm vm, Fields about) {
         } catch (CommandException e) {
             return List.of(); // it is being deleted, which no list is to fail for
         }
+    }
+
+    /**
+     * The Ethernet address that it was given; empty if its VM chooses one.
+     *
+     * @param network whose interface is meant; null for the first interface
+     */
+    String macAddress(@Nullable String network) {
+        try {
+            for (DeviceConfig device : VmSpecJson.read(vm.description()).devices()) {
+                if (device instanceof NetConfig card
+                        && (network == null
+                                || card.link() instanceof NetConfig.UserLink link
+                                        && link.networks().stream()
+                                                .anyMatch(
+                                                        each -> each.network().equals(network)))) {
+                    return Objects.toString(card.mac(), "");
+                }
+            }
+            return "";
+        } catch (CommandException e) {
+            return ""; // it is being deleted
+        }
+    }
+
+    /** Its binds and volumes. */
+    List<MountPoint> mounts() throws DockerException {
+        List<MountPoint> mounts = new ArrayList<>();
+        if (about.members().containsKey("Mounts")) {
+            for (Fields each : about.objects("Mounts")) {
+                mounts.add(MountPoint.ofStored(each));
+            }
+            return mounts;
+        }
+        // Without that list, what has no source is a folder on the container's own disk.
+        for (String bind : host().texts("Binds")) {
+            mounts.add(MountPoint.ofBind(bind));
+        }
+        for (Fields each : host().objects("Mounts")) {
+            if (!each.text("Type").equals("tmpfs") && each.says("Source")) {
+                mounts.add(MountPoint.ofMount(each));
+            }
+        }
+        return mounts;
+    }
+
+    /** Whether it runs, or its restart policy is about to start it. */
+    boolean active() {
+        return vm.running() || Restarts.pending(vm);
     }
 
     /** Whether its streams are one, as they are. */

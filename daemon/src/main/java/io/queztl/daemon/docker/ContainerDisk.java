@@ -7,6 +7,7 @@ import io.queztl.server.guest.CacheFolder;
 import io.queztl.server.guest.WorkFolder;
 import io.queztl.server.image.DiskFolder;
 import io.queztl.server.image.RootDisk;
+import io.queztl.server.vm.Ends;
 import io.queztl.server.vm.ExecClient;
 import io.queztl.server.vm.Operation;
 import io.queztl.server.vm.Operations;
@@ -21,6 +22,8 @@ import org.jspecify.annotations.Nullable;
 /** The disk of a container as it is at one moment; one that runs goes on meanwhile. */
 final class ContainerDisk implements Closeable {
     private static final String COPY = ".copy-";
+
+    private static final int ENDING_SECONDS = 10;
 
     private final DiskConfig config;
     private final @Nullable Path copy;
@@ -41,6 +44,29 @@ final class ContainerDisk implements Closeable {
             }
             return new ContainerDisk(RootDisk.existing(container.vm().folder()), null);
         }
+        try {
+            return copy(containers, container);
+        } catch (CommandException | DockerException e) {
+            if (hasEnded(container)) {
+                return of(containers, container);
+            }
+            throw e;
+        }
+    }
+
+    /** A guest whose program has ended answers no more, a moment before its VM is gone. */
+    private static boolean hasEnded(Container container) {
+        try {
+            return Ends.await(container.vm(), ENDING_SECONDS);
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+            return false;
+        }
+    }
+
+    /** A copy of the disk of a running container. */
+    private static ContainerDisk copy(Containers containers, Container container)
+            throws DockerException, IOException {
         try (ControlClient client = containers.vms().connect(container.id())) {
             write(client, container);
         }

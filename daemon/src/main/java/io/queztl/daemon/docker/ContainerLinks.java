@@ -1,5 +1,6 @@
 package io.queztl.daemon.docker;
 
+import io.queztl.devices.net.NetworkMember;
 import io.queztl.server.detached.StoredVm;
 import io.queztl.server.detached.VmStore;
 import io.queztl.vmm.config.Membership;
@@ -22,12 +23,14 @@ final class ContainerLinks {
             String[] parts = link.split(":", 2);
             String word = parts[0].replaceFirst("^/", "");
             StoredVm other = VmStore.of(System.getenv()).find(word);
-            if (other == null) {
+            if (other == null && !NetworkMember.NAME.matcher(word).matches()) {
                 throw new DockerException(
                         DockerException.MISSING, "No such container: %s".formatted(word));
             }
-            // It keeps that one if it is renamed.
-            String _ = all.put(parts.length == 2 ? parts[1] : word, Containers.shortId(other.id()));
+            // By its id, the link outlasts a rename; by its name, it resolves once that one exists.
+            all.put(
+                    parts.length == 2 ? parts[1] : word,
+                    other == null ? word : Containers.shortId(other.id()));
         }
         return new Membership(place.network(), place.aliases(), place.address(), all);
     }

@@ -2,26 +2,20 @@ package io.queztl.daemon.docker;
 
 import io.queztl.server.detached.Restart;
 import io.queztl.server.guest.Volume;
-import io.queztl.server.guest.VolumeStore;
 import io.queztl.server.image.ContainerChanges;
 import io.queztl.server.image.HealthOrder;
-import io.queztl.server.network.Network;
 import io.queztl.server.vm.AcceleratorChoice;
+import io.queztl.server.vm.DnsSettings;
 import io.queztl.server.vm.Guest;
 import io.queztl.server.vm.Inspection;
-import io.queztl.server.vm.Interfaces;
-import io.queztl.server.vm.PublishedPorts;
+import io.queztl.server.vm.ProcessSettings;
 import io.queztl.server.vm.Surroundings;
 import io.queztl.server.vm.VmSpec;
 import io.queztl.vmm.config.AgentConfig;
 import io.queztl.vmm.config.DeviceConfig;
-import io.queztl.vmm.config.NetConfig;
 import io.queztl.vmm.config.VmConfig;
 import java.io.IOException;
-import java.nio.file.Files;
-import java.nio.file.Path;
 import java.util.ArrayList;
-import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
@@ -29,101 +23,53 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
-/**
- * What a client wants of a container, as a VM. What means something to it and cannot be had is
- * refused; what a VM has anyway, or needs not, is passed over.
- */
+/** What a client wants of a container, as a VM. The {@link OptionTable} says which fields count. */
 final class ContainerRequest {
-    /** Handled here, or without a meaning for a VM. */
-    private static final Set<String> HOST =
-            Set.of(
-                    "Binds",
-                    "Mounts",
-                    "PortBindings",
-                    "PublishAllPorts",
-                    "NetworkMode",
-                    "AutoRemove",
-                    "Memory",
-                    "NanoCpus",
-                    "CpuShares",
-                    "CpuQuota",
-                    "CpuPeriod",
-                    "RestartPolicy",
-                    "ExtraHosts",
-                    "Links",
-                    "Tmpfs",
-                    "ShmSize",
-                    "ReadonlyRootfs",
-                    "Sysctls",
-                    // A guest is alone with its kernel, and its program is its root.
-                    "Privileged",
-                    "CapAdd",
-                    "CapDrop",
-                    "SecurityOpt",
-                    "MaskedPaths",
-                    "ReadonlyPaths",
-                    "GroupAdd",
-                    "Init",
-                    "Isolation",
-                    "UsernsMode",
-                    "CgroupnsMode",
-                    "Runtime",
-                    "ConsoleSize",
-                    "ContainerIDFile",
-                    "LogConfig",
-                    "VolumeDriver",
-                    // Its memory is a machine's.
-                    "MemorySwap",
-                    "MemorySwappiness",
-                    "MemoryReservation",
-                    "KernelMemory",
-                    "OomScoreAdj",
-                    "OomKillDisable",
-                    "PidsLimit",
-                    "Ulimits");
-
     private final StoredImages.Stored image;
     private final Fields config;
     private final Fields host;
+    private final ContainerMounts mounts;
+    private final ContainerNetwork network;
 
     /**
      * @param body of the request
+     * @param warnings receives what is not applied because of other options
      */
-    ContainerRequest(StoredImages.Stored image, Fields body) throws DockerException {
+    ContainerRequest(
+            StoredImages.Stored image,
+            Fields body,
+            ContainerMounts.Others others,
+            Consumer<String> warnings)
+            throws DockerException, IOException {
         this.image = image;
         config = body;
         host = body.object("HostConfig");
-        for (String name : host.members().keySet()) {
-            boolean privately =
-                    Set.of("IpcMode", "PidMode", "UTSMode").contains(name)
-                            && host.text(name).matches("|private|shareable|none");
-            if (!HOST.contains(name) && !privately && host.says(name)) {
-                throw refused("'HostConfig.%s' cannot be had for a VM".formatted(name));
-            }
-        }
+        mounts = new ContainerMounts(image.config(), body, others);
+        network = new ContainerNetwork(body, warnings);
     }
 
-    private static DockerException refused(String what) {
-        return new DockerException(DockerException.UNKNOWN_HERE, what + ".");
+    ContainerMounts mounts() {
+        return mounts;
     }
 
     /**
-     * The VM.
+     * The VM. Its volumes are made now.
      *
      * @param hostName for one that is to have none of its own
      */
     VmSpec spec(String hostName) throws DockerException, IOException {
-        List<Volume> volumes = volumes();
-        List<DeviceConfig> devices = new ArrayList<>();
-        network(devices);
+        Guest guest = guest(hostName);
+        List<DeviceConfig> devices = network.devices(exposed());
+        List<Volume> volumes = mounts.make();
         devices.addAll(Volume.shares(volumes));
         devices.add(new AgentConfig());
         ContainerResources resources = new ContainerResources(host);
         return new VmSpec(
                 null,
-                guest(hostName),
+                guest,
                 resources.cpus(),
                 resources.memory(),
                 VmConfig.DEFAULT_CPU_MODEL,
@@ -199,74 +145,43 @@ final class ContainerRequest {
     }
 
     private Surroundings surroundings() throws DockerException {
-        List<String> folders = new ArrayList<>();
-        host.strings("Tmpfs").forEach((path, options) -> folders.add(tmpfs(path, options)));
-        for (Fields mount : host.objects("Mounts")) {
-            if (mount.text("Type").equals("tmpfs")) {
-                long size = mount.object("TmpfsOptions").number("SizeBytes");
-                folders.add(tmpfs(mount.text("Target"), size == 0 ? "" : "size=" + size));
-            }
-        }
         List<String> settings = new ArrayList<>();
         host.strings("Sysctls").forEach((name, value) -> settings.add(name + "=" + value));
+        if (config.says("Domainname")) {
+            settings.add("kernel.domainname=" + config.text("Domainname"));
+        }
         long shared = host.number("ShmSize");
         return new Surroundings(
-                host.flag("ReadonlyRootfs"),
-                folders,
-                shared == 0 ? null : String.valueOf(shared),
-                host.texts("ExtraHosts"),
-                settings);
+                        host.flag("ReadonlyRootfs"),
+                        mounts.tmpfs(),
+                        shared == 0 ? null : String.valueOf(shared),
+                        host.texts("ExtraHosts"),
+                        settings)
+                .with(process())
+                .with(
+                        new DnsSettings(
+                                host.texts("Dns"),
+                                host.texts("DnsSearch"),
+                                host.texts("DnsOptions")));
     }
 
-    private static String tmpfs(String path, String options) {
-        return options.isEmpty() ? path : path + ":" + options;
-    }
-
-    // ---- what the host gives
-
-    private List<Volume> volumes() throws DockerException, IOException {
-        List<String> texts = new ArrayList<>();
-        for (String bind : host.texts("Binds")) {
-            texts.add(bind);
+    private ProcessSettings process() throws DockerException {
+        List<String> ulimits = new ArrayList<>();
+        for (Fields each : host.objects("Ulimits")) {
+            ulimits.add(
+                    "%s=%d:%d"
+                            .formatted(
+                                    each.text("Name"), each.number("Soft"), each.number("Hard")));
         }
-        for (Fields mount : host.objects("Mounts")) {
-            String type = mount.text("Type");
-            if (type.equals("volume") && mount.text("Source").isEmpty()) {
-                continue; // one without a name is on the container's own disk
-            }
-            if (type.equals("bind") || type.equals("volume")) {
-                texts.add(
-                        mount.text("Source")
-                                + ":"
-                                + mount.text("Target")
-                                + (mount.flag("ReadOnly") ? ":ro" : ""));
-            } else if (!type.equals("tmpfs")) {
-                throw refused("mounts are 'bind', 'volume' or 'tmpfs', not '%s'".formatted(type));
-            }
-        }
-        for (String text : texts) {
-            if (text.indexOf(":/") < 1) {
-                throw refused(
-                        "'%s' is no mount; write SOURCE:/PATH, with the path in the container"
-                                .formatted(text));
-            }
-            if (!text.startsWith("/")) {
-                // A volume, which is made if it is not there, as Docker does it.
-                VolumeStore.Kept _ =
-                        VolumeStore.of(System.getenv())
-                                .create(text.substring(0, text.indexOf(":/")), Map.of());
-                continue;
-            }
-            Path folder = Path.of(text.substring(0, text.indexOf(":/")));
-            if (Files.notExists(folder)) {
-                Files.createDirectories(folder); // as Docker does for '-v'
-            } else if (!Files.isDirectory(folder) && !Files.isRegularFile(folder)) {
-                throw refused(
-                        "'%s' is neither folder nor file, and only those can be shared"
-                                .formatted(folder));
-            }
-        }
-        return Volume.parse(texts);
+        String signal = config.text("StopSignal");
+        return new ProcessSettings(
+                ulimits,
+                host.texts("GroupAdd"),
+                host.flag("Privileged") ? List.of() : host.texts("CapDrop"),
+                host.texts("CapAdd"),
+                host.texts("SecurityOpt").stream()
+                        .anyMatch(option -> option.matches("no-new-privileges([:=](true|1))?")),
+                orNull(signal));
     }
 
     /** Images and clients may leave out that a port is one of TCP. */
@@ -283,93 +198,6 @@ final class ContainerRequest {
                         config.object("ExposedPorts"),
                         host.object("PortBindings"))) {
             each.members().keySet().forEach(port -> ports.add(withProtocol(port)));
-        }
-        return ports;
-    }
-
-    private void network(List<DeviceConfig> devices) throws DockerException {
-        String mode = host.text("NetworkMode");
-        if (config.flag("NetworkDisabled") || mode.equals("none")) {
-            return;
-        }
-        if (mode.equals("host")) {
-            throw refused(
-                    "a guest has a network of its own, not the host's: publish its ports, and with"
-                            + " '--add-host host.docker.internal:host-gateway' (in compose files"
-                            + " 'extra_hosts') it reaches what listens on the host's 127.0.0.1 by"
-                            + " that name");
-        }
-        if (mode.startsWith("container:")) {
-            throw refused(
-                    "a guest has a network of its own, not that of '%s'; publish its ports"
-                            .formatted(mode));
-        }
-        boolean alone = mode.matches("|default|bridge");
-        Fields endpoints = config.object("NetworkingConfig").object("EndpointsConfig");
-        if (alone) {
-            if (host.says("Links")) {
-                throw refused(
-                        "containers reach each other in a network of their own, by name:"
-                                + " 'docker network create' makes one, '--network' names it");
-            }
-            NetConfig user = Interfaces.parse("user");
-            if (user != null) {
-                devices.add(user);
-            }
-        } else {
-            Network first = NetworkRoutes.get(mode);
-            devices.add(member(first, endpoints));
-            for (String other : endpoints.members().keySet()) {
-                Network network = NetworkRoutes.get(other);
-                if (!network.id().equals(first.id())) {
-                    devices.add(member(network, endpoints));
-                }
-            }
-        }
-        PublishedPorts.publish(devices, PublishedPorts.parse(ports()));
-    }
-
-    /** An interface in a network, which clients call by its name or by its id. */
-    private NetConfig member(Network network, Fields endpoints) throws DockerException {
-        Fields endpoint = endpoints.object(network.name());
-        return NetConfig.named(network.name())
-                .in(
-                        List.of(
-                                ContainerLinks.with(
-                                        NetworkRoutes.membership(
-                                                network,
-                                                endpoint.members().isEmpty()
-                                                        ? endpoints.object(network.id())
-                                                        : endpoint),
-                                        host.texts("Links"))));
-    }
-
-    /** As {@code -p} has them: of 127.0.0.1 unless an address is named. */
-    private List<String> ports() throws DockerException {
-        List<String> ports = new ArrayList<>();
-        Map<String, List<Fields>> bindings = new HashMap<>();
-        for (String port : host.object("PortBindings").members().keySet()) {
-            List<Fields> _ =
-                    bindings.put(withProtocol(port), host.object("PortBindings").objects(port));
-        }
-        for (String port : exposed()) {
-            List<Fields> wanted = bindings.getOrDefault(port, List.of());
-            for (Fields binding : wanted) {
-                String address = binding.text("HostIp");
-                String number = binding.text("HostPort");
-                ports.add(
-                        (address.isEmpty()
-                                        ? ""
-                                        : address.indexOf(':') < 0
-                                                ? address + ":"
-                                                : "[" + address + "]:")
-                                + (number.isEmpty() ? "0" : number)
-                                + ":"
-                                + port);
-            }
-            if (wanted.isEmpty() && host.flag("PublishAllPorts")) {
-                ports.add("0:" + port);
-            }
         }
         return ports;
     }

@@ -72,7 +72,7 @@ final class ContainerRoutes {
                         "volume",
                         "health",
                         "is-task");
-        for (String name : List.of("publish", "expose", "volume", "is-task")) {
+        for (String name : List.of("publish", "expose", "is-task")) {
             if (!filters.values(name).isEmpty()) {
                 throw new DockerException(
                         DockerException.UNKNOWN_HERE,
@@ -83,12 +83,12 @@ final class ContainerRoutes {
         long most = call.number("limit", 0);
         List<Container> wanted = new ArrayList<>();
         for (Container each : containers.list()) {
-            if (fits(each, filters) && (all || most > 0 || each.vm().running())) {
+            if (fits(each, filters) && (all || most > 0 || each.active())) {
                 wanted.add(each);
             }
         }
         List<Map<String, @Nullable Object>> lines = new ArrayList<>();
-        for (Map<String, @Nullable Object> line : lines(containers, wanted)) {
+        for (Map<String, @Nullable Object> line : lines(containers, wanted, call.flag("size"))) {
             if (filters.any("status", status -> status.equals(line.get("State")))
                     && (most <= 0 || lines.size() < most)) {
                 lines.add(line);
@@ -119,7 +119,15 @@ final class ContainerRoutes {
             container.networks().forEach(each -> networks.add(each.network()));
             Optional.ofNullable(container.builtInNetwork()).ifPresent(networks::add);
         }
-        return filters.any("id", container.id()::startsWith)
+        List<MountPoint> mounts = container.mounts();
+        return filters.any(
+                        "volume",
+                        word ->
+                                mounts.stream()
+                                        .anyMatch(each ->
+                                                word.equals(each.source())
+                                                        || word.equals(each.target())))
+                && filters.any("id", container.id()::startsWith)
                 && filters.any("name", word -> named(name, word))
                 && filters.any(
                         "ancestor",
@@ -151,8 +159,9 @@ final class ContainerRoutes {
         }
     }
 
-    /** How they are in a list. */
-    static List<Map<String, @Nullable Object>> lines(Containers containers, List<Container> wanted)
+    /** How they are in a list, with their sizes or without. */
+    static List<Map<String, @Nullable Object>> lines(
+            Containers containers, List<Container> wanted, boolean sizes)
             throws DockerException, IOException {
         Map<String, Vms.Line> known = new HashMap<>();
         for (Vms.Line line : containers.vms().list(true)) {
@@ -164,6 +173,9 @@ final class ContainerRoutes {
         for (Container each : wanted) {
             if (known.containsKey(each.id())) {
                 lines.add(Views.line(each, known.get(each.id())));
+                if (sizes) {
+                    DiskUsage.addTo(lines.getLast(), each, containers.images());
+                }
             }
         }
         return lines;
@@ -171,19 +183,24 @@ final class ContainerRoutes {
 
     private void inspect(Call call) throws DockerException, IOException {
         Container container = containers.get(call);
-        call.json(200, Views.whole(container, containers.vms().line(container.id())));
+        Map<String, @Nullable Object> members =
+                Views.whole(container, containers.vms().line(container.id()));
+        if (call.flag("size")) {
+            DiskUsage.addTo(members, container, containers.images());
+        }
+        call.json(200, members);
     }
 
     // ---- lives
 
     private void create(Call call) throws DockerException, IOException {
-        Container made = containers.create(call.query("name"), new Fields(call.json()));
-        call.json(201, Map.of("Id", made.id(), "Warnings", List.of()));
+        Container made = containers.create(call.query("name"), new Fields(call.json()), call::warn);
+        call.json(201, Map.of("Id", made.id(), "Warnings", call.warnings()));
     }
 
     private void start(Call call) throws DockerException, IOException, InterruptedException {
         Container container = containers.get(call);
-        if (container.vm().running()) {
+        if (container.active()) {
             call.nothing(304);
             return;
         }
@@ -193,7 +210,7 @@ final class ContainerRoutes {
 
     private void stop(Call call) throws DockerException, IOException, InterruptedException {
         Container container = containers.get(call);
-        if (!container.vm().running()) {
+        if (!container.active()) {
             call.nothing(304);
             return;
         }
@@ -203,7 +220,7 @@ final class ContainerRoutes {
 
     private void restart(Call call) throws DockerException, IOException, InterruptedException {
         Container container = containers.get(call);
-        if (container.vm().running()) {
+        if (container.active()) {
             end(container, call);
         }
         containers.start(container);
@@ -218,9 +235,13 @@ final class ContainerRoutes {
                 Signals.number(
                         wanted.isEmpty() ? container.config().text("StopSignal") : wanted,
                         Signals.TERM);
-        long own = container.config().number("StopTimeout");
-        long seconds = call.number("t", own > 0 ? own : Ends.PATIENCE_SECONDS);
+        Fields config = container.config();
+        boolean own = config.members().get("StopTimeout") != null;
+        long seconds = call.number("t", own ? config.number("StopTimeout") : Ends.PATIENCE_SECONDS);
         containers.vms().store().change(container.vm(), facts -> facts.wanted(false));
+        if (!container.vm().running()) {
+            return; // it was between two runs
+        }
         if (seconds != 0 && signal(container, signal)) {
             if (Ends.await(container.vm(), seconds < 0 ? Integer.MAX_VALUE : seconds)) {
                 return;
@@ -244,13 +265,15 @@ final class ContainerRoutes {
     private void kill(Call call) throws DockerException, IOException, InterruptedException {
         Container container = containers.get(call);
         int number = Signals.number(call.query("signal"), Signals.KILL);
-        if (!container.vm().running()) {
+        if (!container.active()) {
             throw new DockerException(
                     DockerException.CONFLICT,
                     "cannot kill container: %s: container %s is not running"
                             .formatted(call.name("id"), container.id()));
         }
-        if (number == Signals.KILL) {
+        if (!container.vm().running()) {
+            containers.vms().store().change(container.vm(), facts -> facts.wanted(false));
+        } else if (number == Signals.KILL) {
             containers.vms().store().change(container.vm(), facts -> facts.wanted(false));
             if (!signal(container, number) || !Ends.await(container.vm(), KILLED_SECONDS)) {
                 Ends.stop(containers.vms(), container.vm(), 0);
@@ -318,14 +341,15 @@ final class ContainerRoutes {
 
     private void update(Call call) throws DockerException, IOException {
         ContainerUpdate.change(containers.vms(), containers.get(call), new Fields(call.json()));
-        call.json(200, Map.of("Warnings", List.of()));
+        call.json(200, Map.of("Warnings", call.warnings()));
     }
 
     private void remove(Call call) throws DockerException, IOException, InterruptedException {
-        if (call.flag("link")) {
-            throw new DockerException(DockerException.UNKNOWN_HERE, "there are no links.");
+        Container container = containers.get(call);
+        containers.remove(container, call.flag("force"));
+        if (call.flag("v") || container.removes()) {
+            containers.removeVolumes(container);
         }
-        containers.remove(containers.get(call), call.flag("force"));
         call.nothing(204);
     }
 
@@ -333,12 +357,15 @@ final class ContainerRoutes {
         Filters filters = Filters.of(call, "label", "label!", "until");
         Instant until = filters.until();
         List<String> done = new ArrayList<>();
+        long reclaimed = 0;
         for (Container each : containers.list()) {
-            if (!each.vm().running()
+            if (!each.active()
                     && each.vm().facts().created().isBefore(until)
                     && filters.labels(each.labels())) {
                 try {
+                    long bytes = DiskUsage.written(each);
                     containers.remove(each, false);
+                    reclaimed += bytes;
                     done.add(each.id());
                 } catch (CommandException e) {
                     if (e.status() != ExitStatus.REFUSED) {
@@ -348,6 +375,6 @@ final class ContainerRoutes {
                 }
             }
         }
-        call.json(200, Map.of("ContainersDeleted", done, "SpaceReclaimed", 0));
+        call.json(200, Map.of("ContainersDeleted", done, "SpaceReclaimed", reclaimed));
     }
 }

@@ -21,10 +21,6 @@ final class ContainerUpdate {
     private static final Set<String> CPU_TIME = Set.of("NanoCpus", "CpuQuota", "CpuPeriod");
     private static final String SHARES = "CpuShares", MEMORY = "Memory";
 
-    /** Without a meaning for a VM, whose memory is a machine's. */
-    private static final Set<String> PASSED_OVER =
-            Set.of("MemorySwap", "MemoryReservation", "KernelMemory", "PidsLimit");
-
     private final Vms vms;
     private final Container container;
     private final Map<String, @Nullable Object> host;
@@ -63,8 +59,9 @@ final class ContainerUpdate {
         }
     }
 
-    private void take(String name, @Nullable Object value) throws DockerException {
-        if (name.equals("RestartPolicy")) {
+    private void take(String name, @Nullable Object value) {
+        if (name.equals("RestartPolicy") && Fields.asksForSomething(value)
+                || name.equals("MemorySwap")) {
             host.put(name, value);
         } else if (CPU_TIME.contains(name) || name.equals(SHARES) || name.equals(MEMORY)) {
             // Docker takes one of the two ways to say it, and the last one counts.
@@ -76,10 +73,6 @@ final class ContainerUpdate {
             }
             host.put(name, value);
             resources.add(name);
-        } else if (!PASSED_OVER.contains(name)) {
-            throw new DockerException(
-                    DockerException.UNKNOWN_HERE,
-                    "'%s' cannot be changed; 'queztl update' changes limits.".formatted(name));
         }
     }
 

@@ -1,8 +1,11 @@
 package io.queztl.daemon.docker;
 
 import io.queztl.images.disk.ImageFormat;
+import io.queztl.linux.Terminal;
 import io.queztl.server.CommandException;
 import io.queztl.server.DebugLog;
+import io.queztl.server.control.ControlClient;
+import io.queztl.server.detached.Restarts;
 import io.queztl.server.detached.StoredVm;
 import io.queztl.server.detached.VmFacts;
 import io.queztl.server.detached.VmRun;
@@ -11,6 +14,8 @@ import io.queztl.server.image.BuildDisks;
 import io.queztl.server.image.ImageStore;
 import io.queztl.server.image.RootDisk;
 import io.queztl.server.vm.Ends;
+import io.queztl.server.vm.Operation;
+import io.queztl.server.vm.Operations;
 import io.queztl.server.vm.OutputLog;
 import io.queztl.server.vm.VmSpecJson;
 import io.queztl.server.vm.Vms;
@@ -99,13 +104,16 @@ final class Containers {
      * Makes one that does not run.
      *
      * @param name empty for any
+     * @param warnings receives what is not applied because of other options
      */
-    Container create(String name, Fields body) throws DockerException, IOException {
+    Container create(String name, Fields body, Consumer<String> warnings)
+            throws DockerException, IOException {
         StoredImages.Stored image = images.get(body.text("Image"));
         return create(
                 name,
                 image,
                 body,
+                warnings,
                 folder -> {
                     // The image may be deleted before the first start.
                     RootDisk.ofVm(image.image().disk(), ImageFormat.RAW, folder);
@@ -123,9 +131,38 @@ final class Containers {
     /** The same with a disk that need not be the image's. */
     Container create(String name, StoredImages.Stored image, Fields body, Disk disk)
             throws DockerException, IOException {
-        ContainerRequest request = new ContainerRequest(image, body);
+        return create(name, image, body, warning -> {}, disk);
+    }
+
+    private Container create(
+            String name,
+            StoredImages.Stored image,
+            Fields body,
+            Consumer<String> warnings,
+            Disk disk)
+            throws DockerException, IOException {
+        ContainerRequest request =
+                new ContainerRequest(image, body, other -> get(other).mounts(), warnings);
+        boolean made = false;
+        try {
+            Container container = create(name, image, body, request, disk);
+            made = true;
+            return container;
+        } finally {
+            if (!made) {
+                request.mounts().discard();
+            }
+        }
+    }
+
+    private Container create(
+            String name,
+            StoredImages.Stored image,
+            Fields body,
+            ContainerRequest request,
+            Disk disk)
+            throws DockerException, IOException {
         String id = VmStore.newId();
-        String description = VmSpecJson.write(request.spec(shortId(id)));
         Map<String, String> labels = new LinkedHashMap<>(image.config().strings("Labels"));
         labels.putAll(body.strings("Labels"));
         List<String> running = vms.list(false).stream().map(Vms.Line::name).toList();
@@ -145,6 +182,7 @@ final class Containers {
                                     + " reuse that name.")
                             .formatted(name, other == null ? name : other.id()));
         }
+        String description = VmSpecJson.write(request.spec(shortId(id)));
         StoredVm vm =
                 vms.store()
                         .create(
@@ -204,7 +242,10 @@ final class Containers {
         for (String each : body.texts("Env")) {
             variables.put(each.replaceFirst("=.*", ""), each);
         }
-        config.put("Env", variables.values().stream().filter(v -> v.indexOf('=') > 0).toList());
+        config.put("Env", List.copyOf(variables.values()));
+        if (!request.mounts().declared().isEmpty()) {
+            config.put("Volumes", request.mounts().declared());
+        }
         Map<String, Object> ports = new LinkedHashMap<>();
         request.exposed().forEach(port -> ports.put(port, Map.of()));
         config.put("ExposedPorts", ports);
@@ -226,6 +267,7 @@ final class Containers {
         about.put("Config", config);
         about.put("HostConfig", host == null ? Map.of() : host);
         about.put("NetworkingConfig", networking == null ? Map.of() : networking);
+        about.put("Mounts", request.mounts().points().stream().map(MountPoint::stored).toList());
         return about;
     }
 
@@ -250,6 +292,14 @@ final class Containers {
         if (failure != null) {
             throw StartFailure.answer(failure);
         }
+        Terminal.Size size = container.terminal() ? container.host().size("ConsoleSize") : null;
+        if (size != null) {
+            try (ControlClient client = vms.connect(container.id())) {
+                Operations.ask(client, new Operation.Resize(size.rows(), size.columns()));
+            } catch (CommandException e) {
+                DebugLog.ended(Containers.class, "the first size of a terminal", e); // it has ended
+            }
+        }
         vms.awaitCommand(container.id());
     }
 
@@ -263,7 +313,8 @@ final class Containers {
                                 int status = awaitEnd(container.vm(), before);
                                 Integer _ = last.put(container.id(), status);
                                 vms.store().remove(container.vm());
-                            } catch (CommandException e) {
+                                removeVolumes(container);
+                            } catch (CommandException | DockerException e) {
                                 // Somebody else has deleted it, or started it again.
                                 DebugLog.ended(Containers.class, "a container with --rm", e);
                             } catch (InterruptedException e) {
@@ -352,8 +403,27 @@ final class Containers {
         }
     }
 
-    /** Deletes one. */
+    /** Deletes the anonymous volumes of a deleted container, unless others use them. */
+    void removeVolumes(Container container) throws DockerException {
+        for (MountPoint point : container.mounts()) {
+            if (point.anonymous()) {
+                VolumeRoutes.removeIfUnused(point.source());
+            }
+        }
+    }
+
+    /** Deletes one; its volumes stay. */
     void remove(Container container, boolean force) throws DockerException, InterruptedException {
+        if (Restarts.pending(container.vm())) {
+            if (!force) {
+                throw new DockerException(
+                        DockerException.CONFLICT,
+                        ("cannot remove container \"/%s\": container is restarting: stop the container"
+                                        + " before removing or force remove")
+                                .formatted(container.vm().title()));
+            }
+            vms.store().change(container.vm(), facts -> facts.wanted(false));
+        }
         if (container.vm().running()) {
             if (!force) {
                 throw new DockerException(

@@ -27,6 +27,9 @@ final class ExecRoutes {
 
     private static final int ID_BYTES = 32;
 
+    /** The exit status of a program that could not be started. */
+    private static final int CANNOT_RUN = 126;
+
     private final Containers containers;
 
     private final Map<String, Exec> all =
@@ -57,14 +60,14 @@ final class ExecRoutes {
             this.order = order;
         }
 
-        synchronized void begin() throws DockerException {
+        /** Whether this is its first start. */
+        synchronized boolean begin() {
             if (begun) {
-                throw new DockerException(
-                        DockerException.CONFLICT,
-                        "Error: Exec command %s is already running".formatted(id));
+                return false;
             }
             begun = true;
             running = true;
+            return true;
         }
 
         synchronized void runs(ExecClient by) {
@@ -145,9 +148,24 @@ final class ExecRoutes {
         Fields how = new Fields(call.json());
         Fields order = exec.order;
         requireRunning(exec.container);
-        exec.begin();
         boolean terminal = order.flag("Tty");
         boolean detached = how.flag("Detach");
+        // The client reads frames unless this request says otherwise.
+        boolean raw = how.members().get("Tty") == null ? terminal : how.flag("Tty");
+        if (!exec.begin()) {
+            String message = "Error: Exec command %s is already running".formatted(exec.id);
+            if (detached) {
+                throw new DockerException(DockerException.CONFLICT, message);
+            }
+            tell(call.takeOver(raw), raw, message);
+            return;
+        }
+        for (Fields each : List.of(order, how)) {
+            Terminal.Size first = each.size("ConsoleSize");
+            if (first != null) {
+                exec.resize(first);
+            }
+        }
         int status = ExitStatus.REFUSED;
         try (ControlClient client = containers.vms().connect(exec.container.id())) {
             String user = order.text("User");
@@ -167,7 +185,8 @@ final class ExecRoutes {
                             terminal ? (long) size.rows() : null,
                             terminal ? (long) size.columns() : null,
                             false,
-                            detached));
+                            detached,
+                            order.flag("Privileged")));
             ExecClient program = new ExecClient(client.connection());
             if (detached) {
                 OutputStream nothing = OutputStream.nullOutputStream();
@@ -176,23 +195,42 @@ final class ExecRoutes {
                 return;
             }
             exec.runs(program);
-            Wire wire = call.takeOver(terminal);
-            OutputStream out = wire.out();
-            OutputStream errors = terminal ? out : Frames.stream(out, Frames.ERRORS);
+            Wire wire = call.takeOver(raw);
+            OutputStream out = stream(wire, raw, Frames.OUTPUT);
+            OutputStream errors = stream(wire, raw, Frames.ERRORS);
+            OutputStream nothing = OutputStream.nullOutputStream();
             try {
                 status =
                         program.run(
                                 order.flag("AttachStdin") ? InputSource.of(wire.in()) : null,
-                                terminal ? out : Frames.stream(out, Frames.OUTPUT),
-                                errors);
+                                order.flag("AttachStdout") ? out : nothing,
+                                order.flag("AttachStderr") ? errors : nothing);
             } catch (CommandException e) {
                 errors.write((e.getMessage() + "\n").getBytes(StandardCharsets.UTF_8));
             }
             exec.end(status);
             wire.endOutput();
+        } catch (CommandException e) {
+            if (detached || call.answered()) {
+                throw e;
+            }
+            // A client that waits for a stream shows the status of an error, but not its text.
+            status = CANNOT_RUN;
+            exec.end(status);
+            tell(call.takeOver(raw), raw, String.valueOf(e.getMessage()));
         } finally {
             exec.end(status);
         }
+    }
+
+    private static OutputStream stream(Wire wire, boolean raw, int kind) {
+        return raw ? wire.out() : Frames.stream(wire.out(), kind);
+    }
+
+    /** Sends an error as all the output of a program. */
+    private static void tell(Wire wire, boolean raw, String message) throws IOException {
+        stream(wire, raw, Frames.ERRORS).write((message + "\n").getBytes(StandardCharsets.UTF_8));
+        wire.endOutput();
     }
 
     private static @Nullable String emptyAsNull(String text) {
@@ -215,7 +253,7 @@ final class ExecRoutes {
         process.put("tty", exec.order.flag("Tty"));
         process.put("entrypoint", words.getFirst());
         process.put("arguments", words.subList(1, words.size()));
-        process.put("privileged", false);
+        process.put("privileged", exec.order.flag("Privileged"));
         process.put("user", exec.order.text("User"));
         Map<String, @Nullable Object> members = new LinkedHashMap<>();
         members.put("ID", exec.id);
@@ -225,8 +263,8 @@ final class ExecRoutes {
         }
         members.put("ProcessConfig", process);
         members.put("OpenStdin", exec.order.flag("AttachStdin"));
-        members.put("OpenStderr", true);
-        members.put("OpenStdout", true);
+        members.put("OpenStderr", exec.order.flag("AttachStderr"));
+        members.put("OpenStdout", exec.order.flag("AttachStdout"));
         members.put("CanRemove", false);
         members.put("ContainerID", exec.container.id());
         members.put("DetachKeys", "");
@@ -238,11 +276,6 @@ final class ExecRoutes {
     private void top(Call call) throws DockerException, IOException {
         Container container = containers.get(call);
         requireRunning(container);
-        if (!call.query("ps_args").matches("|-ef")) {
-            throw new DockerException(
-                    DockerException.UNKNOWN_HERE,
-                    "'top' takes no options of ps here; 'docker exec' runs the container's ps.");
-        }
         ByteArrayOutputStream printed = new ByteArrayOutputStream();
         int status = run(container, "exec /dev/.queztl/busybox ps -o pid,ppid,user,args", printed);
         if (status != 0) {

@@ -1,5 +1,6 @@
 package io.queztl.daemon.docker;
 
+import io.queztl.linux.Terminal;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -11,6 +12,8 @@ import org.jspecify.annotations.Nullable;
  * {@code null} for what they leave out.
  */
 record Fields(Map<String, @Nullable Object> members) {
+    private static final int LARGEST_TERMINAL = 1000;
+
     /** Those of a value, if it is an object; else none. */
     static Fields of(@Nullable Object value) {
         Map<String, @Nullable Object> members = new LinkedHashMap<>();
@@ -109,6 +112,20 @@ record Fields(Map<String, @Nullable Object> members) {
         return strings;
     }
 
+    /** The size of a terminal, as rows and columns; null if it is not there, or zero. */
+    Terminal.@Nullable Size size(String name) {
+        return members.get(name) instanceof List<?> list
+                        && list.size() == 2
+                        && list.getFirst() instanceof Long rows
+                        && list.getLast() instanceof Long columns
+                        && rows > 0
+                        && columns > 0
+                ? new Terminal.Size(
+                        Math.clamp(rows, 1, LARGEST_TERMINAL),
+                        Math.clamp(columns, 1, LARGEST_TERMINAL))
+                : null;
+    }
+
     /** Whether it says more than nothing, as Go writes what was not set. */
     boolean says(String name) {
         return says(members.get(name));
@@ -123,6 +140,15 @@ record Fields(Map<String, @Nullable Object> members) {
             case List<?> list -> list.stream().anyMatch(each -> says(each));
             case Map<?, ?> map -> !map.isEmpty();
             default -> true;
+        };
+    }
+
+    /** Whether a value holds anything but the zeros that clients send for what is not set. */
+    static boolean asksForSomething(@Nullable Object value) {
+        return switch (value) {
+            case List<?> list -> list.stream().anyMatch(each -> asksForSomething(each));
+            case Map<?, ?> map -> map.values().stream().anyMatch(each -> asksForSomething(each));
+            case null, default -> says(value);
         };
     }
 }

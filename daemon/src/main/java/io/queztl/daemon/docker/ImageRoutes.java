@@ -57,7 +57,11 @@ final class ImageRoutes {
                 wanted.add(each);
             }
         }
-        call.json(200, lines(wanted));
+        List<Map<String, @Nullable Object>> lines = lines(wanted);
+        if (call.flag("shared-size")) {
+            lines.forEach(line -> line.put("SharedSize", 0)); // each image has a disk of its own
+        }
+        call.json(200, lines);
     }
 
     private static boolean matches(StoredImages.Stored image, String pattern) {
@@ -122,7 +126,13 @@ final class ImageRoutes {
         members.put("Created", created(image).toString());
         members.put("DockerVersion", document.text("docker_version"));
         members.put("Author", document.text("author"));
-        members.put("Config", image.config().members());
+        members.put("Config", Defaults.CONFIG.complete(image.config().members()));
+        members.put("Container", document.text("container"));
+        members.put(
+                "ContainerConfig",
+                Defaults.CONFIG.complete(document.object("container_config").members()));
+        members.put("Variant", document.text("variant"));
+        members.put("OsVersion", document.text("os.version"));
         members.put("Architecture", "amd64");
         members.put("Os", "linux");
         members.put("Size", image.image().bytes());
@@ -133,7 +143,13 @@ final class ImageRoutes {
         members.put("GraphDriver", driver);
         members.put(
                 "RootFS",
-                Map.of("Type", "layers", "Layers", document.object("rootfs").texts("diff_ids")));
+                Map.of(
+                        "Type",
+                        "layers",
+                        "BaseLayer",
+                        "",
+                        "Layers",
+                        document.object("rootfs").texts("diff_ids")));
         members.put("Metadata", Map.of("LastTagTime", Ages.NEVER));
         call.json(200, members);
     }
@@ -179,6 +195,7 @@ final class ImageRoutes {
         StoredImages.Stored before = images.find(reference.toString());
         RegistryLogin login = ClientLogins.of(call).of(reference);
         try (OutputStream out = call.stream("application/json")) {
+            call.warnings().forEach(warning -> tell(out, "WARNING: " + warning));
             String version =
                     reference.tag() == null
                             ? Objects.requireNonNull(reference.digest())

@@ -92,6 +92,8 @@ final class NetworkRoutes {
                 Map.of(
                         "Driver",
                         "default",
+                        "Options",
+                        Map.of(),
                         "Config",
                         name.equals(NONE)
                                 ? List.of()
@@ -198,7 +200,7 @@ final class NetworkRoutes {
                                 "EndpointID",
                                 "",
                                 "MacAddress",
-                                "",
+                                each.macAddress(network.name()),
                                 "IPv4Address",
                                 address + "/" + bits(network),
                                 "IPv6Address",
@@ -217,11 +219,6 @@ final class NetworkRoutes {
 
     private static void create(Call call) throws DockerException, IOException {
         Fields body = new Fields(call.json());
-        if (!body.text("Driver").matches("|default|bridge") || body.says("EnableIPv6")) {
-            throw new DockerException(
-                    DockerException.UNKNOWN_HERE,
-                    "a network between containers is of the driver 'bridge', for IPv4.");
-        }
         String name = body.text("Name");
         if (store().list().stream().anyMatch(each -> each.name().equals(name))) {
             // Scripts look for Docker's words, here and below.
@@ -231,6 +228,10 @@ final class NetworkRoutes {
         }
         List<Fields> addresses = body.object("IPAM").objects("Config");
         Fields first = addresses.isEmpty() ? new Fields(Map.of()) : addresses.getFirst();
+        if (addresses.size() > 1) {
+            call.warn(
+                    "--subnet (IPAM.Config) is applied only once: a network has one subnet; create a network for each.");
+        }
         Network made =
                 store().create(
                                 new NetworkRequest(
@@ -239,7 +240,7 @@ final class NetworkRoutes {
                                         orNull(first.text("Gateway")),
                                         body.flag("Internal"),
                                         body.strings("Labels")));
-        call.json(201, Map.of("Id", made.id(), "Warning", ""));
+        call.json(201, Map.of("Id", made.id(), "Warning", String.join("\n", call.warnings())));
     }
 
     private static @Nullable String orNull(String text) {

@@ -2,6 +2,7 @@ package io.queztl.daemon.docker;
 
 import io.queztl.server.CommandException;
 import io.queztl.server.DebugLog;
+import io.queztl.server.process.ServiceLoop;
 import java.io.BufferedReader;
 import java.io.IOException;
 import java.io.InputStreamReader;
@@ -79,16 +80,21 @@ final class Reaper implements StandIn {
     }
 
     private void accept(ServerSocket open) {
-        try {
-            for (; ; ) {
-                Socket client = open.accept();
-                count(1);
-                Thread _ =
+        ServiceLoop.run(
+                "accepting clients of the clean-up",
+                () -> {
+                    try {
+                        Socket client = open.accept();
+                        count(1);
                         Thread.ofVirtual().name("queztl-reaper-client").start(() -> serve(client));
-            }
-        } catch (IOException e) {
-            // It is closed.
-        }
+                        return true;
+                    } catch (IOException e) {
+                        if (open.isClosed()) {
+                            return false;
+                        }
+                        throw e;
+                    }
+                });
     }
 
     private void count(int more) {
@@ -231,6 +237,7 @@ final class Reaper implements StandIn {
     private void remove(Container container) throws InterruptedException {
         try {
             containers.remove(container, true);
+            containers.removeVolumes(container);
         } catch (CommandException | DockerException e) {
             DebugLog.ended(Reaper.class, "a container that tests have left", e);
         }

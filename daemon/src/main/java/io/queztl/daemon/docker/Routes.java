@@ -51,9 +51,15 @@ final class Routes {
      *
      * @param path such as {@code /containers/{id}/json}
      * @param refusal why it is not done; null if it is
+     * @param options its rows of the {@link OptionTable}
      */
     record Route(
-            String method, String path, Pattern pattern, @Nullable String refusal, Answer answer) {}
+            String method,
+            String path,
+            Pattern pattern,
+            @Nullable String refusal,
+            OptionCheck options,
+            Answer answer) {}
 
     /**
      * Adds one.
@@ -88,7 +94,9 @@ final class Routes {
                                         .formatted(
                                                 name.group(1),
                                                 name.group(2).isEmpty() ? "[^/]+" : ".+"));
-        routes.add(new Route(method, path, Pattern.compile(pattern), refusal, answer));
+        OptionCheck options =
+                new OptionCheck(OptionTable.ENGINE.rules(method + " " + path.replace("*}", "}")));
+        routes.add(new Route(method, path, Pattern.compile(pattern), refusal, options, answer));
     }
 
     /** Has somebody asked before all others. */
@@ -156,7 +164,7 @@ final class Routes {
                 : CacheFolder.reason(e);
     }
 
-    private Answer find(Call call, String path) throws DockerException {
+    private Answer find(Call call, String path) throws DockerException, IOException {
         for (Route route : routes) {
             Matcher found = route.pattern().matcher(path);
             boolean head = call.method().equals("HEAD") && path.equals("/_ping");
@@ -166,6 +174,9 @@ final class Routes {
                     names.put(name, Objects.requireNonNull(found.group(name)));
                 }
                 call.names(names);
+                if (route.refusal() == null) {
+                    call.check(route.options());
+                }
                 return route.answer();
             }
         }

@@ -326,9 +326,9 @@ final class StandIns {
         members.put("Args", List.of());
         members.put("State", state);
         members.put("Image", played.order.text("Image"));
-        members.put("HostConfig", host == null ? Map.of() : host);
+        members.put("HostConfig", Defaults.HOST_CONFIG.complete(Fields.of(host).members()));
         members.put("Mounts", List.of());
-        members.put("Config", config);
+        members.put("Config", Defaults.CONFIG.complete(config));
         members.put(
                 "NetworkSettings",
                 Map.of(

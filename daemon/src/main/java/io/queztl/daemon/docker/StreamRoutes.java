@@ -153,10 +153,10 @@ final class StreamRoutes {
             OutputStream err = terminal ? all : Frames.stream(all, Frames.ERRORS);
             boolean printed = call.flag("stdout");
             boolean failed = call.flag("stderr");
-            if (call.flag("stream")) {
+            if (call.flag("stream") || call.flag("logs")) {
                 follow(
                         reader,
-                        over,
+                        call.flag("stream") ? over : new AtomicBoolean(true),
                         frame -> {
                             boolean ofErrors = frame.kind() == OutputLog.Kind.ERRORS;
                             if (ofErrors ? failed : printed) {

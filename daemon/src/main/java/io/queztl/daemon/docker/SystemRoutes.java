@@ -165,11 +165,19 @@ final class SystemRoutes {
         }
         Map<String, @Nullable Object> members = new LinkedHashMap<>();
         members.put("LayersSize", bytes);
-        members.put("Images", all);
-        members.put("Containers", ContainerRoutes.lines(containers, containers.list()));
-        members.put("Volumes", List.of());
-        members.put("BuildCache", steps());
+        members.put("Images", wants(call, "image") ? all : null);
+        members.put(
+                "Containers",
+                wants(call, "container")
+                        ? ContainerRoutes.lines(containers, containers.list(), true)
+                        : null);
+        members.put("Volumes", wants(call, "volume") ? VolumeRoutes.usage() : null);
+        members.put("BuildCache", wants(call, "build-cache") ? steps() : null);
         call.json(200, members);
+    }
+
+    private static boolean wants(Call call, String type) {
+        return call.query("type").isEmpty() || call.query("type").lines().anyMatch(type::equals);
     }
 
     private static List<Map<String, Object>> steps() throws IOException {
@@ -195,7 +203,8 @@ final class SystemRoutes {
 
     private void events(Call call) throws DockerException, IOException, InterruptedException {
         Filters filters = Filters.of(call, "container", "event", "image", "label", "type", "scope");
-        Instant since = time(call, "since", Instant.now());
+        Instant since =
+                call.query("since").isEmpty() ? Instant.now() : time(call, "since", Instant.EPOCH);
         Instant until = time(call, "until", Instant.MAX);
         AtomicBoolean left = new AtomicBoolean();
         try (OutputStream out = call.stream("application/json")) {
@@ -260,10 +269,19 @@ final class SystemRoutes {
             String id = event.text("id");
             String name = event.text("name");
             Map<String, String> attributes = new LinkedHashMap<>();
-            StoredVm vm = containers.vms().store().find(id);
+            Map<String, String> labels = event.strings("labels");
+            String image = StoredImages.familiar(event.text("image"));
+            StoredVm vm =
+                    event.members().containsKey("labels")
+                            ? null
+                            : containers.vms().store().find(id);
             Container container = vm == null ? null : Container.of(vm);
-            Map<String, String> labels = container == null ? Map.of() : container.labels();
-            String image = container == null ? "" : container.image();
+            if (container != null) {
+                // The process of a VM that an older Queztl has started notes neither.
+                labels = container.labels();
+                image = container.image();
+            }
+            List<String> imageNames = List.of(image, image.replaceFirst(":[^:/]*$", ""));
             attributes.putAll(labels);
             attributes.put("image", image);
             attributes.put("name", name);
@@ -279,7 +297,7 @@ final class SystemRoutes {
                                             action.equals(word)
                                                     || word.equals(HEALTH)
                                                             && action.startsWith(HEALTH))
-                            && filters.any("image", image::equals)
+                            && filters.any("image", imageNames::contains)
                             && filters.any(
                                     "container", word -> word.equals(name) || id.startsWith(word))
                             && filters.labels(labels);

@@ -1,7 +1,7 @@
 package io.queztl.daemon.docker;
 
+import io.queztl.server.detached.Restarts;
 import io.queztl.server.detached.VmRun;
-import io.queztl.server.guest.VolumeStore;
 import io.queztl.server.network.Network;
 import io.queztl.server.network.NetworkStore;
 import io.queztl.server.vm.Vms;
@@ -33,17 +33,26 @@ final class Views {
                 };
     }
 
+    /** The same for a container, whose restart policy may be about to start it. */
+    private static String state(Container container, Vms.@Nullable Line line) {
+        String state = state(line);
+        return state.equals("exited") && container.active() ? "restarting" : state;
+    }
+
     /** The same for people. */
     private static String status(
             Container container, Vms.@Nullable Line line, @Nullable VmRun run) {
-        String state = state(line);
+        String state = state(container, line);
         if (run == null || state.equals("created")) {
             return "Created";
         }
         Instant ended = run.ended();
-        if (state.equals("exited")) {
-            return "Exited (%d) %s ago"
-                    .formatted(status(run), Ages.since(ended == null ? Instant.now() : ended));
+        if (state.equals("exited") || state.equals("restarting")) {
+            return "%s (%d) %s ago"
+                    .formatted(
+                            state.equals("exited") ? "Exited" : "Restarting",
+                            status(run),
+                            Ages.since(ended == null ? Instant.now() : ended));
         }
         String health = HealthRequest.status(container);
         return "Up "
@@ -107,7 +116,9 @@ final class Views {
         }
         members.put("Ports", ports);
         members.put("Labels", container.labels());
-        members.put("State", state(line));
+        members.put("State", state(container, line));
+        members.put("SizeRw", null);
+        members.put("SizeRootFs", null);
         members.put("Status", status(container, line, run));
         members.put("HostConfig", Map.of("NetworkMode", mode(container)));
         members.put("NetworkSettings", Map.of("Networks", networks(container, false)));
@@ -148,7 +159,9 @@ final class Views {
         Map<String, Object> all = new LinkedHashMap<>();
         String builtIn = container.builtInNetwork();
         if (builtIn != null) {
-            all.put(builtIn, endpoint(NetworkRoutes.id(builtIn), "", null));
+            Map<String, @Nullable Object> endpoint = endpoint(NetworkRoutes.id(builtIn), "", null);
+            endpoint.put("MacAddress", container.macAddress(null));
+            all.put(builtIn, endpoint);
         }
         for (Membership each : container.networks()) {
             Network network = find(each.network());
@@ -157,6 +170,24 @@ final class Views {
             Map<String, @Nullable Object> endpoint =
                     endpoint(NetworkRoutes.id(each.network()), address, network);
             endpoint.put("Aliases", each.aliases());
+            endpoint.put("MacAddress", container.macAddress(each.network()));
+            List<String> names = new ArrayList<>(List.of(container.vm().title()));
+            names.addAll(each.aliases());
+            names.add(Containers.shortId(container.id()));
+            endpoint.put("DNSNames", names.stream().distinct().toList());
+            String fixed = each.address();
+            if (fixed != null) {
+                endpoint.put(
+                        "IPAMConfig",
+                        Map.of("IPv4Address", fixed, "IPv6Address", "", "LinkLocalIPs", List.of()));
+            }
+            if (!each.links().isEmpty()) {
+                endpoint.put(
+                        "Links",
+                        each.links().entrySet().stream()
+                                .map(link -> link.getValue() + ":" + link.getKey())
+                                .toList());
+            }
             all.put(each.network(), endpoint);
         }
         return all;
@@ -169,53 +200,30 @@ final class Views {
     private static Map<String, @Nullable Object> endpoint(
             String id, String address, @Nullable Network network) {
         Network in = address.isEmpty() ? null : network;
-        Map<String, @Nullable Object> endpoint = new LinkedHashMap<>();
-        endpoint.put("IPAMConfig", null);
-        endpoint.put("Links", null);
-        endpoint.put("Aliases", null);
+        Map<String, @Nullable Object> endpoint = Defaults.ENDPOINT.complete(Map.of());
         endpoint.put("NetworkID", id);
         endpoint.put("EndpointID", in == null ? "" : id);
         endpoint.put("Gateway", in == null ? "" : in.gateway());
         endpoint.put("IPAddress", address);
         endpoint.put("IPPrefixLen", in == null ? 0 : Integer.parseInt(NetworkRoutes.bits(in)));
-        endpoint.put("IPv6Gateway", "");
-        endpoint.put("GlobalIPv6Address", "");
-        endpoint.put("GlobalIPv6PrefixLen", 0);
-        endpoint.put("MacAddress", "");
         return endpoint;
     }
 
     private static List<Map<String, Object>> mounts(Container container) throws DockerException {
         List<Map<String, Object>> mounts = new ArrayList<>();
-        for (String bind : container.host().texts("Binds")) {
-            String[] parts = bind.split(":", 3);
-            mounts.add(mount(parts[0], parts.length > 1 ? parts[1] : "", !bind.endsWith(":ro")));
-        }
+        container.mounts().forEach(point -> mounts.add(point.describe()));
         for (Fields each : container.host().objects("Mounts")) {
-            if (each.text("Type").matches("bind|volume") && !each.text("Source").isEmpty()) {
-                mounts.add(mount(each.text("Source"), each.text("Target"), !each.flag("ReadOnly")));
+            if (each.text("Type").equals("tmpfs")) {
+                Map<String, Object> mount = new LinkedHashMap<>();
+                List.of("Name", "Source", "Driver", "Mode", "Propagation")
+                        .forEach(name -> mount.put(name, ""));
+                mount.put("Type", "tmpfs");
+                mount.put("Destination", each.text("Target"));
+                mount.put("RW", !each.flag("ReadOnly"));
+                mounts.add(mount);
             }
         }
         return mounts;
-    }
-
-    private static Map<String, Object> mount(String source, String target, boolean writable) {
-        Map<String, Object> mount = new LinkedHashMap<>();
-        if (source.startsWith("/")) {
-            mount.put("Type", "bind");
-            mount.put("Source", source);
-        } else {
-            VolumeStore.Kept volume = VolumeStore.of(System.getenv()).find(source);
-            mount.put("Type", "volume");
-            mount.put("Name", source);
-            mount.put("Source", volume == null ? "" : volume.folder().toString());
-            mount.put("Driver", "local");
-        }
-        mount.put("Destination", target);
-        mount.put("Mode", "");
-        mount.put("RW", writable);
-        mount.put("Propagation", "rprivate");
-        return mount;
     }
 
     /** All that is known of one. */
@@ -235,34 +243,39 @@ final class Views {
         members.put("HostsPath", "");
         members.put("LogPath", "");
         members.put("Name", "/" + container.vm().title());
-        members.put("RestartCount", 0);
+        members.put(
+                "RestartCount",
+                Restarts.count(container.vm()) + (Restarts.pending(container.vm()) ? 1 : 0));
         members.put("Driver", "qcow2");
         members.put("Platform", "linux");
         members.put("MountLabel", "");
         members.put("ProcessLabel", "");
         members.put("AppArmorProfile", "");
         members.put("ExecIDs", null);
-        members.put("HostConfig", container.host().members());
+        members.put("HostConfig", Defaults.HOST_CONFIG.complete(container.host().members()));
+        members.put("SizeRw", null);
+        members.put("SizeRootFs", null);
         Map<String, @Nullable Object> driver = new LinkedHashMap<>();
         driver.put("Name", "qcow2");
         driver.put("Data", null);
         members.put("GraphDriver", driver);
         members.put("Mounts", mounts(container));
-        members.put("Config", container.config().members());
+        members.put("Config", Defaults.CONFIG.complete(container.config().members()));
         members.put("NetworkSettings", network(container, line));
         return members;
     }
 
     private static Map<String, Object> state(
             Container container, Vms.@Nullable Line line, @Nullable VmRun run) {
-        String state = state(line);
+        String state = state(container, line);
+        boolean restarting = state.equals("restarting");
         boolean runs = state.equals("running") || state.equals("paused");
         Instant ended = run == null || runs ? null : run.ended();
         Map<String, Object> members = new LinkedHashMap<>();
         members.put("Status", state);
-        members.put("Running", runs);
+        members.put("Running", runs || restarting);
         members.put("Paused", state.equals("paused"));
-        members.put("Restarting", false);
+        members.put("Restarting", restarting);
         String outcome = run == null || runs ? null : run.outcome();
         members.put("OOMKilled", VmRun.OUT_OF_MEMORY.equals(outcome));
         members.put("Dead", false);
@@ -278,8 +291,8 @@ final class Views {
         return members;
     }
 
-    private static Map<String, Object> network(Container container, Vms.@Nullable Line line)
-            throws DockerException {
+    private static Map<String, @Nullable Object> network(
+            Container container, Vms.@Nullable Line line) throws DockerException {
         Map<String, @Nullable Object> ports = new LinkedHashMap<>();
         for (String exposed : container.config().object("ExposedPorts").members().keySet()) {
             ports.put(exposed, null);
@@ -295,15 +308,9 @@ final class Views {
             ports.put(inside, bindings);
         }
         Map<String, Object> members = new LinkedHashMap<>();
-        members.put("Bridge", "");
-        members.put("SandboxID", "");
-        members.put("SandboxKey", "");
         members.put("Ports", ports);
-        members.put("Gateway", "");
-        members.put("IPAddress", "");
-        members.put("IPPrefixLen", 0);
-        members.put("MacAddress", "");
+        members.put("MacAddress", container.macAddress(null));
         members.put("Networks", networks(container, container.vm().running()));
-        return members;
+        return Defaults.NETWORK_SETTINGS.complete(members);
     }
 }

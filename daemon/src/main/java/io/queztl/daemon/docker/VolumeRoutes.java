@@ -1,6 +1,7 @@
 package io.queztl.daemon.docker;
 
 import io.queztl.server.CommandException;
+import io.queztl.server.detached.VmStore;
 import io.queztl.server.guest.VolumeStore;
 import io.queztl.server.vm.VolumeUse;
 import java.io.IOException;
@@ -8,12 +9,51 @@ import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 
 /** {@code /volumes}: folders with names that outlive containers. */
 final class VolumeRoutes {
+    /** The label by which Docker marks a volume whose name it has made up. */
+    private static final String ANONYMOUS = "com.docker.volume.anonymous";
+
     private VolumeRoutes() {}
+
+    /** A name for an anonymous volume: 64 hexadecimal digits. */
+    static String anonymousName() {
+        return VmStore.newId();
+    }
+
+    /** The labels of an anonymous volume. */
+    static Map<String, String> anonymous(Map<String, String> labels) {
+        Map<String, String> all = new LinkedHashMap<>(labels);
+        all.put(ANONYMOUS, "");
+        return all;
+    }
+
+    /** Deletes a volume, unless it is gone or a VM uses it. */
+    static void removeIfUnused(String name) {
+        VolumeStore.Kept volume = store().find(name);
+        if (volume != null) {
+            removed(volume);
+        }
+    }
+
+    /** All volumes with their sizes, for {@code docker system df}. */
+    static List<Map<String, @Nullable Object>> usage() throws IOException {
+        List<Map<String, @Nullable Object>> all = new ArrayList<>();
+        for (VolumeStore.Kept each : store().list()) {
+            all.add(describe(each));
+            all.getLast()
+                    .put(
+                            "UsageData",
+                            Map.of(
+                                    "Size",
+                                    DiskUsage.of(each.folder()),
+                                    "RefCount",
+                                    use().by(each).size()));
+        }
+        return all;
+    }
 
     static void addTo(Routes routes) {
         routes.add("GET", "/volumes", VolumeRoutes::list);
@@ -40,6 +80,9 @@ final class VolumeRoutes {
         members.put("Labels", volume.labels());
         members.put("Scope", "local");
         members.put("Options", null);
+        members.put("Status", null);
+        members.put("UsageData", null);
+        members.put("ClusterVolume", null);
         return members;
     }
 
@@ -78,20 +121,14 @@ final class VolumeRoutes {
 
     private static void create(Call call) throws DockerException, IOException {
         Fields body = new Fields(call.json());
-        if (!body.text("Driver").matches("|local") || body.says("DriverOpts")) {
-            throw new DockerException(
-                    DockerException.UNKNOWN_HERE,
-                    "volumes are folders of this host, without options.");
-        }
         String name = body.text("Name");
+        Map<String, String> labels = body.strings("Labels");
         call.json(
                 201,
                 describe(
-                        store().create(
-                                        name.isEmpty()
-                                                ? UUID.randomUUID().toString().replace("-", "")
-                                                : name,
-                                        body.strings("Labels"))));
+                        name.isEmpty()
+                                ? store().create(anonymousName(), anonymous(labels))
+                                : store().create(name, labels)));
     }
 
     private static void inspect(Call call) throws DockerException, IOException {
@@ -99,23 +136,36 @@ final class VolumeRoutes {
     }
 
     private static void remove(Call call) throws DockerException, IOException {
-        use().remove(get(call));
+        if (!call.flag("force") || store().find(call.name("name")) != null) {
+            use().remove(get(call));
+        }
         call.nothing(204);
     }
 
-    /** Those with a name of a person's are kept unless all are meant. */
+    /** Deletes unused anonymous volumes; with {@code all}, named ones too. */
     private static void prune(Call call) throws DockerException, IOException {
         Filters filters = Filters.of(call, "label", "label!", "all");
         boolean all = filters.values("all").stream().anyMatch(word -> word.matches("true|1"));
         List<String> done = new ArrayList<>();
+        long reclaimed = 0;
         for (VolumeStore.Kept each : store().list()) {
-            if ((all || each.name().matches("[0-9a-f]{32}"))
+            if ((all || isAnonymous(each))
                     && filters.labels(each.labels())
-                    && removed(each)) {
-                done.add(each.name());
+                    && use().by(each).isEmpty()) {
+                long bytes = DiskUsage.of(each.folder());
+                if (removed(each)) {
+                    done.add(each.name());
+                    reclaimed += bytes;
+                }
             }
         }
-        call.json(200, Map.of("VolumesDeleted", done, "SpaceReclaimed", 0));
+        call.json(200, Map.of("VolumesDeleted", done, "SpaceReclaimed", reclaimed));
+    }
+
+    /** Those that Queztl has named before it set the label have a random UUID without dashes. */
+    private static boolean isAnonymous(VolumeStore.Kept volume) {
+        return volume.labels().containsKey(ANONYMOUS)
+                || volume.name().matches("[0-9a-f]{12}4[0-9a-f]{3}[89ab][0-9a-f]{15}");
     }
 
     private static boolean removed(VolumeStore.Kept volume) {

@@ -1,5 +1,6 @@
 package io.queztl.server.detached;
 
+import io.queztl.server.CommandException;
 import io.queztl.server.control.Json;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -35,6 +36,40 @@ public final class VmJournal {
 
     /** Notes an event; that it cannot be is no reason for it not to happen. */
     void note(String event, StoredVm vm, @Nullable Integer status) {
+        note(event, vm, status, attributes(vm));
+    }
+
+    /**
+     * The labels and the image of a VM. Each event carries them, since the VM may be deleted by the
+     * time that a client filters by them.
+     */
+    static Map<String, Object> attributes(StoredVm vm) {
+        Map<String, Object> attributes = new LinkedHashMap<>();
+        try {
+            attributes.put("labels", vm.facts().labels());
+            // A container has the name of its image as its client wrote it.
+            Path container = vm.folder().resolve("container.json");
+            Object image =
+                    Files.exists(container)
+                            ? member(Json.parse(Files.readString(container)), "Image")
+                            : member(
+                                    member(Json.parse(Files.readString(vm.description())), "guest"),
+                                    "image");
+            if (image instanceof String name) {
+                attributes.put("image", name);
+            }
+        } catch (IOException | Json.SyntaxException | CommandException e) {
+            // The events of a damaged VM are noted, too.
+        }
+        return attributes;
+    }
+
+    private static @Nullable Object member(@Nullable Object object, String name) {
+        return object instanceof Map<?, ?> members ? members.get(name) : null;
+    }
+
+    /** Notes an event with the {@link #attributes} that its VM had before. */
+    void note(String event, StoredVm vm, @Nullable Integer status, Map<String, Object> attributes) {
         Map<String, Object> members = new LinkedHashMap<>();
         members.put("time", Instant.now().toString());
         members.put("event", event);
@@ -43,6 +78,7 @@ public final class VmJournal {
         if (status != null) {
             members.put("status", status);
         }
+        members.putAll(attributes);
         Path file = root.resolve(FILE);
         try {
             if (Files.exists(file) && Files.size(file) > LONG) {

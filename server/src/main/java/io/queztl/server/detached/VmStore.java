@@ -489,13 +489,14 @@ public final class VmStore {
     public void remove(StoredVm vm) {
 
         try (VmHold _ = VmHold.take(vm)) {
+            Map<String, Object> attributes = VmJournal.attributes(vm);
             WorkFolder.discard(vm.folder(), OLD);
             for (Path link : entries(root.resolve(NAMES))) {
                 if (vm.id().equals(idOf(link))) {
                     DurableFiles.delete(link);
                 }
             }
-            journal().note("remove", vm, null);
+            journal().note("remove", vm, null, attributes);
         } catch (IOException e) {
             throw failed("the VM '%s' cannot be deleted".formatted(vm.title()), e);
         }

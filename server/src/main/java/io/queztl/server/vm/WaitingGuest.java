@@ -162,7 +162,10 @@ final class WaitingGuest {
     private static boolean isLater(DeviceConfig device) {
         return switch (device) {
             case AgentConfig _, DiskConfig _, ShareConfig _ -> true;
-            case NetConfig net -> net.link() instanceof NetConfig.UserLink;
+            // The driver reads both when it is loaded, so a saved guest would keep those of another
+            // VM.
+            case NetConfig net ->
+                    net.link() instanceof NetConfig.UserLink && net.mac() == null && net.mtu() == 0;
             default -> false;
         };
     }
