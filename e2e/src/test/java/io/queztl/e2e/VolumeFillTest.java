@@ -46,18 +46,21 @@ class VolumeFillTest extends OwnFoldersFixture {
         Path parts = Files.createDirectories(volume("parts").resolve("a/b"));
         Files.writeString(parts.resolve("file"), "part\n");
         Files.createSymbolicLink(parts.resolve("../../link"), Path.of("a/b"));
-        String script = "cat /sbin/part/file; ls /etc/passwd; touch /etc/new || echo read-only";
+        String script =
+                "cat /sbin/part/file '/run/a b/file'; ls /etc/passwd; touch /etc/new || echo read-only";
         String out =
                 own.done(
                         "run",
                         "--mount=type=volume,src=parts,dst=/sbin/part,volume-subpath=link",
+                        "--tmpfs=/run",
+                        "--volume=parts:/run/a b/file:subpath=a/b/file",
                         "--volume=filled:/etc:ro",
                         "--volume=bare:/sbin:nocopy",
                         image,
                         "sh",
                         "-c",
                         script);
-        assertThat(out).isEqualTo("part\n/etc/passwd\nread-only\n");
+        assertThat(out).isEqualTo("part\npart\n/etc/passwd\nread-only\n");
         assertThat(filled.toFile().list())
                 .contains("passwd")
                 .noneMatch(name -> name.startsWith(".q"));

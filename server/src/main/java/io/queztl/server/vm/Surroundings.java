@@ -4,6 +4,7 @@ import io.queztl.server.CommandException;
 import io.queztl.server.ExitStatus;
 import io.queztl.server.guest.ShellText;
 import io.queztl.vmm.config.DeviceConfig;
+import io.queztl.vmm.config.ShareConfig;
 import java.util.List;
 import java.util.Locale;
 import java.util.regex.Matcher;
@@ -34,6 +35,23 @@ public record Surroundings(
     /** Nothing but what the image has. */
     public static final Surroundings NONE =
             new Surroundings(false, List.of(), null, List.of(), List.of());
+
+    /** Mounts a tmpfs (options, path) and keeps the mounts beneath its path visible. */
+    private static final String TMPFS_BELOW =
+            """
+            tmpfs_below() (
+            at=$(realpath "$2") old=/dev/.queztl-covered
+            inner=$(cut -d ' ' -f 2 /proc/mounts | sed 's/\\\\040/ /g' | while read -r point; do
+            case $point in "$at"/*) echo "${point#"$at"}" ;; esac; done)
+            [ -n "$inner" ] || exec mount -t tmpfs -o "$1" tmpfs "$2"
+            mkdir -p $old && mount --rbind "$at" $old && mount -t tmpfs -o "$1" tmpfs "$at" || exit
+            echo "$inner" | while read -r point; do
+            if [ -d "$old$point" ]; then mkdir -p "$at$point"
+            elif [ ! -e "$at$point" ]; then mkdir -p "$at${point%/*}" && : >"$at$point"; fi &&
+            mount --bind "$old$point" "$at$point" || exit
+            done && umount -l $old
+            )
+            """;
 
     /** Finds the disk with the archives: DISK. */
     private static final String FIND =
@@ -166,17 +184,23 @@ public record Surroundings(
             String option = "remount,size=" + size(shared).group(1);
             add(script, "--shm-size " + shared, "mount -o %s /dev/shm", option);
         }
+        boolean mayCover =
+                folders.size() > 1
+                        || !folders.isEmpty()
+                                && devices.stream().anyMatch(ShareConfig.class::isInstance);
+        script.append(mayCover ? TMPFS_BELOW : "");
+        String mount = mayCover ? "tmpfs_below %s %s" : "mount -t tmpfs -o %s tmpfs %s";
         for (String text : folders) {
             Matcher m = folder(text);
             String more = m.group(2) == null || m.group(2).isEmpty() ? "" : "," + m.group(2);
             String options = "nosuid,nodev,noexec,mode=1777" + more;
             add(script, "--tmpfs " + text, "mkdir -p %s", m.group(1));
-            add(script, "--tmpfs " + text, "mount -t tmpfs -o %s tmpfs %s", options, m.group(1));
+            add(script, "--tmpfs " + text, mount, options, m.group(1));
         }
         if (readOnly) {
             for (String volume : volumes) {
                 add(script, "--read-only", "mkdir -p %s", volume);
-                add(script, "--read-only", "mount --bind %s %s", volume, volume);
+                add(script, "--read-only", "mount --rbind %s %s", volume, volume);
             }
             // This mount only: the volumes are on the same disk.
             add(script, "--read-only", "mount -o remount,bind,ro /");
