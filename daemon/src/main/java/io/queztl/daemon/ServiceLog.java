@@ -31,8 +31,6 @@ final class ServiceLog {
     /** Held here, since a logger that nobody refers to loses its level. */
     private static final Logger JETTY = Logger.getLogger("org.eclipse.jetty");
 
-    private static final Logger SSHD = Logger.getLogger("org.apache.sshd");
-
     private final PrintStream out;
     private final boolean json;
 
@@ -47,7 +45,6 @@ final class ServiceLog {
     /** Writes what loggers report, and what ends a thread, to this log and in its format. */
     void captureLoggers() {
         JETTY.setLevel(Level.WARNING);
-        SSHD.setLevel(Level.SEVERE); // it warns of every client that just disconnects
         Logger root = Logger.getLogger("");
         for (Handler each : root.getHandlers()) {
             if (each instanceof ConsoleHandler) {

@@ -5,13 +5,14 @@ import io.queztl.daemon.request.RequestException;
 import io.queztl.devices.host.PrivateListener;
 import io.queztl.server.DebugLog;
 import io.queztl.server.detached.StoredVm;
+import io.queztl.server.process.ServiceLoop;
 import java.io.Closeable;
 import java.io.IOException;
+import java.nio.channels.ClosedChannelException;
 import java.nio.channels.SocketChannel;
 import java.nio.file.Path;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
-import java.util.concurrent.locks.LockSupport;
 import java.util.function.Consumer;
 
 /** Docker's API on a private socket. */
@@ -20,7 +21,6 @@ public final class DockerService implements Closeable {
     private static final String SOCKET = "docker-engine";
 
     private static final long KNOWN_NANOS = TimeUnit.DAYS.toNanos(1);
-    private static final long RETRY_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
 
     private final PrivateListener listener;
     private final Routes routes;
@@ -57,7 +57,10 @@ public final class DockerService implements Closeable {
                 new DockerService(PrivateListener.open(folder.resolve(SOCKET)), routes, standIns);
         ArchiveFolder.clean();
         containers.goOn();
-        Thread.ofPlatform().daemon().name("queztl-docker").start(service::accept);
+        Thread.ofPlatform()
+                .daemon()
+                .name("queztl-docker")
+                .start(() -> ServiceLoop.run("accepting a Docker client", service::accept));
         return service;
     }
 
@@ -94,17 +97,15 @@ public final class DockerService implements Closeable {
                 || known && System.nanoTime() - lastNanos < KNOWN_NANOS;
     }
 
-    private void accept() {
-        while (listener.channel().isOpen()) {
-            try {
-                SocketChannel channel = listener.channel().accept();
-                Connections.Slot slot = connections.open(channel);
-                Thread.ofVirtual().name("queztl-docker-client").start(() -> serve(channel, slot));
-            } catch (IOException e) {
-                // The daemon ends, or has no file descriptor left for the moment.
-                DebugLog.ended(DockerService.class, "a new client of Docker's API", e);
-                LockSupport.parkNanos(RETRY_NANOS);
-            }
+    /** Takes the next client; false once the daemon ends. */
+    private boolean accept() throws IOException {
+        try {
+            SocketChannel channel = listener.channel().accept();
+            Connections.Slot slot = connections.open(channel);
+            Thread.ofVirtual().name("queztl-docker-client").start(() -> serve(channel, slot));
+            return true;
+        } catch (ClosedChannelException e) {
+            return false;
         }
     }
 

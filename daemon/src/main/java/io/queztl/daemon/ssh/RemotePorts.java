@@ -1,6 +1,7 @@
 package io.queztl.daemon.ssh;
 
 import io.queztl.server.DebugLog;
+import io.queztl.server.process.ServiceLoop;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.ServerSocket;
@@ -63,7 +64,10 @@ final class RemotePorts implements RequestHandler<ConnectionService> {
         sockets.put(port, socket);
         Thread.ofVirtual()
                 .name("queztl-ssh-port")
-                .start(() -> accept(socket, service, address, port));
+                .start(() ->
+                        ServiceLoop.run(
+                                "accepting on a forwarded port",
+                                () -> accept(socket, service, address, port)));
         return true;
     }
 
@@ -80,27 +84,32 @@ final class RemotePorts implements RequestHandler<ConnectionService> {
         return true;
     }
 
-    private void accept(ServerSocket socket, ConnectionService service, String address, int port) {
+    /** Takes the next connection; false once the port is closed. */
+    private boolean accept(ServerSocket socket, ConnectionService service, String address, int port)
+            throws IOException {
+        Socket program;
         try {
-            while (true) {
-                Socket program = socket.accept();
-                if (!channels.tryAcquire()) {
-                    program.close();
-                    continue;
-                }
-                Thread.ofVirtual()
-                        .name("queztl-ssh-channel")
-                        .start(() -> {
-                            try {
-                                new ForwardedChannel(program, address, port).run(service);
-                            } finally {
-                                channels.release();
-                            }
-                        });
-            }
+            program = socket.accept();
         } catch (IOException e) {
-            DebugLog.ended(RemotePorts.class, "a forwarded port", e);
+            if (socket.isClosed()) {
+                return false;
+            }
+            throw e;
         }
+        if (!channels.tryAcquire()) {
+            program.close();
+            return true;
+        }
+        Thread.ofVirtual()
+                .name("queztl-ssh-channel")
+                .start(() -> {
+                    try {
+                        new ForwardedChannel(program, address, port).run(service);
+                    } finally {
+                        channels.release();
+                    }
+                });
+        return true;
     }
 
     /** Closes all ports. */

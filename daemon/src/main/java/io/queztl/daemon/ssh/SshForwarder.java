@@ -16,6 +16,8 @@ import java.util.Map;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Consumer;
+import java.util.logging.Level;
+import java.util.logging.Logger;
 import org.apache.sshd.common.NamedFactory;
 import org.apache.sshd.common.cipher.BuiltinCiphers;
 import org.apache.sshd.common.kex.BuiltinDHFactories;
@@ -28,6 +30,8 @@ import org.apache.sshd.core.CoreModuleProperties;
 import org.apache.sshd.server.ServerBuilder;
 import org.apache.sshd.server.SshServer;
 import org.apache.sshd.server.auth.password.UserAuthPasswordFactory;
+import org.apache.sshd.server.forward.DirectTcpipFactory;
+import org.apache.sshd.server.forward.RejectAllForwardingFilter;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -40,6 +44,13 @@ public final class SshForwarder implements Closeable {
     private static final int MAX_SESSIONS = 64;
     private static final long WINDOW_BYTES = 256 << 10;
     private static final int KEY_BITS = 2048;
+
+    /** Held here, since a logger that nobody refers to loses its level. */
+    private static final Logger SSHD = Logger.getLogger("org.apache.sshd");
+
+    static {
+        SSHD.setLevel(Level.SEVERE); // it warns of every client that just disconnects
+    }
 
     private final SshServer server;
     private final RemotePorts ports;
@@ -94,7 +105,9 @@ public final class SshForwarder implements Closeable {
         server.setKeyPairProvider(KeyPairProvider.wrap(hostKey()));
         server.setUserAuthFactories(List.of(UserAuthPasswordFactory.INSTANCE));
         server.setPasswordAuthenticator((user, given, session) -> logIn(given, session));
-        server.setChannelFactories(List.of());
+        // SSHD needs one kind of channel that clients may ask for; the filter refuses them all.
+        server.setChannelFactories(List.of(DirectTcpipFactory.INSTANCE));
+        server.setForwardingFilter(RejectAllForwardingFilter.INSTANCE);
         server.setGlobalRequestHandlers(List.of(ports));
         server.addSessionListener(new Sessions());
         CoreModuleProperties.AUTH_TIMEOUT.set(server, LOGIN_TIME);

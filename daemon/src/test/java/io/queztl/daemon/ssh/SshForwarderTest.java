@@ -1,6 +1,7 @@
 package io.queztl.daemon.ssh;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.queztl.testkit.Prerequisites;
 import io.queztl.testkit.random.Seeds;
@@ -196,6 +197,11 @@ class SshForwarderTest {
                     assertThat(last.getInputStream().readNBytes(1000))
                             .isEqualTo(Arrays.copyOf(data, 1000));
                 }
+                assertThatThrownBy(client::openSession).isInstanceOf(IOException.class);
+                assertThatThrownBy(() ->
+                                client.createLocalStreamForwarder(
+                                        "127.0.0.1", service.getLocalPort()))
+                        .isInstanceOf(IOException.class);
                 assertThat(told).isEmpty();
             } finally {
                 client.close();

@@ -74,7 +74,11 @@ public final class HostAccess {
         harmless(Guest.Saved.class, "snapshot origin piped script");
         checked(Guest.Firmware.class, "firmware variables debug cloudInit", HostAccess::firmware);
         harmless(ContainerChanges.class, "environment workingFolder user entrypoint");
-        harmless(Surroundings.class, "readOnly folders shared hosts settings archives");
+        harmless(Surroundings.class, "readOnly folders shared hosts settings archives process dns");
+        harmless(
+                ProcessSettings.class,
+                "ulimits groups dropCapabilities addCapabilities noNewPrivileges stopSignal");
+        harmless(DnsSettings.class, "servers search options");
         harmless(PendingFiles.Archive.class, "path start length");
         harmless(FirstBoot.class, "keys hostName");
         harmless(CloudInit.class, "firstBoot user commands userData");
