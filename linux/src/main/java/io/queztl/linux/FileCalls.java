@@ -40,7 +40,7 @@ final class FileCalls {
     private static final LibcFunction OPENAT = LibcFunction.variadic("openat");
     private static final LibcFunction SYSCALL = LibcFunction.variadic("syscall");
     private static final LibcFunction FCNTL = LibcFunction.variadic("fcntl");
-    private static final LibcFunction STATX = LibcFunction.ofInt("statx");
+    private static final LibcFunction STATX = LibcFunction.systemCall("statx", 332, 291);
     private static final LibcFunction FSTATFS = LibcFunction.ofInt("fstatfs");
     private static final LibcFunction READLINKAT = LibcFunction.ofLong("readlinkat");
     private static final LibcFunction MKDIRAT = LibcFunction.ofInt("mkdirat");
@@ -61,7 +61,7 @@ final class FileCalls {
     private static final LibcFunction GETXATTR = LibcFunction.ofLong("getxattr");
     private static final LibcFunction SETXATTR = LibcFunction.ofInt("setxattr");
     private static final LibcFunction REMOVEXATTR = LibcFunction.ofInt("removexattr");
-    private static final LibcFunction GETDENTS = LibcFunction.ofLong("getdents64");
+    private static final LibcFunction GETDENTS = LibcFunction.systemCall("getdents64", 217, 61);
 
     private FileCalls() {}
 

@@ -19,8 +19,10 @@ import java.lang.invoke.MethodHandle;
  *
  * @param name what errors are reported by
  * @param narrow whether it returns 32 bits
+ * @param number of the system call if the handle is {@code syscall(2)}, else {@link #NO_NUMBER}
  */
-record LibcFunction(String name, MethodHandle handle, boolean narrow) {
+record LibcFunction(String name, MethodHandle handle, boolean narrow, int number) {
+    private static final int NO_NUMBER = -1;
     private static final int EINTR = 4;
     private static final FunctionDescriptor SHAPE =
             FunctionDescriptor.of(
@@ -38,18 +40,35 @@ record LibcFunction(String name, MethodHandle handle, boolean narrow) {
 
     /** One that returns an {@code int}. */
     static LibcFunction ofInt(String name) {
-        return new LibcFunction(name, Libc.withErrno(name, SHAPE), true);
+        return new LibcFunction(name, Libc.withErrno(name, SHAPE), true, NO_NUMBER);
     }
 
     /** One that returns a {@code long}, a size or a pointer. */
     static LibcFunction ofLong(String name) {
-        return new LibcFunction(name, Libc.withErrno(name, SHAPE), false);
+        return new LibcFunction(name, Libc.withErrno(name, SHAPE), false, NO_NUMBER);
     }
 
     /** One with variable arguments that returns an {@code int}, such as {@code ioctl}. */
     static LibcFunction variadic(String name) {
         MethodHandle handle = Libc.withErrno(name, SHAPE, Linker.Option.firstVariadicArg(1));
-        return new LibcFunction(name, handle, true);
+        return new LibcFunction(name, handle, true, NO_NUMBER);
+    }
+
+    /**
+     * A system call of at most five arguments for which older C libraries have no function. It is
+     * made by its number through {@code syscall(2)}, which takes its arguments in the same
+     * registers as any other function on these architectures.
+     *
+     * @param x64 its number on x86-64
+     * @param generic its number in {@code asm-generic/unistd.h}, which newer architectures use
+     */
+    static LibcFunction systemCall(String name, int x64, int generic) {
+        return switch (System.getProperty("os.arch", "")) {
+            case "amd64" -> new LibcFunction(name, Libc.withErrno("syscall", SHAPE), false, x64);
+            case "aarch64", "riscv64", "loongarch64" ->
+                    new LibcFunction(name, Libc.withErrno("syscall", SHAPE), false, generic);
+            default -> ofInt(name);
+        };
     }
 
     /**
@@ -89,7 +108,7 @@ record LibcFunction(String name, MethodHandle handle, boolean narrow) {
     long once(MemorySegment errno, long a, long b, long c, long d, long e, long f) {
         long raw;
         try {
-            raw = (long) handle.invokeExact(errno, a, b, c, d, e, f);
+            raw = number == NO_NUMBER ? (long) handle.invokeExact(errno, a, b, c, d, e, f) : (long) handle.invokeExact(errno, (long) number, a, b, c, d, e);
         } catch (Throwable t) {
             throw Libc.unexpected(t);
         }

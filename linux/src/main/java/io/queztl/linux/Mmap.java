@@ -37,6 +37,11 @@ public final class Mmap {
 
     private Mmap() {}
 
+    /** The size of the host's memory pages in bytes. */
+    public static int pageSize() {
+        return (int) LibcFunction.ofInt("getpagesize").call();
+    }
+
     /** True where these calls exist, which is on Linux. */
     public static boolean available() {
         return System.getProperty("os.name", "").equals("Linux");

@@ -43,8 +43,8 @@ public final class ThreadSignal {
     /** Linked on first use, which sets the handler. */
     private static final class Calls {
         static final LibcFunction GETPID = LibcFunction.ofInt("getpid");
-        static final LibcFunction GETTID = LibcFunction.ofInt("gettid");
-        static final LibcFunction TGKILL = LibcFunction.ofInt("tgkill");
+        static final LibcFunction GETTID = LibcFunction.systemCall("gettid", 186, 178);
+        static final LibcFunction TGKILL = LibcFunction.systemCall("tgkill", 234, 131);
 
         static {
             try (Arena local = Arena.ofConfined()) {

@@ -22,7 +22,7 @@ public final class Shared {
     /** Stops the other vCPUs while one does what must be seen as atomic. */
     public final ExclusiveSection exclusive = new ExclusiveSection();
 
-    /** True if there is more than one vCPU: memory accesses keep x86-TSO then. */
+    /** True if memory accesses must keep x86-TSO explicitly: see {@link #keepsOrder}. */
     public final boolean smp;
 
     /** How guest code is run. */
@@ -83,9 +83,18 @@ public final class Shared {
         this.memory = memory;
         this.mmio = mmio;
         this.vcpus = vcpus;
-        this.smp = vcpus > 1;
+        this.smp = keepsOrder(vcpus, System.getProperty("os.arch", ""));
         this.hostCode = hostCode;
         this.codeCache = new CodeCache(this);
+    }
+
+    /**
+     * Whether accesses need fences and atomic instructions: with several vCPUs, and on any host
+     * that is not x86. There, even one vCPU shares memory with the threads of its devices, and a
+     * guest's drivers order their VirtIO rings by x86-TSO alone.
+     */
+    static boolean keepsOrder(int vcpus, String hostArchitecture) {
+        return vcpus > 1 || !hostArchitecture.equals("amd64");
     }
 
     /**

@@ -1,5 +1,6 @@
 package io.queztl.server.cli;
 
+import io.queztl.server.process.HostSupport;
 import io.queztl.server.ExitStatus;
 import io.queztl.server.process.Privileges;
 import io.queztl.server.process.ProcessText;
@@ -16,6 +17,10 @@ public final class Main {
     /** Commands for a VM that goes on. */
     private static final Set<String> GOING_ON = Set.of("restore", "fork");
 
+    /** Commands that start VMs, or the daemon that does. */
+    private static final Set<String> STARTING_VMS =
+            Set.of("run", "start", "restart", "restore", "fork", "pool", "daemon", "docker", "web");
+
     /** What the terminal and the disks have to be left as they should be. */
     private static final long LAST_MILLIS = 5000;
 
@@ -25,13 +30,24 @@ public final class Main {
     public static void main(String[] arguments) {
         Thread command = Thread.currentThread();
         Thread.setDefaultUncaughtExceptionHandler((thread, e) -> failed(thread, e, command));
+        String problem = HostSupport.problem();
+        if (problem != null && startsVms(arguments)) {
+            System.err.println("queztl: " + problem + ".");
+            System.exit(ExitStatus.HOST);
+        }
         Privileges.ofCommand();
         // Where VMs wait, this one may not have to be made.
-        if (arguments.length > 1
+        if (problem == null && arguments.length > 1
                 && (arguments[0].equals("run") && !Pool.any() || GOING_ON.contains(arguments[0]))) {
             Session.prepare();
         }
         System.exit(Cli.run(ProcessText.arguments(arguments)));
+    }
+
+    private static boolean startsVms(String[] arguments) {
+        return arguments.length > 0
+                && STARTING_VMS.contains(arguments[0])
+                && !(arguments.length == 2 && Set.of("-h", "--help").contains(arguments[1]));
     }
 
     /** A thread that has ended so would be waited for, or the one that all is about is gone. */

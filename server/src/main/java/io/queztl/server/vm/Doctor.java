@@ -1,5 +1,6 @@
 package io.queztl.server.vm;
 
+import io.queztl.server.process.HostSupport;
 import io.queztl.server.CommandException;
 import io.queztl.server.control.RuntimeFolder;
 import io.queztl.server.guest.CacheFolder;
@@ -45,6 +46,10 @@ public final class Doctor {
     /** Looks at everything. */
     public static List<Finding> look(Map<String, String> environment) {
         Doctor doctor = new Doctor(environment);
+        String problem = HostSupport.problem();
+        if (problem != null) {
+            return List.of(new Finding(State.BAD, "host", problem));
+        }
         doctor.java();
         doctor.folders();
         doctor.kvm();

@@ -214,6 +214,11 @@ final class WaitingGuest {
                 Thread.ofPlatform()
                         .daemon()
                         .name("queztl-command")
+                        // The guest would wait for its command for ever.
+                        .uncaughtExceptionHandler((failed, e) -> {
+                            e.printStackTrace();
+                            machine.fail("the guest's command cannot be started: " + e);
+                        })
                         .start(() -> {
                             try {
                                 if (keep == null || !isAlike(console)) {

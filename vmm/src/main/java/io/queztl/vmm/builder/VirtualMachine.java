@@ -417,6 +417,11 @@ public final class VirtualMachine implements AutoCloseable {
                         : new Outcome.NoRoom(String.valueOf(waiting.getMessage())));
     }
 
+    /** Ends the VM because a thread that the guest waits for has failed. */
+    public void fail(String reason) {
+        board.end(new Outcome.Failed(reason));
+    }
+
     /** Ends the VM as if its guest, which has nothing more to do, switched it off. */
     public void switchOff() {
         board.end(new Outcome.PoweredOff());
