@@ -39,6 +39,9 @@ public final class AcpiPm implements BusDevice, Snapshottable<AcpiPmState> {
     /** The SLP_TYP value of S5. */
     public static final int SOFT_OFF = 5;
 
+    /** The SLP_TYP value of S5 on Intel's PIIX4, which OVMF writes without reading the DSDT. */
+    private static final int PIIX4_SOFT_OFF = 0;
+
     private static final long TIMER_HZ = 3_579_545;
 
     private static final int TIMER_BIT = 1;
@@ -200,7 +203,8 @@ public final class AcpiPm implements BusDevice, Snapshottable<AcpiPmState> {
                 // SCI_EN belongs to the command port, SLP_EN reads as 0.
                 int kept = written & ~SCI_ENABLE;
                 control = control & ~kept | word & kept & ~SLEEP_ENABLE;
-                return (word & SLEEP_ENABLE) != 0 && (control >>> 10 & 7) == SOFT_OFF;
+                int type = control >>> 10 & 7;
+                return (word & SLEEP_ENABLE) != 0 && (type == SOFT_OFF || type == PIIX4_SOFT_OFF);
             }
             case GPE0_BLOCK -> gpeStatus &= ~word;
             case GPE0_BLOCK + 2 -> gpeEnable = gpeEnable & ~written | word;

@@ -74,6 +74,14 @@ class AcpiPmTest {
     }
 
     @Test
+    void sleepEnable_withTheTypeThatOvmfWrites_powersOff() {
+        pm.write(4, 2, 0);
+        assertThat(powerOffs).isZero();
+        pm.write(4, 2, 1 << 13);
+        assertThat(powerOffs).isEqualTo(1);
+    }
+
+    @Test
     void timer_countsAt3579545Hertz() {
         long before = pm.read(8, 4);
         timers.advance(1_000_000_000);
