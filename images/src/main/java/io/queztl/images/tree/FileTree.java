@@ -96,15 +96,20 @@ public final class FileTree implements TarReader.Files {
     /** Gives the node at {@code existing} a second name. */
     @Override
     public void link(String path, String existing) throws IOException {
+        List<String> parts = parts(path);
+        if (parts.isEmpty()) {
+            throw new IOException("the hard link " + shown(path) + " has no name");
+        }
+        if (parts.getLast().startsWith(WHITEOUT)) {
+            // Only the name of a whiteout counts. AUFS makes all of them links to one empty file.
+            add(path, new FileNode(FileNode.Kind.FILE, 0));
+            return;
+        }
         FileNode node = find(existing, false);
         if (node == null || node.kind() == FileNode.Kind.DIRECTORY) {
             throw new IOException(
                     "%s is a hard link to %s, which is no file in it"
                             .formatted(shown(path), shown(existing)));
-        }
-        List<String> parts = parts(path);
-        if (parts.isEmpty() || parts.getLast().startsWith(WHITEOUT)) {
-            throw new IOException("the hard link " + shown(path) + " has no name");
         }
         FileNode parent = folder(parts.subList(0, parts.size() - 1));
         put(parent, parts.getLast(), node);

@@ -135,6 +135,20 @@ class FileTreeTest {
     }
 
     @Test
+    void whiteoutThatIsAHardLink_deletesItsFile() throws Exception {
+        apply(new Layer().file("d/a", "1").file("d/b", "1").file("d/c", "1").file("e/a", "1"));
+        apply(
+                new Layer()
+                        .file("d/.wh.a", "")
+                        .add("d/.wh.b", TarConstants.LF_LINK, "d/.wh.a")
+                        .add("e/.wh..wh..opq", TarConstants.LF_LINK, ".wh..wh.aufs"));
+        assertThat(text("d/a")).isEqualTo("none");
+        assertThat(text("d/b")).isEqualTo("none");
+        assertThat(text("d/c")).isEqualTo("1");
+        assertThat(text("e/a")).isEqualTo("none");
+    }
+
+    @Test
     void whiteouts_hideLowerLayersOnly() throws Exception {
         apply(new Layer().file("d/a", "1").file("d/b", "1").file("e/a", "1").file("e/s/a", "1"));
         apply(
