@@ -1,7 +1,8 @@
 #!/bin/sh
 # Builds with gcc the guest's agent from server/src/main/c, and the program that asks pools for a VM
 # from server/src/main/client. Both are kept in the repository, so that Queztl itself needs no C
-# compiler; each has the checksum of its sources in it, which a test compares.
+# compiler; each has the checksum of its sources in it, which a test compares. With a folder as
+# its argument it puts them there instead.
 set -eu
 export LC_ALL=C
 cd "$(dirname "$0")/../server/src/main"
@@ -12,5 +13,5 @@ build() {
         -fcf-protection=none -Wl,--build-id=none,-z,noseparate-code -s "-DSOURCE_HASH=\"$hash\"" \
         -o "$1" "$2"/*.c
 }
-build resources/io/queztl/server/guest/agent c
-build client/client client
+build "${1:-resources/io/queztl/server/guest}/agent" c
+build "${1:-client}/client" client

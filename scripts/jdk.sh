@@ -35,10 +35,25 @@ find_jdk() {
             return 0
         fi
     done
-    if [ "$tool" = javac ]; then
-        echo "queztl: no JDK $QUEZTL_JAVA or newer found; install one or set JAVA_HOME to it." >&2
-    else
-        echo "queztl: no Java $QUEZTL_JAVA or newer found; install one or set JAVA_HOME to it." >&2
-    fi
+    kind=Java
+    [ "$tool" != javac ] || kind=JDK
+    echo "queztl: no $kind $QUEZTL_JAVA or newer found; set JAVA_HOME to one, or install one with:" \
+        "$(jdk_install_command)" >&2
     return 1
+}
+
+# Prints the command that installs a JDK on this host. Older distributions, such as Debian 12, have no
+# package of it.
+jdk_install_command() {
+    if apt-cache show "openjdk-$QUEZTL_JAVA-jdk-headless" >/dev/null 2>&1; then
+        echo "sudo apt-get install openjdk-$QUEZTL_JAVA-jdk-headless"
+    elif command -v dnf >/dev/null 2>&1; then
+        echo "sudo dnf install java-$QUEZTL_JAVA-openjdk-devel"
+    elif command -v pacman >/dev/null 2>&1; then
+        echo "sudo pacman -S jdk-openjdk"
+    elif command -v apk >/dev/null 2>&1; then
+        echo "sudo apk add openjdk$QUEZTL_JAVA-jdk"
+    else
+        echo "curl -s https://get.sdkman.io | bash && bash -c '. ~/.sdkman/bin/sdkman-init.sh && sdk install java $QUEZTL_JAVA-tem'"
+    fi
 }

@@ -169,7 +169,7 @@ class AgentTest {
                 };
         ByteArrayInputStream none = new ByteArrayInputStream(new byte[0]);
         int status =
-                Cli.run(
+                Queztl.run(
                         none,
                         out,
                         OutputStream.nullOutputStream(),
@@ -315,7 +315,7 @@ class AgentTest {
         ByteArrayOutputStream err = new ByteArrayOutputStream();
         assertThat(exec("sh", "-c", "mkdir /tmp/a /tmp/b; echo x >/tmp/a/x").status()).isZero();
         ByteArrayInputStream none = new ByteArrayInputStream(new byte[0]);
-        assertThat(Cli.run(none, archive, err, "cp", NAME + ":/tmp/a", "-")).isZero();
+        assertThat(Queztl.run(none, archive, err, "cp", NAME + ":/tmp/a", "-")).isZero();
         ByteArrayInputStream in = new ByteArrayInputStream(archive.toByteArray());
         assertThat(Queztl.run(in, "cp", "-", NAME + ":/tmp/b"))
                 .isEqualTo(new Queztl.Result(0, "", ""));

@@ -3,6 +3,7 @@ package io.queztl.e2e;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assumptions.assumeThat;
 
+import io.queztl.testkit.Prerequisites;
 import io.queztl.testkit.LongTest;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -103,7 +104,7 @@ class CloudImageTest {
     @ParameterizedTest
     @ValueSource(strings = {"seabios", "ovmf"})
     void ownLoader_bootsByFirmware(String firmware) throws Exception {
-        assumeThat(GrubDisk.missing()).as("what GRUB's part of this test needs").isNull();
+        GrubDisk.require();
         boolean efi = firmware.equals("ovmf");
         try (DebianVm vm = start(firmware, "--firmware", firmware)) {
             vm.await("GRUB on " + (efi ? "efi" : "pc"), MINUTES);

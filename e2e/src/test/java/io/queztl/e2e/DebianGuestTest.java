@@ -3,6 +3,7 @@ package io.queztl.e2e;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assumptions.assumeThat;
 
+import io.queztl.testkit.Prerequisites;
 import io.queztl.testkit.LongTest;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -37,7 +38,7 @@ class DebianGuestTest {
     @LongTest
     void debian_livesALifeOnAKeptDisk(int cpus, String firmware) throws Exception {
         for (String name : List.of("mmdebstrap", "ssh", "ssh-keygen", "e2fsck", "qemu-img")) {
-            assumeThat(Tool.find(name)).as("./dev deps installs it").exists();
+            Prerequisites.require(Files.exists(Tool.find(name)), name + " is not installed");
         }
         String name = "debian-" + cpus;
         Path key = folder.resolve("key.pub");

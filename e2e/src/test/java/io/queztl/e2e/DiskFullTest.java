@@ -79,7 +79,7 @@ class DiskFullTest {
         line[3] = "--exec";
         line[4] = WRITE;
         System.arraycopy(more, 0, line, 5, more.length);
-        return Cli.run(InputStream.nullInputStream(), out, err, line);
+        return Queztl.run(InputStream.nullInputStream(), out, err, line);
     }
 
     @Test

@@ -3,6 +3,7 @@ package io.queztl.e2e;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
+import io.queztl.testkit.Prerequisites;
 import com.sun.net.httpserver.HttpServer;
 import java.io.OutputStream;
 import java.nio.charset.StandardCharsets;
@@ -60,7 +61,7 @@ abstract class DockerFixture extends OwnFoldersFixture {
                             .redirectOutput(UNPACKED.resolve("log").toFile())
                             .start()
                             .waitFor();
-            assumeTrue(status == 0, "there is no docker, and apt does not bring its client");
+            Prerequisites.require(status == 0, "there is no docker, and apt does not bring its client");
         }
         return program.toString();
     }

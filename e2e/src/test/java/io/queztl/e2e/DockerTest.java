@@ -3,6 +3,7 @@ package io.queztl.e2e;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
+import io.queztl.testkit.Prerequisites;
 import io.queztl.server.image.DiskFolder;
 import io.queztl.server.image.TarAttributes;
 import io.queztl.testkit.LongTest;
@@ -109,9 +110,9 @@ class DockerTest extends DockerFixture {
     @Test
     @LongTest
     void everydayCommands_printWhatTheyDoWithDocker() throws Exception {
-        assumeTrue(
+        Prerequisites.require(
                 Files.exists(Tool.find("docker-compose")),
-                "there is no docker-compose: ./dev deps");
+                "there is no docker-compose");
         Path client = Path.of(debiansClient());
         assumeTrue(
                 Tool.run(client.toString(), "--version").contains(" 20.10."),

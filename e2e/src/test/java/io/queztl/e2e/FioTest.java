@@ -3,6 +3,7 @@ package io.queztl.e2e;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
+import io.queztl.testkit.Prerequisites;
 import io.queztl.images.archive.CpioWriter;
 import io.queztl.images.disk.DiskImage;
 import io.queztl.images.disk.ImageFormat;
@@ -122,7 +123,7 @@ class FioTest {
     @ParameterizedTest
     @CsvSource({"RAW, 1", "QCOW2, 1", "QCOW2, 2", "NBD, 1"})
     void verify_blocksOfEverySize_isClean(ImageFormat format, int cpus) throws Exception {
-        assumeTrue(Files.isExecutable(FIO), "fio (Debian package fio) is not installed");
+        Prerequisites.require(Files.isExecutable(FIO), "fio (Debian package fio) is not installed");
         Path file = folder.resolve("disk");
         ImageFormat kept = format == ImageFormat.RAW ? ImageFormat.RAW : ImageFormat.QCOW2;
         Images.create(file, kept, SIZE, CLUSTER, 3);

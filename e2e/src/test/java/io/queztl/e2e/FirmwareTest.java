@@ -3,6 +3,7 @@ package io.queztl.e2e;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assumptions.assumeThat;
 
+import io.queztl.testkit.Prerequisites;
 import io.queztl.testkit.LongTest;
 import java.io.IOException;
 import java.io.RandomAccessFile;
@@ -82,7 +83,7 @@ class FirmwareTest {
     @LongTest
     void grub_bootsLinux_whichPowersOff(String firmware, int cpus, String platform, String by)
             throws Exception {
-        assumeThat(GrubDisk.missing()).as("what makes the disk is missing").isNull();
+        GrubDisk.require();
         Path disk = GrubDisk.create(folder);
         Queztl.Result result =
                 Queztl.run(

@@ -1,5 +1,6 @@
 package io.queztl.e2e;
 
+import io.queztl.testkit.Prerequisites;
 import io.queztl.images.archive.CpioWriter;
 import io.queztl.server.guest.CacheFolder;
 import io.queztl.server.guest.StockGuest;
@@ -76,19 +77,14 @@ final class GrubDisk {
 
     private GrubDisk() {}
 
-    /** What is missing to make one, or null. */
-    static @Nullable String missing() {
+    /** Requires the tools and files that make one. */
+    static void require() {
         for (String tool : TOOLS) {
-            if (!Files.exists(Tool.find(tool))) {
-                return tool;
-            }
+            Prerequisites.require(Files.exists(Tool.find(tool)), tool + " is not installed");
         }
         for (Path file : FILES) {
-            if (!Files.exists(file)) {
-                return file.toString();
-            }
+            Prerequisites.require(Files.exists(file), file + " is missing");
         }
-        return null;
     }
 
     /** Makes the raw image. */

@@ -2,6 +2,7 @@ package io.queztl.e2e;
 
 import static org.assertj.core.api.Assumptions.assumeThat;
 
+import io.queztl.testkit.Prerequisites;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Arrays;
@@ -14,7 +15,7 @@ final class GuestProgram {
 
     /** The program, in a file of whole sectors; skips the test if there is no gcc. */
     static Path compile(String name, Path folder) throws Exception {
-        assumeThat(Path.of("/usr/bin/gcc")).as("gcc makes the guest's program").exists();
+        Prerequisites.require(Files.exists(Path.of("/usr/bin/gcc")), "gcc is not installed");
         Path program = folder.resolve(name);
         Path source = SuiteGuest.SUITES.resolve(name + ".c");
         Tool.run("gcc", "-static", "-O2", "-o", program.toString(), source.toString());
@@ -28,7 +29,7 @@ final class GuestProgram {
      * xf /dev/vda -C /}; skips the test if the host has none.
      */
     static Path installed(String program, Path folder) throws Exception {
-        assumeThat(Path.of(program)).as("./dev deps installs it").exists();
+        Prerequisites.require(Files.exists(Path.of(program)), program + " is not installed");
         Path archive = folder.resolve("tools.tar");
         Tool.run(
                 "bash",

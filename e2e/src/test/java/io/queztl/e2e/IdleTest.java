@@ -27,8 +27,6 @@ class IdleTest {
     @Test
     void idleVm_givesBackWhatItsBootTook() throws Exception {
         List<String> line = Queztl.command("run", "--exec", "echo up; sleep 1000");
-        // As the launcher has it.
-        line.addAll(1, List.of("-Xms80m", "-Xmn64m", "-XX:NewRatio=8", "-XX:-ShrinkHeapInSteps"));
         Process process =
                 new ProcessBuilder(line).redirectError(ProcessBuilder.Redirect.INHERIT).start();
         try {

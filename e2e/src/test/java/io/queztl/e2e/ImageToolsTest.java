@@ -3,6 +3,7 @@ package io.queztl.e2e;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
+import io.queztl.testkit.Prerequisites;
 import io.queztl.testkit.LongTest;
 import java.io.IOException;
 import java.io.InputStream;
@@ -155,7 +156,7 @@ class ImageToolsTest {
     static void build() throws Exception {
         assumeTrue(System.getProperty("user.name").equals("root"), "the tools want root");
         for (String tool : new String[] {"busybox", "buildah", "podman", "skopeo", "umoci"}) {
-            assumeTrue(Files.exists(Tool.find(tool)), "there is no " + tool + ": ./dev deps");
+            Prerequisites.require(Files.exists(Tool.find(tool)), tool + " is not installed");
         }
         Files.createDirectory(folder.resolve("ctx"));
         copy("Dockerfile");
@@ -166,9 +167,9 @@ class ImageToolsTest {
     @ParameterizedTest
     @EnumSource(Way.class)
     void image_runs(Way way) throws Exception {
-        assumeTrue(
+        Prerequisites.require(
                 !way.script.contains("docker_build") || Files.exists(Tool.find("dockerd")),
-                "there is no dockerd: apt-get install docker.io, and docker-buildx if there is one");
+                "dockerd is not installed");
         // One each: a tool does not compress again what it knows a registry to have.
         try (LocalRegistry registry = LocalRegistry.start(folder)) {
             String image = registry.host() + "/" + way.name().toLowerCase(Locale.ROOT);

@@ -3,6 +3,7 @@ package io.queztl.e2e;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
+import io.queztl.testkit.Prerequisites;
 import io.queztl.server.guest.CacheFolder;
 import io.queztl.server.guest.StockGuest;
 import io.queztl.testkit.KvmBed;
@@ -18,7 +19,7 @@ import org.junit.jupiter.api.io.TempDir;
 class KvmGuestTest {
     @Test
     void guest_goesOnUnderTheSoftwareCpu_andBackUnderKvm(@TempDir Path job) throws Exception {
-        assumeTrue(KvmBed.isPossible(), "there is no QEMU to emulate a host with KVM: ./dev deps");
+        Prerequisites.require(KvmBed.isPossible(), "there is no QEMU to emulate a host with KVM");
         StockGuest stock = StockGuest.obtain(CacheFolder.of(System.getenv()), line -> {});
         Files.copy(stock.kernel(), job.resolve("kernel"));
         StockMachine.config(stock, job.resolve("initrd"), KvmGuest.WORK, List.of());

@@ -3,6 +3,7 @@ package io.queztl.e2e;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
+import io.queztl.testkit.Prerequisites;
 import com.sun.net.httpserver.HttpServer;
 import io.queztl.server.cli.Main;
 import io.queztl.testkit.KvmBed;
@@ -56,7 +57,7 @@ class KvmMachineTest {
 
     @Test
     void image_runs_andDebianGoesFromKvmToTheSoftwareCpuAndBack() throws Exception {
-        assumeTrue(KvmBed.isPossible(), "there is no QEMU to emulate a host with KVM: ./dev deps");
+        Prerequisites.require(KvmBed.isPossible(), "there is no QEMU to emulate a host with KVM");
         Path job = Files.createDirectory(folder.resolve("job"));
         Path cache = Files.createDirectory(folder.resolve("cache"));
         String image = prepare(cache);

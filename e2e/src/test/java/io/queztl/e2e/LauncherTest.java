@@ -155,6 +155,25 @@ class LauncherTest {
     }
 
     @Test
+    void optionsForQueztlAlone_reachTheJvm() throws Exception {
+        environment.put("QUEZTL_JAVA_OPTIONS", "-Da=1 -Db=2");
+        assertThat(run("ps").lines()).containsSequence("word -Da=1", "word -Db=2");
+    }
+
+    @Test
+    void withoutJava_theErrorNamesTheCommandThatInstallsOne() throws Exception {
+        Path script = checkout.resolve("scripts/jdk.sh");
+        Files.writeString(
+                script, Files.readString(script).replace("QUEZTL_JAVA=25", "QUEZTL_JAVA=999"));
+        Result result = run("ps");
+        assertThat(result.status()).isEqualTo(125);
+        assertThat(result.lines()).hasSize(1);
+        assertThat(result.lines().getFirst())
+                .startsWith("queztl: no Java 999 or newer found")
+                .containsPattern("install one with: (sudo|curl) ");
+    }
+
+    @Test
     void withoutHome_theAccountsCounts_orAPrivateFolder() throws Exception {
         environment.remove("HOME");
         Result result = run("ps");

@@ -2,6 +2,7 @@ package io.queztl.e2e;
 
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
+import io.queztl.testkit.Prerequisites;
 import java.io.IOException;
 import java.net.HttpURLConnection;
 import java.net.URI;
@@ -26,9 +27,9 @@ final class LocalRegistry implements AutoCloseable {
      * @param folder where it keeps everything
      */
     static LocalRegistry start(Path folder) throws Exception {
-        assumeTrue(
+        Prerequisites.require(
                 Files.isExecutable(Path.of("/usr/bin/docker-registry")),
-                "docker-registry is not installed: ./dev deps");
+                "docker-registry is not installed");
         String host = "127.0.0.1:" + Tool.freePort();
         Path settings = folder.resolve("registry.yml");
         Files.writeString(

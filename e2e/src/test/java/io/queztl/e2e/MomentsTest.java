@@ -3,6 +3,7 @@ package io.queztl.e2e;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assumptions.assumeThat;
 
+import io.queztl.testkit.Prerequisites;
 import io.queztl.emulator.ExecutionMode;
 import io.queztl.images.ext4.Ext4Writer;
 import io.queztl.images.tree.FileTree;
@@ -147,7 +148,7 @@ class MomentsTest {
     @ParameterizedTest
     @ValueSource(ints = {1, 4})
     void debian_goesOnAsIfNothingWas(int cpus) throws Exception {
-        assumeThat(Path.of("/usr/bin/mmdebstrap")).as("./dev deps installs it").exists();
+        Prerequisites.require(Files.exists(Path.of("/usr/bin/mmdebstrap")), "mmdebstrap is not installed");
         // To compile all of Debian before it runs takes so long that its watchdogs bite.
         modes = modes.stream().filter(mode -> mode != ExecutionMode.TRANSLATOR).toList();
         String kept = System.getProperty("queztl.moments.folder");

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assumptions.assumeThat;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 
+import io.queztl.testkit.Prerequisites;
 import io.queztl.emulator.SoftwareAccelerator;
 import io.queztl.server.guest.CacheFolder;
 import io.queztl.server.guest.StockFirmware;
@@ -196,7 +197,7 @@ class MovedMachineTest {
     @ValueSource(strings = {"seabios", "ovmf"})
     @LongTest
     void machineThatFirmwareBoots_goesOn(String name) throws Exception {
-        assumeThat(GrubDisk.missing()).as("what makes the disk is missing").isNull();
+        GrubDisk.require();
         CacheFolder cache = CacheFolder.of(System.getenv());
         StockFirmware firmware =
                 name.equals("ovmf")

@@ -3,6 +3,7 @@ package io.queztl.e2e;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
+import io.queztl.testkit.Prerequisites;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -24,7 +25,7 @@ final class Namespace implements AutoCloseable {
 
     /** A new one; the test is skipped where none can be made. */
     static Namespace create() throws IOException, InterruptedException {
-        assumeTrue(Files.exists(Tool.find("ip")), "there is no command ip (package iproute2)");
+        Prerequisites.require(Files.exists(Tool.find("ip")), "there is no command ip (package iproute2)");
         assumeTrue(Files.isWritable(Path.of("/dev/net/tun")), "no right to use /dev/net/tun");
         String name = "queztl-" + ProcessHandle.current().pid() + "-" + NUMBERS.incrementAndGet();
         Process add =

@@ -3,6 +3,7 @@ package io.queztl.e2e;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
+import io.queztl.testkit.Prerequisites;
 import io.queztl.testkit.LongTest;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -176,7 +177,7 @@ class NetworkTest extends ProcessesFixture {
     /** An address by DHCP and a name server from passt. */
     @Test
     void passt_givesAnAddress() throws Exception {
-        assumeTrue(Files.isExecutable(Path.of("/usr/bin/passt")), "passt is not installed");
+        Prerequisites.require(Files.isExecutable(Path.of("/usr/bin/passt")), "passt is not installed");
         Path open = Files.createTempDirectory(Path.of("/tmp"), "queztl-passt");
         try {
             // passt gives up its rights before it makes the socket.

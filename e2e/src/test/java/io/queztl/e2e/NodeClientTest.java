@@ -3,6 +3,7 @@ package io.queztl.e2e;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
+import io.queztl.testkit.Prerequisites;
 import io.queztl.testkit.LongTest;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -23,7 +24,7 @@ class NodeClientTest extends DockerFixture {
 
     @Test
     void examplesOfItsManual_work() throws Exception {
-        assumeTrue(Files.exists(Tool.find("npm")), "there is no npm: apt-get install npm");
+        Prerequisites.require(Files.exists(Tool.find("npm")), "npm is not installed");
         Path project = Files.createDirectory(folder.resolve("project"));
         Files.copy(Path.of("node", TESTS), project.resolve(TESTS));
         Files.writeString(project.resolve("package.json"), "{}");

@@ -2,6 +2,7 @@ package io.queztl.e2e;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.queztl.server.cli.Main;
 import io.queztl.server.ExitStatus;
 import java.io.File;
 import java.io.IOException;
@@ -104,10 +105,20 @@ class OutcomeTest {
         }
     }
 
+    @Test
+    void hostThatIsNotLinux_isRefusedInOneSentence() throws Exception {
+        List<String> command =
+                Queztl.LAUNCHER.command(List.of("-Dos.name=Darwin"), "run", "--exec", "true");
+        Process process = new ProcessBuilder(command).redirectErrorStream(true).start();
+        String text = new String(process.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
+        assertThat(text).startsWith("queztl: cannot run VMs on Darwin").hasLineCount(1);
+        assertThat(process.waitFor()).isEqualTo(ExitStatus.HOST);
+    }
+
     /** As if a class had a fault that no command expects. */
     @Test
     void errorInQueztl_isSaidWithItsPlace() throws Exception {
-        List<String> command = Queztl.command("ps");
+        List<String> command = Queztl.java(Main.class, "ps");
         command.replaceAll(word ->
                 !word.contains(File.pathSeparator)
                         ? word

@@ -2,6 +2,7 @@ package io.queztl.e2e;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import java.util.ArrayList;
 import io.queztl.server.snapshot.SnapshotStore;
 import java.io.IOException;
 import java.io.InputStream;
@@ -12,7 +13,12 @@ import java.util.List;
 import java.util.Map;
 
 /** Runs {@code queztl} as a user does whose VMs and snapshots are in one folder. */
-record OwnFolders(Path folder) {
+record OwnFolders(Path folder, List<String> launcher) {
+    /** With the launcher of the checkout. */
+    OwnFolders(Path folder) {
+        this(folder, Queztl.command());
+    }
+
     /** The command, with its output piped and no input. */
     Queztl.Result run(String... arguments) throws Exception {
         Path err = Files.createTempFile(folder, "err", "");
@@ -26,7 +32,8 @@ record OwnFolders(Path folder) {
 
     /** The command, for whoever has other streams for it. */
     ProcessBuilder builder(String... arguments) {
-        ProcessBuilder builder = new ProcessBuilder(Queztl.command(arguments));
+        ProcessBuilder builder = new ProcessBuilder(new ArrayList<>(launcher));
+        builder.command().addAll(List.of(arguments));
         builder.environment().put("XDG_RUNTIME_DIR", folder.toString());
         builder.environment().put("XDG_DATA_HOME", folder.toString());
         return builder;

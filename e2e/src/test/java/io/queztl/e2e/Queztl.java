@@ -2,6 +2,9 @@ package io.queztl.e2e;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import java.io.UncheckedIOException;
+import java.io.OutputStream;
+import java.io.IOException;
 import io.queztl.emulator.ExecutionMode;
 import io.queztl.server.cli.Cli;
 import io.queztl.server.guest.CacheFolder;
@@ -15,7 +18,7 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 
-/** Runs the {@code queztl} command, in this JVM or in one of its own. */
+/** Runs the {@code queztl} command as users do, through its launcher. */
 final class Queztl {
     /** What a run left. */
     record Result(int status, String out, String err) {}
@@ -26,19 +29,57 @@ final class Queztl {
         StockGuest.obtain(CacheFolder.of(System.getenv()), System.err::println);
     }
 
+    static final Launcher LAUNCHER = Launcher.ofCheckout();
+
     private Queztl() {}
 
-    /** Runs it in this JVM, with nothing on standard input. */
+    /** Runs it with nothing on standard input. */
     static Result run(String... arguments) {
-        return run(new ByteArrayInputStream(new byte[0]), arguments);
+        return run(InputStream.nullInputStream(), arguments);
     }
 
     static Result run(InputStream in, String... arguments) {
         ByteArrayOutputStream out = new ByteArrayOutputStream();
         ByteArrayOutputStream err = new ByteArrayOutputStream();
-        int status = Cli.run(in, out, err, arguments);
+        int status = run(in, out, err, arguments);
         return new Result(
                 status, out.toString(StandardCharsets.UTF_8), err.toString(StandardCharsets.UTF_8));
+    }
+
+    /** Runs it with pipes from and to these streams; an interrupt ends the process. */
+    static int run(InputStream in, OutputStream out, OutputStream err, String... arguments) {
+        Process process;
+        try {
+            process = new ProcessBuilder(command(arguments)).start();
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
+        }
+        copy(in, process.getOutputStream());
+        Thread output = copy(process.getInputStream(), out);
+        Thread errors = copy(process.getErrorStream(), err);
+        try {
+            output.join();
+            errors.join();
+            return process.waitFor();
+        } catch (InterruptedException e) {
+            process.destroy();
+            Thread.currentThread().interrupt();
+            throw new IllegalStateException("interrupted: queztl " + List.of(arguments), e);
+        }
+    }
+
+    private static Thread copy(InputStream from, OutputStream to) {
+        return Thread.ofPlatform().daemon().start(() -> {
+            byte[] buffer = new byte[1 << 16];
+            try (from; to) {
+                for (int n = from.read(buffer); n >= 0; n = from.read(buffer)) {
+                    to.write(buffer, 0, n);
+                    to.flush();
+                }
+            } catch (IOException e) {
+                // The process has ended without reading all of its input.
+            }
+        });
     }
 
     /** Has {@code queztl run} refuse its arguments; the one sentence that it says. */
@@ -51,16 +92,21 @@ final class Queztl {
         return result.err();
     }
 
-    /** The command line of a JVM that runs it in a CPU mode. */
+    /** The command line that runs it in a CPU mode. */
     static List<String> command(ExecutionMode mode, String... arguments) {
-        List<String> line = command(arguments);
-        line.removeIf(argument -> argument.startsWith("-D" + ExecutionMode.PROPERTY + "="));
-        line.add(1, "-D" + ExecutionMode.PROPERTY + "=" + mode);
-        return line;
+        List<String> options = cpuOptions();
+        options.removeIf(option -> option.startsWith("-D" + ExecutionMode.PROPERTY + "="));
+        options.add("-D" + ExecutionMode.PROPERTY + "=" + mode);
+        return LAUNCHER.command(options, arguments);
     }
 
-    /** The command line of a JVM that runs it, in the CPU mode and with the options of this one. */
+    /** The command line that runs it, in the CPU mode of this JVM. */
     static List<String> command(String... arguments) {
+        return LAUNCHER.command(cpuOptions(), arguments);
+    }
+
+    /** The command line of a JVM like this one, for tests that run a class of their own. */
+    static List<String> java(Class<?> main, String... arguments) {
         List<String> line =
                 new ArrayList<>(
                         List.of(
@@ -71,12 +117,17 @@ final class Queztl {
         ManagementFactory.getRuntimeMXBean().getInputArguments().stream()
                 .filter(a -> a.startsWith("-XX:") || a.startsWith("-Xbootclasspath/a:"))
                 .forEach(line::add);
-        System.getProperties().stringPropertyNames().stream()
-                .filter(name -> name.startsWith("queztl.cpu."))
-                .forEach(name -> line.add("-D" + name + "=" + System.getProperty(name)));
-        line.addAll(
-                List.of("-cp", System.getProperty("java.class.path"), "io.queztl.server.cli.Main"));
+        line.addAll(cpuOptions());
+        line.addAll(List.of("-cp", System.getProperty("java.class.path"), main.getName()));
         line.addAll(List.of(arguments));
         return line;
+    }
+
+    private static List<String> cpuOptions() {
+        List<String> options = new ArrayList<>();
+        System.getProperties().stringPropertyNames().stream()
+                .filter(name -> name.startsWith("queztl.cpu."))
+                .forEach(name -> options.add("-D" + name + "=" + System.getProperty(name)));
+        return options;
     }
 }

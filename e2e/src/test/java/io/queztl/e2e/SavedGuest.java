@@ -71,8 +71,7 @@ final class SavedGuest {
      * @param millis after how long, if it has not ended by then
      */
     Result run(int from, int to, int millis) throws Exception {
-        List<String> line = new ArrayList<>(Queztl.command());
-        line.set(line.size() - 1, SavedGuest.class.getName());
+        List<String> line = Queztl.java(SavedGuest.class);
         line.addAll(List.of(folder.toString(), "" + cpus, command));
         line.addAll(List.of("" + from, "" + to, "" + millis));
         Process process =

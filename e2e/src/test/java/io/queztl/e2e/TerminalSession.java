@@ -3,6 +3,7 @@ package io.queztl.e2e;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assumptions.assumeThat;
 
+import io.queztl.testkit.Prerequisites;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -13,9 +14,7 @@ final class TerminalSession {
 
     /** Starts one that runs a script in a folder; the test is skipped where none can be made. */
     static Process start(Path folder, String script) throws IOException {
-        assumeThat(Path.of("/usr/bin/script"))
-                .as("script(1) of util-linux makes the terminal for this test")
-                .exists();
+        Prerequisites.require(Files.exists(Path.of("/usr/bin/script")), "script is not installed");
         Files.writeString(folder.resolve("session"), script);
         return new ProcessBuilder("script", "-qec", "sh session", "/dev/null")
                 .directory(folder.toFile())

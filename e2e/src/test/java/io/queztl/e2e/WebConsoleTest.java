@@ -2,20 +2,23 @@ package io.queztl.e2e;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import java.util.List;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
-/** The web console in a browser, from the address that {@code queztl web} prints to a shell. */
+/** The web console of the unpacked package in a browser, from {@code queztl web} to a shell. */
 @Timeout(900)
 class WebConsoleTest {
     @TempDir Path folder = Path.of("");
 
     @Test
     void vm_isMadeUsedAndDeleted() throws Exception {
-        OwnFolders own = new OwnFolders(folder);
+        Launcher unpacked = Launcher.ofPackage(folder.resolve("package"));
+        OwnFolders own = new OwnFolders(folder, unpacked.command(List.of()));
+        assertThat(own.done("run", "--exec", "uname")).isEqualTo("Linux\n");
         try (Browser browser = Browser.start(folder)) {
             browser.open(own.done("web").strip());
             browser.press("Create VM");

@@ -3,6 +3,8 @@ package io.queztl.kvm;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
+import java.nio.file.Files;
+import io.queztl.testkit.Prerequisites;
 import io.queztl.emulator.SoftwareAccelerator;
 import io.queztl.linux.DeviceFile;
 import io.queztl.machine.cpu.Accelerator;
@@ -29,7 +31,7 @@ import org.opentest4j.TestAbortedException;
 class KvmBedTest {
     @Test
     void contract_isKeptUnderRealKvm(@TempDir Path job) throws Exception {
-        assumeTrue(KvmBed.isPossible(), "there is no QEMU to emulate a host with KVM: ./dev deps");
+        Prerequisites.require(KvmBed.isPossible(), "there is no QEMU to emulate a host with KVM");
         KvmBed.Result result =
                 new KvmBed(job)
                         .with(

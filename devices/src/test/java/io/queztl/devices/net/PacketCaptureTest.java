@@ -3,6 +3,7 @@ package io.queztl.devices.net;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
+import io.queztl.testkit.Prerequisites;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import java.nio.charset.StandardCharsets;
@@ -82,7 +83,7 @@ class PacketCaptureTest {
 
     @Test
     void tcpdump_readsIt() throws Exception {
-        assumeTrue(Files.isExecutable(Path.of("/usr/bin/tcpdump")), "tcpdump is not installed");
+        Prerequisites.require(Files.isExecutable(Path.of("/usr/bin/tcpdump")), "tcpdump is not installed");
         Path file = folder.resolve("a.pcapng");
         try (PacketCapture capture = PacketCapture.create(file)) {
             ByteBuffer arp = ByteBuffer.wrap(packet(42, 0));

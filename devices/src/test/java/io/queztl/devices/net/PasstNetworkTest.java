@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
+import io.queztl.testkit.Prerequisites;
 import java.io.IOException;
 import java.net.StandardProtocolFamily;
 import java.net.UnixDomainSocketAddress;
@@ -138,7 +139,7 @@ class PasstNetworkTest {
     /** Debian's passt answers DHCP. */
     @Test
     void passt_answersDhcp() throws Exception {
-        assumeTrue(Files.isExecutable(Path.of("/usr/bin/passt")), "passt is not installed");
+        Prerequisites.require(Files.isExecutable(Path.of("/usr/bin/passt")), "passt is not installed");
         Path socket = Files.createTempDirectory(Path.of("/tmp"), "queztl-passt").resolve("s");
         // passt gives up its rights before it makes the socket.
         Path open =

@@ -2,6 +2,7 @@ package io.queztl.emulator.oracle;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.queztl.testkit.Prerequisites;
 import io.queztl.emulator.cpu.CpuidTable;
 import io.queztl.emulator.decode.Decoder;
 import io.queztl.emulator.decode.Insn;
@@ -127,7 +128,7 @@ class DecoderTest {
         if (!Files.exists(path)) {
             System.out.println("decoder test skipped: no " + program);
         }
-        Assumptions.assumeTrue(Files.exists(path), "no " + program);
+        Prerequisites.require(Files.exists(path), "no " + program);
         program(path);
     }
 
@@ -154,7 +155,7 @@ class DecoderTest {
         if (!Objdump.available()) {
             System.out.println("decoder test skipped: no objdump (binutils)");
         }
-        Assumptions.assumeTrue(Objdump.available(), "no objdump (binutils)");
+        Prerequisites.require(Objdump.available(), "no objdump (binutils)");
     }
 
     private void compare(byte[] bytes, Objdump.Line line, int codeSize) {

@@ -3,6 +3,7 @@ package io.queztl.images.archive;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
+import io.queztl.testkit.Prerequisites;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -14,10 +15,10 @@ final class ArchiveTools {
 
     /** Skips the test if there is no such program. */
     static void assume(String tool) {
-        assumeTrue(
+        Prerequisites.require(
                 Files.isExecutable(Path.of("/usr/bin", tool))
                         || Files.isExecutable(Path.of("/usr/sbin", tool)),
-                tool + " is not installed: ./dev deps");
+                tool + " is not installed");
     }
 
     /** What a program writes, which must succeed. */

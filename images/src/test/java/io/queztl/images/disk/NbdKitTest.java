@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
+import io.queztl.testkit.Prerequisites;
 import java.io.IOException;
 import java.lang.foreign.MemorySegment;
 import java.nio.file.Files;
@@ -46,7 +47,7 @@ class NbdKitTest {
     }
 
     private Process serve(String... arguments) throws Exception {
-        assumeTrue(
+        Prerequisites.require(
                 List.of("/usr/bin/nbdkit", "/usr/sbin/nbdkit").stream()
                         .anyMatch(p -> Files.isExecutable(Path.of(p))),
                 "nbdkit (Debian package nbdkit) is not installed");

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
+import io.queztl.testkit.Prerequisites;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.lang.foreign.MemorySegment;
@@ -103,7 +104,7 @@ class NbdTest {
 
     @Test
     void client_survivesRestartOfQemuNbd() throws Exception {
-        assumeTrue(
+        Prerequisites.require(
                 Files.isExecutable(Path.of("/usr/bin/qemu-nbd")),
                 "qemu-nbd (package qemu-utils) is not installed");
         Path path = Files.write(folder.resolve("disk.raw"), new byte[SIZE]);

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
+import io.queztl.testkit.Prerequisites;
 import io.queztl.linux.HostFile;
 import java.io.IOException;
 import java.lang.foreign.Arena;
@@ -190,7 +191,7 @@ class Qcow2ImageTest {
                 "compression_type=zstd"
             })
     void imageOfQemu_isReadAndWritten(String options) throws Exception {
-        assumeTrue(hasQemu(), "qemu-img is not installed");
+        Prerequisites.require(hasQemu(), "qemu-img is not installed");
         long seed = System.nanoTime();
         System.out.println("seed " + seed);
         byte[] model = new byte[5 << 20];
@@ -222,7 +223,7 @@ class Qcow2ImageTest {
 
     @Test
     void backingFile_isFollowedOnlyWhenAskedFor() throws Exception {
-        assumeTrue(hasQemu(), "qemu-img is not installed");
+        Prerequisites.require(hasQemu(), "qemu-img is not installed");
         byte[] base = new byte[1 << 20];
         new Random(1).nextBytes(base);
         Files.write(folder.resolve("base.raw"), base);

@@ -3,6 +3,7 @@ package io.queztl.images.ext4;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
+import io.queztl.testkit.Prerequisites;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -15,10 +16,10 @@ final class Ext4Tools {
 
     /** Skips the test if there are none. */
     static void assume() {
-        assumeTrue(
+        Prerequisites.require(
                 Files.isExecutable(Path.of("/usr/sbin/debugfs"))
                         || Files.isExecutable(Path.of("/sbin/debugfs")),
-                "e2fsprogs is not installed: ./dev deps");
+                "e2fsprogs is not installed");
     }
 
     /** What e2fsck says of a file system that must be clean. */

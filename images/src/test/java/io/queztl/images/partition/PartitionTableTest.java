@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
+import io.queztl.testkit.Prerequisites;
 import io.queztl.testkit.random.Seeds;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
@@ -31,10 +32,10 @@ class PartitionTableTest {
 
     @BeforeEach
     void tools() {
-        assumeTrue(
+        Prerequisites.require(
                 Files.isExecutable(Path.of("/usr/sbin/sfdisk"))
                         || Files.isExecutable(Path.of("/sbin/sfdisk")),
-                "sfdisk is not installed: ./dev deps");
+                "sfdisk is not installed");
     }
 
     private MemoryImage image(String script) throws Exception {

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
+import io.queztl.testkit.Prerequisites;
 import io.queztl.server.CommandException;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -25,7 +26,7 @@ class StockGuestTest {
 
     @BeforeEach
     void needsApt() {
-        assumeTrue(
+        Prerequisites.require(
                 Files.isExecutable(Path.of("/usr/bin/apt-get")),
                 "there is no apt-get on this host");
         packages = new DebRepository(folder);

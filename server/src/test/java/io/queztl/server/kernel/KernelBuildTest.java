@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
+import io.queztl.testkit.Prerequisites;
 import io.queztl.server.CommandException;
 import io.queztl.server.guest.AptSources;
 import io.queztl.server.guest.CacheFolder;
@@ -67,7 +68,7 @@ class KernelBuildTest {
 
     @BeforeEach
     void makeTools() throws IOException {
-        assumeTrue(Files.isExecutable(Path.of("/usr/bin/make")), "there is no /usr/bin/make");
+        Prerequisites.require(Files.isExecutable(Path.of("/usr/bin/make")), "there is no /usr/bin/make");
         tools = Files.createDirectories(folder.resolve("tools"));
         for (String name : List.of("gcc", "flex", "bison", "bc")) {
             tool(name, "exit 0");
@@ -234,7 +235,7 @@ class KernelBuildTest {
     /** By the host's apt, from a repository in a folder. */
     @Test
     void sourceOfDebian_isFetchedOnce_andGoesWhenTheKernelIsMade() throws IOException {
-        assumeTrue(
+        Prerequisites.require(
                 Files.isExecutable(Path.of("/usr/bin/apt-get")),
                 "there is no apt-get on this host");
         DebRepository packages = new DebRepository(folder);

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.junit.jupiter.api.Assumptions.abort;
 
+import io.queztl.testkit.Prerequisites;
 import io.queztl.machine.memory.GuestMemory;
 import io.queztl.vmm.boot.BootException;
 import io.queztl.vmm.layout.Layout;
@@ -92,11 +93,7 @@ class AcpiTablesTest {
     @ParameterizedTest
     @ValueSource(ints = {1, 300})
     void tables_areAcceptedByAcpica(int vcpus, @TempDir Path folder) throws Exception {
-        if (!iaslExists()) {
-            String reason = "iasl is not installed (Debian package acpica-tools)";
-            System.out.println("skipped: " + reason);
-            abort(reason);
-        }
+        Prerequisites.require(iaslExists(), "iasl is not installed");
         try (GuestMemory memory = new GuestMemory(RAM)) {
             for (Map.Entry<String, byte[]> table : find(memory, vcpus).entrySet()) {
                 String name = table.getKey().toLowerCase(Locale.ROOT);
