@@ -1,6 +1,6 @@
 #!/bin/sh
 # Makes what people install who have no checkout: an archive with a Java of its own, and where there is
-# dpkg-deb, a Debian package of the same. Both go to target/package.
+# dpkg-deb, a Debian package of the same. Both go to target/package. --archive makes only the first.
 set -eu
 cd "$(dirname "$0")/.."
 . scripts/jdk.sh
@@ -33,6 +33,7 @@ cp scripts/jdk.sh scripts/environment.sh "$home/scripts/"
 tar -C "$package" --owner=0 --group=0 --sort=name -czf "$package/$name.tar.gz" "$name"
 echo "$package/$name.tar.gz"
 
+[ "${1:-}" != --archive ] || exit 0
 command -v dpkg-deb >/dev/null 2>&1 || exit 0
 root=$package/root
 mkdir -p "$root/DEBIAN" "$root/usr/lib" "$root/usr/bin" "$root/usr/share/doc/queztl" \

@@ -2,7 +2,6 @@ package io.queztl.e2e;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.queztl.server.cli.Cli;
 import io.queztl.server.guest.ShellText;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;

@@ -1,10 +1,9 @@
 package io.queztl.e2e;
 
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.assertj.core.api.Assumptions.assumeThat;
 
-import io.queztl.testkit.Prerequisites;
 import io.queztl.testkit.LongTest;
+import io.queztl.testkit.Prerequisites;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;

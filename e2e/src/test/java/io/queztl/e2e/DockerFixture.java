@@ -1,10 +1,9 @@
 package io.queztl.e2e;
 
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
-import io.queztl.testkit.Prerequisites;
 import com.sun.net.httpserver.HttpServer;
+import io.queztl.testkit.Prerequisites;
 import java.io.OutputStream;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -61,7 +60,8 @@ abstract class DockerFixture extends OwnFoldersFixture {
                             .redirectOutput(UNPACKED.resolve("log").toFile())
                             .start()
                             .waitFor();
-            Prerequisites.require(status == 0, "there is no docker, and apt does not bring its client");
+            Prerequisites.require(
+                    status == 0, "there is no docker, and apt does not bring its client");
         }
         return program.toString();
     }

@@ -3,10 +3,10 @@ package io.queztl.e2e;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
-import io.queztl.testkit.Prerequisites;
 import io.queztl.server.image.DiskFolder;
 import io.queztl.server.image.TarAttributes;
 import io.queztl.testkit.LongTest;
+import io.queztl.testkit.Prerequisites;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.Socket;
@@ -111,8 +111,7 @@ class DockerTest extends DockerFixture {
     @LongTest
     void everydayCommands_printWhatTheyDoWithDocker() throws Exception {
         Prerequisites.require(
-                Files.exists(Tool.find("docker-compose")),
-                "there is no docker-compose");
+                Files.exists(Tool.find("docker-compose")), "there is no docker-compose");
         Path client = Path.of(debiansClient());
         assumeTrue(
                 Tool.run(client.toString(), "--version").contains(" 20.10."),

@@ -1,9 +1,7 @@
 package io.queztl.e2e;
 
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.assertj.core.api.Assumptions.assumeThat;
 
-import io.queztl.testkit.Prerequisites;
 import io.queztl.testkit.LongTest;
 import java.io.IOException;
 import java.io.RandomAccessFile;

@@ -1,9 +1,9 @@
 package io.queztl.e2e;
 
-import io.queztl.testkit.Prerequisites;
 import io.queztl.images.archive.CpioWriter;
 import io.queztl.server.guest.CacheFolder;
 import io.queztl.server.guest.StockGuest;
+import io.queztl.testkit.Prerequisites;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.io.RandomAccessFile;
@@ -14,7 +14,6 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
-import org.jspecify.annotations.Nullable;
 
 /**
  * A disk that boots itself, by BIOS and by UEFI: GRUB in the gap before the first partition and in

@@ -1,7 +1,5 @@
 package io.queztl.e2e;
 
-import static org.assertj.core.api.Assumptions.assumeThat;
-
 import io.queztl.testkit.Prerequisites;
 import java.nio.file.Files;
 import java.nio.file.Path;

@@ -3,8 +3,8 @@ package io.queztl.e2e;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
-import io.queztl.testkit.Prerequisites;
 import io.queztl.testkit.LongTest;
+import io.queztl.testkit.Prerequisites;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.file.Files;

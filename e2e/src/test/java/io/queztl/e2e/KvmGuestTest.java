@@ -1,13 +1,12 @@
 package io.queztl.e2e;
 
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
-import io.queztl.testkit.Prerequisites;
 import io.queztl.server.guest.CacheFolder;
 import io.queztl.server.guest.StockGuest;
 import io.queztl.testkit.KvmBed;
 import io.queztl.testkit.LongTest;
+import io.queztl.testkit.Prerequisites;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;

@@ -1,13 +1,12 @@
 package io.queztl.e2e;
 
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
-import io.queztl.testkit.Prerequisites;
 import com.sun.net.httpserver.HttpServer;
 import io.queztl.server.cli.Main;
 import io.queztl.testkit.KvmBed;
 import io.queztl.testkit.LongTest;
+import io.queztl.testkit.Prerequisites;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.charset.StandardCharsets;

@@ -1,7 +1,5 @@
 package io.queztl.e2e;
 
-import static org.junit.jupiter.api.Assumptions.assumeTrue;
-
 import io.queztl.testkit.Prerequisites;
 import java.io.IOException;
 import java.net.HttpURLConnection;

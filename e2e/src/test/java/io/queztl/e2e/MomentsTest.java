@@ -1,9 +1,7 @@
 package io.queztl.e2e;
 
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.assertj.core.api.Assumptions.assumeThat;
 
-import io.queztl.testkit.Prerequisites;
 import io.queztl.emulator.ExecutionMode;
 import io.queztl.images.ext4.Ext4Writer;
 import io.queztl.images.tree.FileTree;
@@ -13,6 +11,7 @@ import io.queztl.server.guest.CacheFolder;
 import io.queztl.server.vm.Operation;
 import io.queztl.server.vm.Snapshot;
 import io.queztl.testkit.LongTest;
+import io.queztl.testkit.Prerequisites;
 import io.queztl.testkit.random.Seeds;
 import java.io.IOException;
 import java.net.InetAddress;
@@ -148,7 +147,8 @@ class MomentsTest {
     @ParameterizedTest
     @ValueSource(ints = {1, 4})
     void debian_goesOnAsIfNothingWas(int cpus) throws Exception {
-        Prerequisites.require(Files.exists(Path.of("/usr/bin/mmdebstrap")), "mmdebstrap is not installed");
+        Prerequisites.require(
+                Files.exists(Path.of("/usr/bin/mmdebstrap")), "mmdebstrap is not installed");
         // To compile all of Debian before it runs takes so long that its watchdogs bite.
         modes = modes.stream().filter(mode -> mode != ExecutionMode.TRANSLATOR).toList();
         String kept = System.getProperty("queztl.moments.folder");

@@ -1,10 +1,8 @@
 package io.queztl.e2e;
 
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.assertj.core.api.Assumptions.assumeThat;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 
-import io.queztl.testkit.Prerequisites;
 import io.queztl.emulator.SoftwareAccelerator;
 import io.queztl.server.guest.CacheFolder;
 import io.queztl.server.guest.StockFirmware;

@@ -25,7 +25,8 @@ final class Namespace implements AutoCloseable {
 
     /** A new one; the test is skipped where none can be made. */
     static Namespace create() throws IOException, InterruptedException {
-        Prerequisites.require(Files.exists(Tool.find("ip")), "there is no command ip (package iproute2)");
+        Prerequisites.require(
+                Files.exists(Tool.find("ip")), "there is no command ip (package iproute2)");
         assumeTrue(Files.isWritable(Path.of("/dev/net/tun")), "no right to use /dev/net/tun");
         String name = "queztl-" + ProcessHandle.current().pid() + "-" + NUMBERS.incrementAndGet();
         Process add =

@@ -3,8 +3,8 @@ package io.queztl.e2e;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
-import io.queztl.testkit.Prerequisites;
 import io.queztl.testkit.LongTest;
+import io.queztl.testkit.Prerequisites;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -177,7 +177,8 @@ class NetworkTest extends ProcessesFixture {
     /** An address by DHCP and a name server from passt. */
     @Test
     void passt_givesAnAddress() throws Exception {
-        Prerequisites.require(Files.isExecutable(Path.of("/usr/bin/passt")), "passt is not installed");
+        Prerequisites.require(
+                Files.isExecutable(Path.of("/usr/bin/passt")), "passt is not installed");
         Path open = Files.createTempDirectory(Path.of("/tmp"), "queztl-passt");
         try {
             // passt gives up its rights before it makes the socket.

@@ -2,8 +2,8 @@ package io.queztl.e2e;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.queztl.server.cli.Main;
 import io.queztl.server.ExitStatus;
+import io.queztl.server.cli.Main;
 import java.io.File;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;

@@ -2,16 +2,14 @@ package io.queztl.e2e;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import java.io.UncheckedIOException;
-import java.io.OutputStream;
-import java.io.IOException;
 import io.queztl.emulator.ExecutionMode;
-import io.queztl.server.cli.Cli;
 import io.queztl.server.guest.CacheFolder;
 import io.queztl.server.guest.StockGuest;
-import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
+import java.io.IOException;
 import java.io.InputStream;
+import java.io.OutputStream;
+import java.io.UncheckedIOException;
 import java.lang.management.ManagementFactory;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
@@ -69,17 +67,20 @@ final class Queztl {
     }
 
     private static Thread copy(InputStream from, OutputStream to) {
-        return Thread.ofPlatform().daemon().start(() -> {
-            byte[] buffer = new byte[1 << 16];
-            try (from; to) {
-                for (int n = from.read(buffer); n >= 0; n = from.read(buffer)) {
-                    to.write(buffer, 0, n);
-                    to.flush();
-                }
-            } catch (IOException e) {
-                // The process has ended without reading all of its input.
-            }
-        });
+        return Thread.ofPlatform()
+                .daemon()
+                .start(() -> {
+                    byte[] buffer = new byte[1 << 16];
+                    try (from;
+                            to) {
+                        for (int n = from.read(buffer); n >= 0; n = from.read(buffer)) {
+                            to.write(buffer, 0, n);
+                            to.flush();
+                        }
+                    } catch (IOException e) {
+                        // The process has ended without reading all of its input.
+                    }
+                });
     }
 
     /** Has {@code queztl run} refuse its arguments; the one sentence that it says. */

@@ -1,7 +1,6 @@
 package io.queztl.e2e;
 
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.assertj.core.api.Assumptions.assumeThat;
 
 import io.queztl.testkit.Prerequisites;
 import java.io.IOException;

@@ -2,13 +2,12 @@ package io.queztl.e2e;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.within;
-import static org.assertj.core.api.Assumptions.assumeThat;
 
-import io.queztl.testkit.Prerequisites;
 import io.queztl.server.debian.DebianImage;
 import io.queztl.server.guest.AptSources;
 import io.queztl.server.guest.CacheFolder;
 import io.queztl.testkit.LongTest;
+import io.queztl.testkit.Prerequisites;
 import java.io.BufferedReader;
 import java.io.IOException;
 import java.io.InputStream;
@@ -139,7 +138,8 @@ class WarmStartTest {
     @Timeout(7200)
     @LongTest
     void debian_isAnotherOneEachTime() throws Exception {
-        Prerequisites.require(Files.exists(Path.of("/usr/bin/mmdebstrap")), "mmdebstrap is not installed");
+        Prerequisites.require(
+                Files.exists(Path.of("/usr/bin/mmdebstrap")), "mmdebstrap is not installed");
         Path image = DebianImage.obtain(CacheFolder.of(System.getenv()), line -> {}).disk();
         Path debian = Files.createDirectory(folder.resolve("queztl/debian-12"));
         for (String file : List.of("disk.raw", "image.properties")) {

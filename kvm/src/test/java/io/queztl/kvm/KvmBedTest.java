@@ -1,15 +1,13 @@
 package io.queztl.kvm;
 
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
-import java.nio.file.Files;
-import io.queztl.testkit.Prerequisites;
 import io.queztl.emulator.SoftwareAccelerator;
 import io.queztl.linux.DeviceFile;
 import io.queztl.machine.cpu.Accelerator;
 import io.queztl.testkit.KvmBed;
 import io.queztl.testkit.LongTest;
+import io.queztl.testkit.Prerequisites;
 import io.queztl.testkit.cpu.AcceleratorContract;
 import java.nio.file.Path;
 import org.apiguardian.api.API;

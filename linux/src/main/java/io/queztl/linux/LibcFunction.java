@@ -108,7 +108,10 @@ record LibcFunction(String name, MethodHandle handle, boolean narrow, int number
     long once(MemorySegment errno, long a, long b, long c, long d, long e, long f) {
         long raw;
         try {
-            raw = number == NO_NUMBER ? (long) handle.invokeExact(errno, a, b, c, d, e, f) : (long) handle.invokeExact(errno, (long) number, a, b, c, d, e);
+            raw =
+                    number == NO_NUMBER
+                            ? (long) handle.invokeExact(errno, a, b, c, d, e, f)
+                            : (long) handle.invokeExact(errno, (long) number, a, b, c, d, e);
         } catch (Throwable t) {
             throw Libc.unexpected(t);
         }

@@ -8,7 +8,8 @@ import java.lang.foreign.Arena;
  */
 public final class Memfd implements AutoCloseable {
     private static final int CLOEXEC = 1;
-    private static final LibcFunction MEMFD_CREATE = LibcFunction.systemCall("memfd_create", 319, 279);
+    private static final LibcFunction MEMFD_CREATE =
+            LibcFunction.systemCall("memfd_create", 319, 279);
     private static final LibcFunction FTRUNCATE = LibcFunction.ofInt("ftruncate");
 
     private final int descriptor;

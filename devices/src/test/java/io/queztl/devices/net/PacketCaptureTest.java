@@ -83,7 +83,8 @@ class PacketCaptureTest {
 
     @Test
     void tcpdump_readsIt() throws Exception {
-        Prerequisites.require(Files.isExecutable(Path.of("/usr/bin/tcpdump")), "tcpdump is not installed");
+        Prerequisites.require(
+                Files.isExecutable(Path.of("/usr/bin/tcpdump")), "tcpdump is not installed");
         Path file = folder.resolve("a.pcapng");
         try (PacketCapture capture = PacketCapture.create(file)) {
             ByteBuffer arp = ByteBuffer.wrap(packet(42, 0));

@@ -139,7 +139,8 @@ class PasstNetworkTest {
     /** Debian's passt answers DHCP. */
     @Test
     void passt_answersDhcp() throws Exception {
-        Prerequisites.require(Files.isExecutable(Path.of("/usr/bin/passt")), "passt is not installed");
+        Prerequisites.require(
+                Files.isExecutable(Path.of("/usr/bin/passt")), "passt is not installed");
         Path socket = Files.createTempDirectory(Path.of("/tmp"), "queztl-passt").resolve("s");
         // passt gives up its rights before it makes the socket.
         Path open =

@@ -2,10 +2,10 @@ package io.queztl.emulator.oracle;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.queztl.testkit.Prerequisites;
 import io.queztl.emulator.cpu.CpuidTable;
 import io.queztl.emulator.decode.Decoder;
 import io.queztl.emulator.decode.Insn;
+import io.queztl.testkit.Prerequisites;
 import io.queztl.testkit.random.Seeds;
 import java.io.IOException;
 import java.nio.file.Files;

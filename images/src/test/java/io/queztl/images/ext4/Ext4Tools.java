@@ -1,7 +1,6 @@
 package io.queztl.images.ext4;
 
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import io.queztl.testkit.Prerequisites;
 import java.io.IOException;

@@ -2,7 +2,6 @@ package io.queztl.images.partition;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
-import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import io.queztl.testkit.Prerequisites;
 import io.queztl.testkit.random.Seeds;

@@ -1,7 +1,7 @@
 package io.queztl.server.cli;
 
-import io.queztl.server.process.HostSupport;
 import io.queztl.server.ExitStatus;
+import io.queztl.server.process.HostSupport;
 import io.queztl.server.process.Privileges;
 import io.queztl.server.process.ProcessText;
 import io.queztl.server.vm.Pool;
@@ -37,7 +37,8 @@ public final class Main {
         }
         Privileges.ofCommand();
         // Where VMs wait, this one may not have to be made.
-        if (problem == null && arguments.length > 1
+        if (problem == null
+                && arguments.length > 1
                 && (arguments[0].equals("run") && !Pool.any() || GOING_ON.contains(arguments[0]))) {
             Session.prepare();
         }

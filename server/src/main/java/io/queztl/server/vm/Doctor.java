@@ -1,11 +1,11 @@
 package io.queztl.server.vm;
 
-import io.queztl.server.process.HostSupport;
 import io.queztl.server.CommandException;
 import io.queztl.server.control.RuntimeFolder;
 import io.queztl.server.guest.CacheFolder;
 import io.queztl.server.guest.DataFolder;
 import io.queztl.server.process.HostProgram;
+import io.queztl.server.process.HostSupport;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

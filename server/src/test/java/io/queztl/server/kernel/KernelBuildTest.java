@@ -2,14 +2,13 @@ package io.queztl.server.kernel;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
-import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
-import io.queztl.testkit.Prerequisites;
 import io.queztl.server.CommandException;
 import io.queztl.server.guest.AptSources;
 import io.queztl.server.guest.CacheFolder;
 import io.queztl.server.guest.DebRepository;
 import io.queztl.server.guest.StockModules;
+import io.queztl.testkit.Prerequisites;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
@@ -68,7 +67,8 @@ class KernelBuildTest {
 
     @BeforeEach
     void makeTools() throws IOException {
-        Prerequisites.require(Files.isExecutable(Path.of("/usr/bin/make")), "there is no /usr/bin/make");
+        Prerequisites.require(
+                Files.isExecutable(Path.of("/usr/bin/make")), "there is no /usr/bin/make");
         tools = Files.createDirectories(folder.resolve("tools"));
         for (String name : List.of("gcc", "flex", "bison", "bc")) {
             tool(name, "exit 0");

@@ -2,10 +2,9 @@ package io.queztl.vmm.acpi;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
-import static org.junit.jupiter.api.Assumptions.abort;
 
-import io.queztl.testkit.Prerequisites;
 import io.queztl.machine.memory.GuestMemory;
+import io.queztl.testkit.Prerequisites;
 import io.queztl.vmm.boot.BootException;
 import io.queztl.vmm.layout.Layout;
 import java.io.IOException;
