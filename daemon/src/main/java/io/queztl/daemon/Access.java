@@ -1,5 +1,6 @@
 package io.queztl.daemon;
 
+import io.queztl.linux.DurableFiles;
 import io.queztl.server.CommandException;
 import io.queztl.server.ExitStatus;
 import io.queztl.server.guest.CacheFolder;
@@ -7,7 +8,6 @@ import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.StandardCopyOption;
 import java.security.MessageDigest;
 import java.security.SecureRandom;
 import java.util.HexFormat;
@@ -38,18 +38,20 @@ final class Access {
     /** That of a token in a file, which is made if it is not there. */
     static Access of(Path file) {
         try {
-            if (!Files.exists(file)) {
+            // An empty token would admit everybody, so a damaged file is replaced.
+            if (!Files.isRegularFile(file)
+                    || !Files.readString(file, StandardCharsets.ISO_8859_1)
+                            .strip()
+                            .matches("\\p{Graph}+")) {
                 byte[] bytes = new byte[TOKEN_BYTES];
                 new SecureRandom().nextBytes(bytes);
-                // Files that are made so can be read by their owner only.
-                Path part =
-                        Files.createTempFile(
-                                Files.createDirectories(file.resolveSibling(".").normalize()),
-                                ".token",
-                                "");
-                Files.writeString(part, HexFormat.of().formatHex(bytes) + "\n");
-                Files.move(part, file, StandardCopyOption.ATOMIC_MOVE);
+                DurableFiles.createFolders(file.resolveSibling(".").normalize());
+                if (Files.isDirectory(file)) {
+                    CacheFolder.delete(file);
+                }
+                DurableFiles.write(file, HexFormat.of().formatHex(bytes) + "\n");
             }
+
             return new Access(Files.readString(file).strip());
         } catch (IOException e) {
             throw new CommandException(

@@ -4,7 +4,7 @@ import io.queztl.daemon.request.Failures;
 import io.queztl.server.control.Json;
 import io.queztl.server.detached.StoredVm;
 import io.queztl.server.detached.VmJournal;
-import java.io.IOException;
+import io.queztl.server.process.ServiceLoop;
 import java.io.PrintStream;
 import java.time.Instant;
 import java.util.ArrayList;
@@ -102,18 +102,18 @@ final class ServiceLog {
         if (!json) {
             return;
         }
-        try {
-            journal.follow(
-                    Instant.now(),
-                    out::println,
-                    () -> {
-                        TimeUnit.MILLISECONDS.sleep(POLL_MILLIS);
-                        return true;
-                    });
-        } catch (IOException e) {
-            say("what happens to VMs can no longer be read: %s.".formatted(e.getMessage()));
-        } catch (InterruptedException e) {
-            Thread.currentThread().interrupt();
-        }
+        ServiceLoop.run(
+                "logging the events of VMs",
+                this::say,
+                () -> {
+                    journal.follow(
+                            Instant.now(),
+                            out::println,
+                            () -> {
+                                TimeUnit.MILLISECONDS.sleep(POLL_MILLIS);
+                                return true;
+                            });
+                    return true;
+                });
     }
 }

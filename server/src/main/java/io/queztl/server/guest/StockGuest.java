@@ -1,5 +1,6 @@
 package io.queztl.server.guest;
 
+import io.queztl.linux.DurableFiles;
 import io.queztl.server.CommandException;
 import io.queztl.server.ExitStatus;
 import java.io.IOException;
@@ -7,7 +8,6 @@ import java.io.InputStream;
 import java.io.OutputStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.StandardCopyOption;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Properties;
@@ -240,7 +240,11 @@ public record StockGuest(Path kernel, Path busybox, String release, Path modules
             try (OutputStream out = Files.newOutputStream(part)) {
                 p.store(out, null);
             }
-            Files.move(part, folder.resolve(PROPERTIES), StandardCopyOption.ATOMIC_MOVE);
+            for (Path named : List.of(kernel, modules, busybox)) {
+                DurableFiles.syncTree(named);
+            }
+            CacheFolder.delete(folder.resolve(PROPERTIES));
+            DurableFiles.publishOver(part, folder.resolve(PROPERTIES));
             return new StockGuest(kernel, busybox, release, modules);
         } finally {
             CacheFolder.delete(work);

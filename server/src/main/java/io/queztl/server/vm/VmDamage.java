@@ -8,6 +8,7 @@ import io.queztl.server.image.ImageStore;
 import io.queztl.server.image.RootDisk;
 import java.io.IOException;
 import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
@@ -25,7 +26,11 @@ public final class VmDamage {
         if (damage == null) {
             damage = vm.runDamage();
         }
-        return damage == null ? ofContainer(vm.folder().resolve(CONTAINER)) : damage;
+        // Only containers of Docker's clients have such an output file.
+        Path file = vm.folder().resolve(CONTAINER);
+        return damage == null && (Files.exists(file) || Files.exists(OutputLog.file(vm)))
+                ? ofContainer(file)
+                : damage;
     }
 
     /**
@@ -63,11 +68,12 @@ public final class VmDamage {
 
     private static @Nullable String ofContainer(Path file) {
         try {
-            return !Files.exists(file)
-                            || Json.parse(Files.readString(file)) instanceof Map<?, ?> members
-                                    && isKnown(members)
+            return Json.parse(Files.readString(file)) instanceof Map<?, ?> members
+                            && isKnown(members)
                     ? null
                     : CONTAINER + " has an unknown form or version";
+        } catch (NoSuchFileException e) {
+            return CONTAINER + " is missing";
         } catch (IOException | Json.SyntaxException e) {
             return CONTAINER + " cannot be read: " + e.getMessage();
         }

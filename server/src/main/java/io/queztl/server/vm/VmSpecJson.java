@@ -33,6 +33,7 @@ public final class VmSpecJson {
 
     private static final String VERSION_NAME = "version";
 
+    private static final String DEVICES = "devices";
     private static final int MAX_BYTES = 16 << 20;
 
     private static final Map<Class<?>, RecordJson.Text<?>> TEXTS =
@@ -97,6 +98,7 @@ public final class VmSpecJson {
         Map<String, @Nullable Object> members = new LinkedHashMap<>();
         members.put(VERSION_NAME, VERSION);
         members.putAll(JSON.write(spec));
+        members.computeIfPresent(DEVICES, (name, devices) -> VolumeNames.added(devices));
         return members;
     }
 
@@ -165,6 +167,7 @@ public final class VmSpecJson {
         }
         Map<Object, Object> components = new LinkedHashMap<>(members);
         components.remove(VERSION_NAME);
+        components.computeIfPresent(DEVICES, (name, devices) -> VolumeNames.resolved(devices));
         return components;
     }
 
