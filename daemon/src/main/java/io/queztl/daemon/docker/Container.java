@@ -13,6 +13,7 @@ import io.queztl.server.vm.VmSpecJson;
 import io.queztl.vmm.config.DeviceConfig;
 import io.queztl.vmm.config.Membership;
 import io.queztl.vmm.config.NetConfig;
+import io.queztl.vmm.config.ShareConfig;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.util.ArrayList;
@@ -47,7 +48,7 @@ record Container(StoredVm vm, Fields about) {
         try {
             VmSpec spec = VmSpecJson.read(vm.description());
             return spec.guest() instanceof Guest.Image image && !image.init()
-                    ? new Container(vm, Fields.of(ofRun(spec, image)))
+                    ? new Container(vm, Fields.of(ofRun(vm, spec, image)))
                     : null;
         } catch (CommandException e) {
             return vm.exists()
@@ -66,7 +67,8 @@ record Container(StoredVm vm, Fields about) {
     }
 
     /** What {@code queztl run -d} has made. */
-    private static Map<String, @Nullable Object> ofRun(VmSpec spec, Guest.Image image) {
+    private static Map<String, @Nullable Object> ofRun(
+            StoredVm vm, VmSpec spec, Guest.Image image) {
         List<String> variables = new ArrayList<>();
         image.changes()
                 .environment()
@@ -82,6 +84,19 @@ record Container(StoredVm vm, Fields about) {
         about.put("Image", image.image());
         about.put("Config", config);
         about.put("HostConfig", ContainerResources.of(spec));
+        List<Map<String, Object>> mounts = new ArrayList<>();
+        for (DeviceConfig device : spec.devices()) {
+            if (device instanceof ShareConfig share) {
+                mounts.add(
+                        MountPoint.ofShare(
+                                        share,
+                                        spec.mounts()
+                                                .getOrDefault(share.tag(), "/mnt/" + share.tag()),
+                                        vm.facts().folder())
+                                .stored());
+            }
+        }
+        about.put("Mounts", mounts);
         return about;
     }
 

@@ -27,6 +27,7 @@ import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
@@ -43,6 +44,11 @@ final class Containers {
 
     /** With which status those ended that are deleted then. */
     private final Map<String, Integer> last = new ConcurrentHashMap<>();
+
+    /**
+     * The ids of those with {@code --rm} that are being deleted, until their volumes are gone, too.
+     */
+    private final Set<String> removing = ConcurrentHashMap.newKeySet();
 
     private volatile Consumer<Container> started = container -> {};
 
@@ -312,6 +318,7 @@ final class Containers {
                             try {
                                 int status = awaitEnd(container.vm(), before);
                                 Integer _ = last.put(container.id(), status);
+                                removing.add(container.id());
                                 vms.store().remove(container.vm());
                                 removeVolumes(container);
                             } catch (CommandException | DockerException e) {
@@ -319,6 +326,8 @@ final class Containers {
                                 DebugLog.ended(Containers.class, "a container with --rm", e);
                             } catch (InterruptedException e) {
                                 Thread.currentThread().interrupt();
+                            } finally {
+                                removing.remove(container.id());
                             }
                         });
     }
@@ -398,7 +407,7 @@ final class Containers {
 
     /** Waits until one is no longer there. */
     void awaitRemoval(StoredVm vm) throws InterruptedException {
-        while (Files.exists(vm.folder())) {
+        while (Files.exists(vm.folder()) || removing.contains(vm.id())) {
             TimeUnit.MILLISECONDS.sleep(POLL_MILLIS);
         }
     }

@@ -1,12 +1,15 @@
 package io.queztl.daemon.docker;
 
 import io.queztl.server.guest.VolumeStore;
+import io.queztl.vmm.config.ShareConfig;
+import java.nio.file.Path;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Deque;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Set;
 
 /**
@@ -71,6 +74,24 @@ record MountPoint(
                 clean(mount.text("Target")),
                 options,
                 volume.text("Subpath"),
+                false);
+    }
+
+    /**
+     * A share of a VM that {@code queztl run -d} has made.
+     *
+     * @param base where relative paths of that VM begin
+     */
+    static MountPoint ofShare(ShareConfig share, String target, Path base) {
+        Path folder = base.resolve(share.folder()).normalize();
+        String volume = VolumeStore.nameAround(folder);
+        boolean whole =
+                volume != null && folder.equals(VolumeStore.of(System.getenv()).folder(volume));
+        return new MountPoint(
+                volume != null && whole ? volume : folder.toString(),
+                clean(target),
+                share.writable() ? List.of() : List.of("ro"),
+                Objects.requireNonNullElse(share.subpath(), ""),
                 false);
     }
 

@@ -97,8 +97,7 @@ final class NetworkRoutes {
                         "Config",
                         name.equals(NONE)
                                 ? List.of()
-                                : List.of(
-                                        Map.of("Subnet", "127.0.0.0/8", "Gateway", "127.0.0.1"))));
+                                : List.of(addresses("127.0.0.0/8", "127.0.0.1"))));
         return members;
     }
 
@@ -117,6 +116,7 @@ final class NetworkRoutes {
         members.put("ConfigFrom", Map.of("Network", ""));
         members.put("ConfigOnly", false);
         members.put("Containers", Map.of());
+        members.put("Peers", List.of());
         members.put("Options", Map.of());
         members.put("Labels", labels);
         return members;
@@ -139,7 +139,17 @@ final class NetworkRoutes {
                         "Options",
                         Map.of(),
                         "Config",
-                        List.of(Map.of("Subnet", network.subnet(), "Gateway", network.gateway()))));
+                        List.of(addresses(network.subnet(), network.gateway()))));
+        return members;
+    }
+
+    /** Compose takes an empty range, unlike a null, for a network that has changed. */
+    private static Map<String, @Nullable Object> addresses(String subnet, String gateway) {
+        Map<String, @Nullable Object> members = new LinkedHashMap<>();
+        members.put("Subnet", subnet);
+        members.put("IPRange", null);
+        members.put("Gateway", gateway);
+        members.put("AuxiliaryAddresses", null);
         return members;
     }
 
