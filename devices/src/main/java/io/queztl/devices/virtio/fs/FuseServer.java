@@ -32,6 +32,9 @@ final class FuseServer {
     final FuseLocks locks = new FuseLocks();
     FuseSession session;
 
+    /** Whether the guest has ever mounted the folder. */
+    boolean mounted;
+
     private final Share share;
     private final FuseRequest request = new FuseRequest();
 
@@ -131,6 +134,7 @@ final class FuseServer {
         }
         int readAhead = r.u32();
         int offered = r.u32();
+        mounted = true;
         reset();
         reply.u32(MAJOR).u32(MINOR).u32(readAhead).u32(offered & FLAGS);
         reply.u16(BACKGROUND).u16(BACKGROUND * 3 / 4).u32(MAX_DATA);

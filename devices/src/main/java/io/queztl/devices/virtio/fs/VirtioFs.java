@@ -160,7 +160,7 @@ public final class VirtioFs extends VirtioDevice implements Snapshottable<Virtio
         return atRest(() ->
                 new VirtioFsState(
                         commonState(),
-                        share.filling(),
+                        share.filling() || !server.mounted,
                         server.session.nodes.state(),
                         SessionSnapshot.files(server.session),
                         server.session.ranges.all(),
@@ -178,6 +178,7 @@ public final class VirtioFs extends VirtioDevice implements Snapshottable<Virtio
             restoreCommon(state.common());
             deviceReset();
             share.restoreFilling(state.filling());
+            server.mounted = !state.filling();
             try {
                 SessionSnapshot.restore(server.session, state);
             } catch (ShareException e) {

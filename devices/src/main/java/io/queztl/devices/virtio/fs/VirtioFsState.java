@@ -10,7 +10,8 @@ import org.jspecify.annotations.Nullable;
  * A {@link VirtioFs} at rest; the files are not part of it.
  *
  * @param common what all VirtIO devices have
- * @param filling whether the guest has yet to end the mount that fills the folder
+ * @param filling whether the guest is in the mount that fills the folder, or before its first
+ *     mount: a warm start may have to fill a folder where the saved VM did not
  * @param nodes the files that the guest knows
  * @param files those that it has open
  * @param locks its {@code fcntl} locks

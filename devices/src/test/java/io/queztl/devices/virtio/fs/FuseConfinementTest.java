@@ -73,14 +73,28 @@ class FuseConfinementTest extends FuseFixture {
     }
 
     @Test
+    void restoredGuest_mayFillOnlyIfItHadMountedNothing() throws Exception {
+        VirtioFsState before = ((VirtioFs) device).state();
+        ok(INIT, 0, MAJOR, MINOR, 0, 0);
+        VirtioFsState after = ((VirtioFs) device).state();
+        Share empty = share(true, true);
+        VirtioFs restored = closedLater(new VirtioFs("restored", memory, empty, "tag"));
+        restored.restore(before);
+        assertThat(empty.writable()).isTrue();
+        restored.restore(after);
+        assertThat(empty.writable()).isFalse();
+    }
+
+    @Test
     void stateThatLies_opensNothingItShouldNot() throws Exception {
         long handle = open("file");
         VirtioFsState s = ((VirtioFs) device).state();
-        replaceDevice(share(true, false));
+        Share readOnly = share(true, false);
+        replaceDevice(readOnly);
         VirtioFs fs = (VirtioFs) device;
         fs.restore(
                 new VirtioFsState(s.common(), true, s.nodes(), s.files(), s.locks(), s.waiting()));
-        assertThat(fs.state().filling()).isFalse();
+        assertThat(readOnly.writable()).isFalse();
         assertThat(fs.state().files())
                 .containsExactly(new VirtioFsState.File(handle, 0, O_RDWR, F_UNLCK));
         List<VirtioFsState.Node> out = List.of(new VirtioFsState.Node(2, "../outside", 040000, 1));
