@@ -125,6 +125,8 @@ class BuildOracleTest extends DockerFixture {
         GeneratedContext.write(context, random, setUserId);
         GeneratedDockerfile file =
                 new GeneratedDockerfile(random, SMALL, seed % RUN_EVERY == 0 ? SHELL : "");
+        // Cases share cached steps with each other, but not with earlier runs of other code.
+        file.options.addAll(List.of("--build-arg", "RUN_ID=" + folder.getFileName()));
         if (setUserId) {
             file.differences.add(BuildahDifference.SET_USER_ID);
         }

@@ -34,6 +34,7 @@ class BuildRunTest extends DockerFixture {
                         echo "cards:" $(ls /sys/class/net)
                         grep x.test /etc/hosts
                         grep -o 'size=204800k' /proc/mounts
+                        echo "files: $(ulimit -n)"
                         echo complaint >&2
                         SCRIPT
                         """,
@@ -45,6 +46,8 @@ class BuildRunTest extends DockerFixture {
                         "x.test:127.0.0.9",
                         "--shm-size",
                         "200m",
+                        "--ulimit",
+                        "nofile=321:321",
                         "--cache-from",
                         "other",
                         "--build-arg",
@@ -52,7 +55,12 @@ class BuildRunTest extends DockerFixture {
         assertThat(result.status()).as(result.toString()).isZero();
         done("rmi", "options:1");
         assertThat(result.out())
-                .contains("\"argument\" $A\n", "cards: lo\n", "127.0.0.9", "size=204800k\n")
+                .contains(
+                        "\"argument\" $A\n",
+                        "cards: lo\n",
+                        "127.0.0.9",
+                        "size=204800k\n",
+                        "files: 321\n")
                 .contains("\033[91mcomplaint")
                 .contains(
                         "[Warning] --cache-from (cachefrom) is not applied", "build-args [UNUSED]");

@@ -161,6 +161,7 @@ final class GeneratedDockerfile {
                             "",
                             "ARG %s=$LAST_%1$s".formatted(name)));
         }
+        line("ARG RUN_ID");
         line("ARG K=v1.2.3-rc.1");
         line("ARG EMPTY=");
         line("ARG DIR=/app");

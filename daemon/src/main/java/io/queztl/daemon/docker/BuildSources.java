@@ -10,6 +10,8 @@ import io.queztl.daemon.dockerfile.IgnoreRules;
 import io.queztl.daemon.dockerfile.Instruction;
 import io.queztl.images.tree.FileNode;
 import io.queztl.images.tree.Spool;
+import io.queztl.server.guest.ByteText;
+import io.queztl.server.guest.UserText;
 import io.queztl.server.image.BuildDisks;
 import io.queztl.server.image.DiskFolder;
 import io.queztl.server.image.WebFile;
@@ -81,9 +83,13 @@ final class BuildSources implements Closeable {
         if (bytes == null) {
             return null;
         }
-        boolean wide = bytes.length > 1 && (bytes[0] ^ bytes[1]) == 1 && (bytes[0] | 1) == -1;
-        return new String(bytes, wide ? StandardCharsets.UTF_16 : StandardCharsets.UTF_8)
-                .replaceFirst("^\ufeff", "");
+        try {
+            // As in Docker, bytes that are not UTF-8 become U+FFFD: harmless in a comment.
+            return new String(
+                    ByteText.bytes(UserText.decodeKeepingBytes(bytes)), StandardCharsets.UTF_8);
+        } catch (UserText.EncodingException e) {
+            throw new DockerfileException("%s is %s".formatted(path, e.getMessage()));
+        }
     }
 
     /** Whether a source of ADD is not in the context. */
