@@ -1,6 +1,7 @@
 package io.queztl.daemon.docker;
 
 import io.queztl.server.CommandException;
+import io.queztl.server.DebugLog;
 import io.queztl.server.ExitStatus;
 import io.queztl.server.control.ControlClient;
 import io.queztl.server.control.Json;
@@ -204,8 +205,26 @@ final class ContainerRoutes {
             call.nothing(304);
             return;
         }
-        containers.start(container);
+        try {
+            containers.start(container);
+        } catch (CommandException e) {
+            // 'docker run --rm' shows the error only once the container is gone.
+            boolean startedByOther = e.status() == ExitStatus.REFUSED && container.active();
+            if (container.removes() && !startedByOther) {
+                removeUnstarted(container);
+            }
+            throw e;
+        }
         call.nothing(204);
+    }
+
+    private void removeUnstarted(Container container) throws IOException, InterruptedException {
+        try {
+            containers.remove(container, true);
+            containers.removeVolumes(container);
+        } catch (CommandException | DockerException e) {
+            DebugLog.ended(ContainerRoutes.class, "a container with --rm that did not start", e);
+        }
     }
 
     private void stop(Call call) throws DockerException, IOException, InterruptedException {
