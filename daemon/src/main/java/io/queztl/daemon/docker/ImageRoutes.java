@@ -247,7 +247,7 @@ final class ImageRoutes {
 
     private void remove(Call call) throws DockerException, IOException {
         String word = call.name("name");
-        StoredImages.Stored image = images.get(word);
+        StoredImages.Stored image = images.getAny(word);
         String familiar = StoredImages.familiar(word);
         boolean byName =
                 image.names().contains(familiar) || image.names().contains(familiar + ":latest");

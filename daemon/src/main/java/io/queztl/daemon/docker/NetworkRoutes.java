@@ -50,11 +50,20 @@ final class NetworkRoutes {
 
     /** The id of a network of that name, whether it is there or not. */
     static String id(String name) {
-        Network network = store().find(name);
+        Network network = usable(name);
         return network != null
                 ? network.id()
                 : StoredImages.id(("network " + name).getBytes(StandardCharsets.UTF_8))
                         .substring(7);
+    }
+
+    /** The network of a name or id; null if there is none, or it is damaged. */
+    static @Nullable Network usable(String word) {
+        try {
+            return store().find(word);
+        } catch (CommandException e) {
+            return null;
+        }
     }
 
     private static Network get(Call call) throws DockerException {
@@ -176,6 +185,14 @@ final class NetworkRoutes {
                 all.add(describe(each));
             }
         }
+        store().damaged()
+                .forEach((name, reason) -> {
+                    Map<String, String> labels = Map.of(StoredImages.DAMAGED, reason);
+                    if (fits(filters, name, id(name), BRIDGE, labels)
+                            && filters.any("type", "custom"::equals)) {
+                        all.add(describe(name, id(name), Ages.NEVER, BRIDGE, labels));
+                    }
+                });
         call.json(200, all);
     }
 
@@ -258,6 +275,14 @@ final class NetworkRoutes {
     }
 
     private static void remove(Call call) throws DockerException, IOException {
+        String word = call.name("id");
+        for (String name : store().damaged().keySet()) {
+            boolean meant = name.equals(word) || word.length() >= 12 && id(name).startsWith(word);
+            if (meant && store().removeDamaged(name)) {
+                call.nothing(204);
+                return;
+            }
+        }
         Network network = get(call);
         if (!store().members(network).isEmpty()) {
             throw new DockerException(

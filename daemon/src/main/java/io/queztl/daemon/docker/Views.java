@@ -3,7 +3,6 @@ package io.queztl.daemon.docker;
 import io.queztl.server.detached.Restarts;
 import io.queztl.server.detached.VmRun;
 import io.queztl.server.network.Network;
-import io.queztl.server.network.NetworkStore;
 import io.queztl.server.vm.Vms;
 import io.queztl.vmm.config.Membership;
 import java.time.Instant;
@@ -28,6 +27,7 @@ final class Views {
                 : switch (line.state()) {
                     case "created" -> "created";
                     case "ended" -> "exited";
+                    case Vms.DAMAGED -> "dead";
                     case "paused" -> "paused";
                     default -> "running";
                 };
@@ -43,6 +43,9 @@ final class Views {
     private static String status(
             Container container, Vms.@Nullable Line line, @Nullable VmRun run) {
         String state = state(container, line);
+        if (line != null && state.equals("dead")) {
+            return "Damaged: " + line.reason();
+        }
         if (run == null || state.equals("created")) {
             return "Created";
         }
@@ -194,7 +197,7 @@ final class Views {
     }
 
     private static @Nullable Network find(String word) {
-        return NetworkStore.of(System.getenv()).find(word);
+        return NetworkRoutes.usable(word);
     }
 
     private static Map<String, @Nullable Object> endpoint(
@@ -278,10 +281,13 @@ final class Views {
         members.put("Restarting", restarting);
         String outcome = run == null || runs ? null : run.outcome();
         members.put("OOMKilled", VmRun.OUT_OF_MEMORY.equals(outcome));
-        members.put("Dead", false);
+        members.put("Dead", state.equals("dead"));
         members.put("Pid", run == null || !runs ? 0 : run.pid());
         members.put("ExitCode", runs ? 0 : status(run));
         members.put("Error", run == null || run.commanded() || outcome == null ? "" : outcome);
+        if (line != null && state.equals("dead")) {
+            members.put("Error", "damaged: " + line.reason());
+        }
         members.put("StartedAt", run == null ? Ages.NEVER : run.started().toString());
         members.put("FinishedAt", ended == null ? Ages.NEVER : ended.toString());
         Map<String, Object> health = HealthRequest.state(container);

@@ -77,7 +77,9 @@ final class VolumeRoutes {
         members.put("Driver", "local");
         members.put("Mountpoint", volume.folder().toString());
         members.put("CreatedAt", volume.created().toString());
-        members.put("Labels", volume.labels());
+        String damage = volume.damage();
+        members.put(
+                "Labels", damage == null ? volume.labels() : Map.of(StoredImages.DAMAGED, damage));
         members.put("Scope", "local");
         members.put("Options", null);
         members.put("Status", null);
@@ -151,6 +153,7 @@ final class VolumeRoutes {
         for (VolumeStore.Kept each : store().list()) {
             if ((all || isAnonymous(each))
                     && filters.labels(each.labels())
+&& each.damage() == null
                     && use().by(each).isEmpty()) {
                 long bytes = DiskUsage.of(each.folder());
                 if (removed(each)) {
