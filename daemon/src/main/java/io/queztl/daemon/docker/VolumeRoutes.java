@@ -153,7 +153,7 @@ final class VolumeRoutes {
         for (VolumeStore.Kept each : store().list()) {
             if ((all || isAnonymous(each))
                     && filters.labels(each.labels())
-&& each.damage() == null
+                    && each.damage() == null
                     && use().by(each).isEmpty()) {
                 long bytes = DiskUsage.of(each.folder());
                 if (removed(each)) {
