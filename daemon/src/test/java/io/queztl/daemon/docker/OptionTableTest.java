@@ -98,7 +98,7 @@ class OptionTableTest {
     }
 
     private static String describe(OptionRule rule) {
-        String name = "`%s`".formatted(rule.name());
+        String name = rule.name().replace("*", "\\*");
         String subject =
                 rule.option().isEmpty() ? name : "`%s` (%s)".formatted(rule.option(), name);
         if (rule.when().isEmpty()) {
