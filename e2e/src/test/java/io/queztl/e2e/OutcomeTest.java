@@ -7,7 +7,9 @@ import io.queztl.server.cli.Main;
 import java.io.File;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.attribute.PosixFilePermissions;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
@@ -113,6 +115,15 @@ class OutcomeTest {
         String text = new String(process.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
         assertThat(text).startsWith("queztl: cannot run VMs on Darwin").hasLineCount(1);
         assertThat(process.waitFor()).isEqualTo(ExitStatus.HOST);
+    }
+
+    @Test
+    void runtimeFolderThatOthersCanRead_isRefusedInOneSentence() throws Exception {
+        Path open = Files.createDirectory(folder.resolve("queztl"));
+        Files.setPosixFilePermissions(open, PosixFilePermissions.fromString("rwxr-xr-x"));
+        OwnFolders own = new OwnFolders(folder);
+        own.refused(ExitStatus.HOST, "its mode must be 0700", "ps");
+        assertThat(own.done("--help")).contains("run");
     }
 
     /** As if a class had a fault that no command expects. */

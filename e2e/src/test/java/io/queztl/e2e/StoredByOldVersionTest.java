@@ -8,6 +8,7 @@ import java.io.OutputStream;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.attribute.PosixFilePermissions;
 import java.util.ArrayList;
 import java.util.List;
 import org.junit.jupiter.api.AfterEach;
@@ -24,15 +25,18 @@ import org.junit.jupiter.api.io.TempDir;
 class StoredByOldVersionTest {
     @TempDir Path folder = Path.of("");
     private OwnFolders own = new OwnFolders(folder);
+    private Path kernelLink = folder;
 
     @BeforeEach
     void unpack() throws Exception {
         Path archive = Launcher.ROOT.resolve("e2e/fixtures/stores-fc33a339.tar.xz");
         Tool.run("tar", "-C", folder.toString(), "--no-same-owner", "-xf", archive.toString());
+        // It is the folder for sockets, too.
+        Files.setPosixFilePermissions(
+                folder.resolve("data/queztl"), PosixFilePermissions.fromString("rwx------"));
         String kernel = "debian" + AptSources.of(System.getenv()).key();
-        Files.createSymbolicLink(
-                folder.resolve("cache/queztl").resolve(kernel),
-                CacheFolder.of(System.getenv()).folder(kernel));
+        kernelLink = folder.resolve("cache/queztl").resolve(kernel);
+        Files.createSymbolicLink(kernelLink, CacheFolder.of(System.getenv()).folder(kernel));
         List<String> launcher = new ArrayList<>(Queztl.command());
         launcher.add(1, "XDG_CACHE_HOME=" + folder.resolve("cache"));
         own = new OwnFolders(folder.resolve("data"), launcher);
@@ -41,6 +45,7 @@ class StoredByOldVersionTest {
     @AfterEach
     void stopAll() throws Exception {
         own.stopAll();
+        Files.delete(kernelLink);
     }
 
     @Test

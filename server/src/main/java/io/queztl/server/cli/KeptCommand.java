@@ -19,9 +19,6 @@ abstract class KeptCommand implements Callable<Integer> {
     /** The streams of the command line. */
     final HostIo io;
 
-    /** The VMs of this user. */
-    final Vms vms = Vms.of(System.getenv());
-
     @Parameters(
             index = "0..*",
             arity = "1..*",
@@ -31,6 +28,11 @@ abstract class KeptCommand implements Callable<Integer> {
 
     KeptCommand(HostIo io) {
         this.io = io;
+    }
+
+    /** The VMs of this user. Not a field: every command is constructed, whichever one runs. */
+    static Vms vms() {
+        return Vms.of(System.getenv());
     }
 
     /** Does it to one; returns an exit status. */
@@ -59,8 +61,8 @@ abstract class KeptCommand implements Callable<Integer> {
     }
 
     private int run(String name) throws IOException, InterruptedException {
-        boolean isTransient = vms.store().find(name) == null && vms.line(name) != null;
-        return isTransient ? runTransient(name) : run(vms.store().get(name));
+        boolean isTransient = vms().store().find(name) == null && vms().line(name) != null;
+        return isTransient ? runTransient(name) : run(vms().store().get(name));
     }
 
     @Override

@@ -25,7 +25,7 @@ final class RestartCommand extends KeptCommand {
 
     @Override
     int run(StoredVm vm) throws IOException, InterruptedException {
-        Ends.stop(vms, vm, patience);
+        Ends.stop(vms(), vm, patience);
         return again(vm);
     }
 }

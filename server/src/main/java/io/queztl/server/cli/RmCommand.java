@@ -45,9 +45,9 @@ final class RmCommand extends KeptCommand {
                         "the VM '%s' runs; end it with 'queztl stop %s', or say rm -f."
                                 .formatted(vm.title(), vm.title()));
             }
-            Ends.stop(vms, vm, 0);
+            Ends.stop(vms(), vm, 0);
         }
-        vms.store().remove(vm);
+        vms().store().remove(vm);
         say(vm.title());
         return 0;
     }
