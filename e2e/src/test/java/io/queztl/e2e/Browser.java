@@ -158,7 +158,13 @@ final class Browser implements AutoCloseable {
                 send(
                         session,
                         "Runtime.evaluate",
-                        Map.of("expression", "String(" + expression + ")", "awaitPromise", true));
+                        Map.of(
+                                "expression",
+                                "String(" + expression + ")",
+                                "awaitPromise",
+                                true,
+                                "userGesture",
+                                true));
         return String.valueOf(
                 ((Map<?, ?>) Objects.requireNonNull(result.get("result"))).get("value"));
     }
