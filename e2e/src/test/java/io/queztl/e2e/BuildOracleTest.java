@@ -62,8 +62,8 @@ class BuildOracleTest extends DockerFixture {
     @Test
     @LongTest
     void fiveHundredDockerfiles_giveBuildahsImages() throws Exception {
-        compare(IntStream.rangeClosed(1001, 1510).toArray());
-        assertThat(510 - refused.get()).as("images compared").isGreaterThanOrEqualTo(500);
+        compare(IntStream.rangeClosed(1001, 1540).toArray());
+        assertThat(540 - refused.get()).as("images compared").isGreaterThanOrEqualTo(500);
         assertThat(rules).containsOnlyKeys(BuildahDifference.values());
     }
 
