@@ -3,6 +3,7 @@ package io.queztl.e2e;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.sun.net.httpserver.HttpServer;
+import io.queztl.testkit.LongTest;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -82,6 +83,7 @@ class ContainerSettingsTest extends OwnFoldersFixture {
     }
 
     @Test
+    @LongTest
     void ownName_isTheAddressOfTheInterface_alsoInACopy() throws Exception {
         done("network create lab");
         done(
