@@ -1,5 +1,6 @@
 package io.queztl.daemon;
 
+import io.queztl.daemon.request.GuestOutput;
 import io.queztl.daemon.request.Limit;
 import io.queztl.server.CommandException;
 import io.queztl.server.control.ControlClient;
@@ -20,7 +21,6 @@ import io.queztl.server.vm.VmSpecJson;
 import io.queztl.server.vm.Vms;
 import io.queztl.vmm.config.MemorySize;
 import java.io.ByteArrayInputStream;
-import java.io.ByteArrayOutputStream;
 import java.io.EOFException;
 import java.io.IOException;
 import java.io.OutputStream;
@@ -361,8 +361,8 @@ final class VmRoutes {
         } catch (RecordJson.ShapeException e) {
             throw new Problem(400, e.getMessage() + ".");
         }
-        Limited out = new Limited();
-        Limited errors = new Limited();
+        GuestOutput out = new GuestOutput();
+        GuestOutput errors = new GuestOutput();
         exchange.request().addIdleTimeoutListener(e -> false);
         int status;
         try (ControlClient client = vms.connect(path.getOrDefault("vm", ""))) {
@@ -402,16 +402,5 @@ final class VmRoutes {
             throw new Problem(400, "'command' must be an array of one word or more.");
         }
         return members;
-    }
-
-    /** Takes no more than a JSON text should have; the program hears that nobody reads on. */
-    private static final class Limited extends ByteArrayOutputStream {
-        @Override
-        public void write(byte[] bytes) throws IOException {
-            if (size() + bytes.length > Limit.EXEC_OUTPUT_BYTES.value()) {
-                throw new IOException("too much");
-            }
-            super.write(bytes);
-        }
     }
 }

@@ -1,5 +1,6 @@
 package io.queztl.daemon.docker;
 
+import io.queztl.daemon.request.GuestOutput;
 import io.queztl.images.tree.FileNode;
 import io.queztl.server.control.ControlClient;
 import io.queztl.server.control.Json;
@@ -14,7 +15,6 @@ import io.queztl.server.vm.Operation;
 import io.queztl.server.vm.Operations;
 import io.queztl.server.vm.PendingFiles;
 import io.queztl.vmm.boot.AnyCompression;
-import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
@@ -96,7 +96,7 @@ final class ArchiveRoutes {
             }
         }
         String quoted = ShellText.quoted(path);
-        ByteArrayOutputStream printed = new ByteArrayOutputStream();
+        GuestOutput printed = new GuestOutput();
         int status =
                 run(
                         container,

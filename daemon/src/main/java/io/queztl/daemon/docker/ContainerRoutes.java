@@ -19,8 +19,6 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import java.util.regex.Pattern;
-import java.util.regex.PatternSyntaxException;
 import org.jspecify.annotations.Nullable;
 
 /** {@code /containers}: their lives, and what is known of them. */
@@ -129,7 +127,7 @@ final class ContainerRoutes {
                                                 word.equals(each.source())
                                                         || word.equals(each.target())))
                 && filters.any("id", container.id()::startsWith)
-                && filters.any("name", word -> named(name, word))
+                && filters.any("name", word -> NameFilters.container(word, name))
                 && filters.any(
                         "ancestor",
                         word ->
@@ -148,16 +146,6 @@ final class ContainerRoutes {
                                                 .map(NetworkRoutes::id)
                                                 .anyMatch(word::equals))
                 && filters.labels(container.labels());
-    }
-
-    /** Docker takes a regular expression, for a name with a slash or without. */
-    private static boolean named(String name, String word) {
-        try {
-            Pattern pattern = Pattern.compile(word);
-            return pattern.matcher(name).find() || pattern.matcher("/" + name).find();
-        } catch (PatternSyntaxException e) {
-            return name.contains(word);
-        }
     }
 
     /** How they are in a list, with their sizes or without. */

@@ -1,5 +1,6 @@
 package io.queztl.daemon.docker;
 
+import io.queztl.daemon.request.GuestOutput;
 import io.queztl.linux.Terminal;
 import io.queztl.server.CommandException;
 import io.queztl.server.ExitStatus;
@@ -8,7 +9,6 @@ import io.queztl.server.process.InputSource;
 import io.queztl.server.vm.ExecClient;
 import io.queztl.server.vm.Operation;
 import io.queztl.server.vm.Operations;
-import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.nio.charset.StandardCharsets;
@@ -276,7 +276,7 @@ final class ExecRoutes {
     private void top(Call call) throws DockerException, IOException {
         Container container = containers.get(call);
         requireRunning(container);
-        ByteArrayOutputStream printed = new ByteArrayOutputStream();
+        GuestOutput printed = new GuestOutput();
         int status = run(container, "exec /dev/.queztl/busybox ps -o pid,ppid,user,args", printed);
         if (status != 0) {
             throw new DockerException(

@@ -65,9 +65,7 @@ final class ImageRoutes {
     }
 
     private static boolean matches(StoredImages.Stored image, String pattern) {
-        String expression = Wildcard.expression(pattern);
-        String tag = pattern.replaceFirst(".*/", "").indexOf(':') < 0 ? "(:[^/]*)?" : "";
-        return image.names().stream().anyMatch(name -> name.matches(expression + tag));
+        return image.names().stream().anyMatch(name -> NameFilters.reference(pattern, name));
     }
 
     /** How they are in a list. */
