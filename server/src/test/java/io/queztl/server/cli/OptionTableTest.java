@@ -16,6 +16,8 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
 import org.assertj.core.api.SoftAssertions;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -26,6 +28,9 @@ import picocli.CommandLine.Model.OptionSpec;
 
 /** Every option of {@code queztl run}, with every kind of guest, does what the table says. */
 class OptionTableTest {
+    /** A network that exists while this test runs. */
+    private static final String NETWORK = "option-test-" + ProcessHandle.current().pid();
+
     /** A use of each option that a description holds; behind a bar what it needs beside it. */
     private static final String SAMPLES =
             """
@@ -34,7 +39,7 @@ class OptionTableTest {
             --trace; --gdb=1234; --debug-exit; --debug-console; --check; --stats; --profile=p
             --system-map=m|--profile=p; --dump-region=all; --dump-dir=d|--dump-region=all
             --disk=b,format=raw; --disk-full=error; --network=user,mtu=1400; --publish=80
-            --network-alias=a|--net=lab; --ip=10.1.1.9|--net=lab; --allow=example.org
+            --network-alias=a|--net=NETWORK; --ip=10.1.1.9|--net=NETWORK; --allow=example.org
             --console=virtio; --port=p=DIR/p; --share=DIR:tag; --vsock=cid=3,uds=DIR/v; --balloon=0
             --watchdog=reset; --pvpanic; --agent; --volume=DIR:/v; --mount=type=bind,src=DIR,dst=/v
             --append=a=b; --unpack-initrd; --cold; --verbose; --exec=true; --persist=p; --pull=never
@@ -58,6 +63,18 @@ class OptionTableTest {
 
     private record Result(int status, String out, String err) {}
 
+    @BeforeAll
+    static void createNetwork() {
+        Result result = run("network", "create", NETWORK);
+        assertThat(result.status()).as(result.err()).isZero();
+    }
+
+    @AfterAll
+    static void removeNetwork() {
+        Result result = run("network", "rm", NETWORK);
+        assertThat(result.status()).as(result.err()).isZero();
+    }
+
     @BeforeEach
     void writeFiles() throws IOException {
         Files.writeString(folder.resolve("env"), "A=b\n");
@@ -70,8 +87,12 @@ class OptionTableTest {
     private Result print(String options) {
         String[] words = ("run --print-spec " + options).strip().split(" +");
         for (int i = 0; i < words.length; i++) {
-            words[i] = words[i].replace("DIR", folder.toString());
+            words[i] = words[i].replace("DIR", folder.toString()).replace("NETWORK", NETWORK);
         }
+        return run(words);
+    }
+
+    private static Result run(String... words) {
         ByteArrayOutputStream out = new ByteArrayOutputStream();
         ByteArrayOutputStream err = new ByteArrayOutputStream();
         int status = Cli.run(InputStream.nullInputStream(), out, err, words);

@@ -55,7 +55,7 @@ class FirstBootArchiveTest {
     @Test
     void sharedFolders_areMountedByAServiceOfTheRun() throws Exception {
         Path file = folder.resolve("initrd");
-        String mounts = "share 'it'\\''s' ro '/mnt/it'\\''s'";
+        String mounts = "share virtiofs 'it'\\''s' ro '/mnt/it'\\''s'";
         FirstBootArchive.write(file, new FirstBoot(List.of(), null), mounts, null);
         Map<String, String> files = files(Files.readAllBytes(file));
         assertThat(files.get("queztl/shares.service")).contains("/run/queztl/shares");
@@ -73,7 +73,7 @@ class FirstBootArchiveTest {
     void particulars_areWhatTheFirstArchiveLacks() throws Exception {
         Path file = folder.resolve("initrd");
         FirstBoot first = new FirstBoot(List.of("ssh-ed25519 AAAA it's me"), "a");
-        String mounts = "share 'it'\\''s' ro '/mnt/it'\\''s'";
+        String mounts = "share virtiofs 'it'\\''s' ro '/mnt/it'\\''s'";
         FirstBootArchive.write(file, first, mounts, null);
         Map<String, String> whole = files(Files.readAllBytes(file));
         FirstBootArchive.write(file);
