@@ -32,8 +32,12 @@ class CheckTest {
         assumeThat(System.getProperty("user.name")).as("debootstrap needs root").isEqualTo("root");
         SuiteGuest guest = SuiteGuest.build(system);
         String[] line = guest.arguments("--check", "-m", "2G", "--append", "queztl.report");
-        List<String> command = Queztl.command(mode, line);
-        command.add(1, "-Dqueztl.cpu.threshold=100");
+        List<String> command =
+                Queztl.LAUNCHER.command(
+                        List.of(
+                                "-D" + ExecutionMode.PROPERTY + "=" + mode,
+                                "-Dqueztl.cpu.threshold=100"),
+                        line);
         Queztl.Result result =
                 SuiteGuest.run(command, system + "-check." + mode + ".console", DEBIAN_MINUTES);
         System.out.print(result.err());

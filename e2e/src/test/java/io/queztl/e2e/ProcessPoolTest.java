@@ -2,6 +2,7 @@ package io.queztl.e2e;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.queztl.server.cli.Main;
 import java.io.BufferedReader;
 import java.io.IOException;
 import java.io.InputStream;
@@ -34,7 +35,8 @@ class ProcessPoolTest {
 
     @BeforeEach
     void start() throws Exception {
-        own = new OwnFolders(folder);
+        // The launcher would name itself as the script; this one shows what comes back to it.
+        own = new OwnFolders(folder, Queztl.java(Main.class));
         script =
                 Files.writeString(
                         folder.resolve("script"), "#!/bin/sh\necho \"$QUEZTL_ASKED $*\"\n");
@@ -94,6 +96,16 @@ class ProcessPoolTest {
             in.write("from outside\n".getBytes(StandardCharsets.UTF_8));
         }
         assertThat(end(process, 7)).startsWith("from outside\nü  ").hasLineCount(2);
+        assertThat(waiting).doesNotExist();
+    }
+
+    @Test
+    void launcher_handsItsCommandToAWaitingProcess() throws Exception {
+        own.done("pool", "rm", "--any");
+        own = new OwnFolders(folder);
+        own.done("pool", "--any");
+        Path waiting = waiting();
+        assertThat(own.done("run", "--exec", "echo pooled")).isEqualTo("pooled\n");
         assertThat(waiting).doesNotExist();
     }
 
