@@ -2,9 +2,11 @@ package io.queztl.e2e;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.queztl.server.cli.Cli;
 import io.queztl.server.guest.ShellText;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
+import java.io.InputStream;
 import java.io.OutputStream;
 import java.io.PipedInputStream;
 import java.io.PipedOutputStream;
@@ -63,6 +65,21 @@ class AgentTest {
         return Queztl.run(new ByteArrayInputStream(input), line.toArray(String[]::new));
     }
 
+    /** A client for the cases of load, where a JVM for each of hundreds would take minutes. */
+    private static Queztl.Result inThisJvm(InputStream in, String... arguments) {
+        ByteArrayOutputStream out = new ByteArrayOutputStream();
+        ByteArrayOutputStream err = new ByteArrayOutputStream();
+        int status = Cli.run(in, out, err, arguments);
+        return new Queztl.Result(
+                status, out.toString(StandardCharsets.UTF_8), err.toString(StandardCharsets.UTF_8));
+    }
+
+    private static Queztl.Result execInThisJvm(byte[] input, String... command) {
+        List<String> line = new ArrayList<>(List.of("exec", NAME, "--"));
+        line.addAll(List.of(command));
+        return inThisJvm(new ByteArrayInputStream(input), line.toArray(String[]::new));
+    }
+
     @Test
     @Order(1)
     void exec_streamsAndStatus_areTheCommands() {
@@ -105,11 +122,13 @@ class AgentTest {
             inputs.add(input);
             all.add(
                     CompletableFuture.supplyAsync(
-                            () -> Queztl.run(in, "exec", NAME, "cat"),
+                            () -> inThisJvm(in, "exec", NAME, "cat"),
                             task -> Thread.ofPlatform().start(task)));
         }
         // None ends before all run.
-        while (!exec("sh", "-c", "ps | grep -c '[c]at$'").out().equals("20\n")) {
+        while (!execInThisJvm(new byte[0], "sh", "-c", "ps | grep -c '[c]at$'")
+                .out()
+                .equals("20\n")) {
             assertThat(all).noneMatch(CompletableFuture::isDone);
         }
         for (int i = 0; i < 20; i++) {
@@ -138,7 +157,7 @@ class AgentTest {
         do {
             before = now;
             TimeUnit.SECONDS.sleep(1);
-            now = exec("sh", "-c", "ps | grep -c '[d]d if'").out();
+            now = execInThisJvm(new byte[0], "sh", "-c", "ps | grep -c '[d]d if'").out();
         } while (!now.equals(before));
         reads.countDown();
         for (int i = 0; i < all.size(); i++) {
@@ -168,7 +187,7 @@ class AgentTest {
                 };
         ByteArrayInputStream none = new ByteArrayInputStream(new byte[0]);
         int status =
-                Queztl.run(
+                Cli.run(
                         none,
                         out,
                         OutputStream.nullOutputStream(),
@@ -244,10 +263,12 @@ class AgentTest {
         for (int i = 0; i < 25; i++) {
             List<Queztl.Result> results =
                     List.of(
-                            execWith(input, "true"),
-                            execWith(input, "sh", "-c", "sleep 0.1; wc -c"),
-                            Queztl.run("cp", small, NAME + ":" + copy),
-                            Queztl.run("cp", NAME + ":" + copy, back));
+                            execInThisJvm(input, "true"),
+                            execInThisJvm(input, "sh", "-c", "sleep 0.1; wc -c"),
+                            inThisJvm(
+                                    InputStream.nullInputStream(), "cp", small, NAME + ":" + copy),
+                            inThisJvm(
+                                    InputStream.nullInputStream(), "cp", NAME + ":" + copy, back));
             List<String> expected = List.of("", "100000\n", "", "");
             for (int k = 0; k < 4; k++) {
                 if (!results.get(k).equals(new Queztl.Result(0, expected.get(k), ""))) {
