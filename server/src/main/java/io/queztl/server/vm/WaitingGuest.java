@@ -50,6 +50,9 @@ final class WaitingGuest {
     /** The part of its time that a run which is over waits until its guest is kept for others. */
     private static final int KEEPING = 2;
 
+    /** How much longer it waits if the guest is written, and only has to reach the host's disk. */
+    private static final Duration SYNCING = Duration.ofSeconds(30);
+
     private final VirtualMachine machine;
     private final GuestAgent agent;
     private final StatusPort status;
@@ -64,6 +67,7 @@ final class WaitingGuest {
     private final CompletableFuture<Void> begun = new CompletableFuture<>();
     private final long started = System.nanoTime();
     private @Nullable Thread thread;
+    private @Nullable WarmStart warmStart;
 
     /**
      * The guest of a VM that is built, but does not run yet.
@@ -210,6 +214,7 @@ final class WaitingGuest {
         if (forgets) {
             status.whenEnded(machine::switchOff);
         }
+        warmStart = keep;
         thread =
                 Thread.ofPlatform()
                         .daemon()
@@ -282,8 +287,13 @@ final class WaitingGuest {
     void end(boolean stopped) throws InterruptedException {
         Thread running = thread;
         Duration patience = Duration.ofNanos(System.nanoTime() - started).dividedBy(KEEPING);
-        if (running != null && (stopped || !running.join(patience))) {
+        if (running != null && (stopped || !(running.join(patience) || awaitSync(running)))) {
             running.interrupt();
         }
+    }
+
+    /** On a slow disk no short run would ever leave a warm start without this. */
+    private boolean awaitSync(Thread running) throws InterruptedException {
+        return warmStart != null && warmStart.isWritten() && running.join(SYNCING);
     }
 }

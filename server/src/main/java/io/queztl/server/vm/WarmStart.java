@@ -30,6 +30,7 @@ final class WarmStart {
     private final String accelerator;
     private final CacheFolder cache;
     private final WarmStore store;
+    private volatile boolean written;
 
     /** Whose guest it is, if its disk is kept, too; else null. */
     private final @Nullable ImageReference image;
@@ -160,6 +161,11 @@ final class WarmStart {
         store.discard(text);
     }
 
+    /** Whether {@link #keep} has written the machine; syncing it to the disk follows. */
+    boolean isWritten() {
+        return written;
+    }
+
     private void keep(VirtualMachine machine, Path folder, Runnable once)
             throws IOException, InterruptedException {
         if (image == null) {
@@ -186,7 +192,12 @@ final class WarmStart {
             String now = madeOf();
             // If something has changed meanwhile, nobody knows what the guest has booted.
             if (now != null && (text.isEmpty() || text.equals(now))) {
-                store.keep(now, folder -> keep(machine, folder, once));
+                store.keep(
+                        now,
+                        folder -> {
+                            keep(machine, folder, once);
+                            written = true;
+                        });
             }
         } catch (IOException | CommandException | VmException | LinuxException e) {
             DebugLog.ended(WarmStart.class, "what later runs could begin with", e);
