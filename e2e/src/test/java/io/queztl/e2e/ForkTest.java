@@ -25,8 +25,8 @@ class ForkTest extends OwnFoldersFixture {
                 "--net=user",
                 "--net=switch",
                 "-p=80",
-                // With the kernel for it comes the driver of the generation ID.
-                "--share=%s:tag".formatted(Files.createDirectory(folder.resolve("shared"))));
+                // With the kernel for 9P comes the driver of the generation ID.
+                "--share=%s:tag:ro,9p".formatted(Files.createDirectory(folder.resolve("shared"))));
         own.done("exec", "a", "sh", "-c", "echo kept >/tmp/file; echo 0123 >/etc/machine-id");
         String look =
                 "cat /tmp/file; hostname; cat /etc/machine-id; cat /sys/class/net/eth0/address"
