@@ -26,13 +26,14 @@ class IdleTest {
 
     @Test
     void idleVm_givesBackWhatItsBootTook() throws Exception {
-        List<String> line = Queztl.command("run", "--exec", "echo up; sleep 1000");
+        // A guest that is restored from the cache has no boot whose memory could be returned.
+        List<String> line = Queztl.command("run", "--cold", "--exec", "echo up; sleep 1000");
         Process process =
                 new ProcessBuilder(line).redirectError(ProcessBuilder.Redirect.INHERIT).start();
         try {
             process.getOutputStream().close();
             assertThat(process.inputReader().readLine()).isEqualTo("up");
-            // This never ends if nobody looks.
+            // Times out if the idle VM does not shrink its heap.
             while (kibibytes(process, "VmHWM") - kibibytes(process, "VmRSS") < 40 * MEBIBYTE) {
                 assertThat(process.isAlive()).isTrue();
                 TimeUnit.SECONDS.sleep(1);
