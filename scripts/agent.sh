@@ -13,5 +13,5 @@ build() {
         -fcf-protection=none -Wl,--build-id=none,-z,noseparate-code -s "-DSOURCE_HASH=\"$hash\"" \
         -o "$1" "$2"/*.c
 }
-build "${1:-resources/io/queztl/server/guest}/agent" c
+build "${1:-resources/io/queztl/guests/stock}/agent" c
 build "${1:-client}/client" client

@@ -22,7 +22,7 @@ fi
 built=$(mktemp -d)
 trap 'rm -rf "$built"' EXIT
 scripts/agent.sh "$built"
-for binary in resources/io/queztl/server/guest/agent client/client; do
+for binary in resources/io/queztl/guests/stock/agent client/client; do
     if ! cmp -s "$built/${binary##*/}" "server/src/main/$binary"; then
         echo "dev: server/src/main/$binary differs from a build of its sources; run scripts/agent.sh." >&2
         exit 1

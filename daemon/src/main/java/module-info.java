@@ -1,5 +1,5 @@
+import io.queztl.api.DaemonService;
 import io.queztl.daemon.Daemon;
-import io.queztl.server.DaemonService;
 import org.jspecify.annotations.NullMarked;
 
 /** The daemon: HTTP API, web console, and who starts VMs again. */

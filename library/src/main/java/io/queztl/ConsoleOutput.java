@@ -1,6 +1,6 @@
 package io.queztl;
 
-import io.queztl.server.vm.LogReader;
+import io.queztl.store.vm.LogReader;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.InterruptedIOException;

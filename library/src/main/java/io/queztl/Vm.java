@@ -1,17 +1,18 @@
 package io.queztl;
 
-import io.queztl.server.CommandException;
-import io.queztl.server.control.ControlClient;
-import io.queztl.server.process.InputSource;
-import io.queztl.server.snapshot.SnapshotStore;
-import io.queztl.server.vm.ExecClient;
-import io.queztl.server.vm.GuestFiles;
-import io.queztl.server.vm.LogReader;
-import io.queztl.server.vm.Operation;
-import io.queztl.server.vm.Operations;
-import io.queztl.server.vm.ProgramVms;
-import io.queztl.server.vm.VmSpec;
-import io.queztl.server.vm.Vms;
+import io.queztl.api.control.ControlClient;
+import io.queztl.api.control.ExecClient;
+import io.queztl.api.control.Operation;
+import io.queztl.api.control.Operations;
+import io.queztl.api.spec.VmSpec;
+import io.queztl.base.CommandException;
+import io.queztl.base.files.Home;
+import io.queztl.base.process.InputSource;
+import io.queztl.node.GuestFiles;
+import io.queztl.node.ProgramVms;
+import io.queztl.node.Vms;
+import io.queztl.store.snapshot.SnapshotStore;
+import io.queztl.store.vm.LogReader;
 import io.queztl.vmm.config.VmException;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
@@ -78,7 +79,7 @@ public final class Vm implements AutoCloseable {
     public static void deleteSnapshot(String snapshot) {
         Object _ =
                 guarded(() -> {
-                    SnapshotStore.of(System.getenv()).remove(snapshot);
+                    SnapshotStore.of(Home.current()).remove(snapshot);
                     return snapshot;
                 });
     }
@@ -107,7 +108,7 @@ public final class Vm implements AutoCloseable {
 
     private <R extends Record> R ask(Operation<R> operation) {
         return guarded(() -> {
-            try (ControlClient client = Vms.of(System.getenv()).connect(name())) {
+            try (ControlClient client = Vms.of(Home.current()).connect(name())) {
                 return Operations.ask(client, operation);
             }
         });
@@ -127,7 +128,7 @@ public final class Vm implements AutoCloseable {
         return guarded(() -> {
             ByteArrayOutputStream output = new ByteArrayOutputStream();
             ByteArrayOutputStream errors = new ByteArrayOutputStream();
-            try (ControlClient client = Vms.of(System.getenv()).connect(name())) {
+            try (ControlClient client = Vms.of(Home.current()).connect(name())) {
                 Operations.ask(client, Operation.Exec.program(List.of(command)));
                 byte[] bytes = input.getBytes(StandardCharsets.UTF_8);
                 int status =
@@ -183,7 +184,7 @@ public final class Vm implements AutoCloseable {
     /** What the guest's command has printed so far, or its console if it has none. */
     public String output() {
         return guarded(() -> {
-            try (LogReader log = LogReader.of(name(), System.getenv())) {
+            try (LogReader log = LogReader.of(name(), Home.current())) {
                 ByteArrayOutputStream bytes = new ByteArrayOutputStream();
                 if (log != null) {
                     log.copy(bytes);
@@ -199,7 +200,7 @@ public final class Vm implements AutoCloseable {
      */
     public InputStream console() {
         return guarded(() -> {
-            LogReader log = LogReader.of(name(), System.getenv());
+            LogReader log = LogReader.of(name(), Home.current());
             return log == null ? InputStream.nullInputStream() : new ConsoleOutput(log);
         });
     }
@@ -262,7 +263,7 @@ public final class Vm implements AutoCloseable {
     /** Whether it runs. */
     public synchronized boolean isRunning() {
         String known = name;
-        return known != null && Vms.of(System.getenv()).line(known) != null;
+        return known != null && Vms.of(Home.current()).line(known) != null;
     }
 
     /** Has the guest switch itself off, and waits for that. */

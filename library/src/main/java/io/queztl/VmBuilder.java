@@ -1,9 +1,9 @@
 package io.queztl;
 
-import io.queztl.server.CommandException;
-import io.queztl.server.vm.Guest;
-import io.queztl.server.vm.VmRequest;
-import io.queztl.server.vm.VmSpec;
+import io.queztl.api.spec.Guest;
+import io.queztl.api.spec.VmRequest;
+import io.queztl.api.spec.VmSpec;
+import io.queztl.base.CommandException;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;

@@ -2,7 +2,7 @@ package io.queztl;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.queztl.server.vm.VmSpecJson;
+import io.queztl.api.spec.VmSpecJson;
 import java.lang.reflect.Method;
 import java.lang.reflect.Modifier;
 import java.nio.file.Path;

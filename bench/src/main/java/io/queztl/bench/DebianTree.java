@@ -1,7 +1,7 @@
 package io.queztl.bench;
 
-import io.queztl.server.guest.Apt;
-import io.queztl.server.guest.CacheFolder;
+import io.queztl.base.files.CacheFolder;
+import io.queztl.guests.stock.Apt;
 import java.io.IOException;
 import java.nio.file.DirectoryNotEmptyException;
 import java.nio.file.FileAlreadyExistsException;

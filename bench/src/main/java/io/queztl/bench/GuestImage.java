@@ -1,8 +1,8 @@
 package io.queztl.bench;
 
+import io.queztl.guests.stock.StockGuest;
+import io.queztl.guests.stock.StockModules;
 import io.queztl.images.archive.CpioWriter;
-import io.queztl.server.guest.StockGuest;
-import io.queztl.server.guest.StockModules;
 import java.io.BufferedOutputStream;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;

@@ -1,11 +1,11 @@
 package io.queztl.bench;
 
 import io.queztl.bench.Item.Group;
+import io.queztl.guests.stock.StockModules;
 import io.queztl.images.disk.DiskImage;
 import io.queztl.images.disk.ImageFormat;
 import io.queztl.images.disk.ImageOptions;
 import io.queztl.images.disk.Images;
-import io.queztl.server.guest.StockModules;
 import java.io.IOException;
 import java.lang.foreign.MemorySegment;
 import java.nio.file.Path;

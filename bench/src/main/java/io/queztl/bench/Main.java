@@ -1,10 +1,11 @@
 package io.queztl.bench;
 
-import io.queztl.server.CommandException;
-import io.queztl.server.guest.CacheFolder;
-import io.queztl.server.guest.StockGuest;
-import io.queztl.server.kernel.KernelStore;
-import io.queztl.server.kernel.OwnKernel;
+import io.queztl.base.CommandException;
+import io.queztl.base.files.CacheFolder;
+import io.queztl.base.files.Home;
+import io.queztl.guests.kernel.KernelStore;
+import io.queztl.guests.kernel.OwnKernel;
+import io.queztl.guests.stock.StockGuest;
 import java.io.IOException;
 import java.lang.management.ManagementFactory;
 import java.lang.management.OperatingSystemMXBean;
@@ -86,7 +87,7 @@ public final class Main {
         }
         List<Item> items = Suite.selected(options);
         List<String> boots = new ArrayList<>(Suite.selectedBoots(options));
-        OwnKernel own = KernelStore.of(System.getenv()).find(null);
+        OwnKernel own = KernelStore.of(Home.current()).find(null);
         if (own == null && boots.remove(Suite.BOOT_OWN)) {
             System.out.println("boot-own is left out; 'queztl kernel build' makes its kernel.");
         }
@@ -94,7 +95,7 @@ public final class Main {
             System.err.println("bench: --only matches no item; --list lists them.");
             return 2;
         }
-        CacheFolder cache = CacheFolder.of(System.getenv());
+        CacheFolder cache = CacheFolder.of(Home.current());
         StockGuest stock = StockGuest.obtain(cache, Main::progress);
         Path kernel = Vmlinux.unpack(stock.kernel(), folder.resolve("vmlinux"));
         Path bootInitrd = folder.resolve("boot.cpio");
@@ -270,7 +271,7 @@ public final class Main {
                 new Measurements(),
                 p -> {},
                 line -> {});
-        Path cache = CacheFolder.of(System.getenv()).folder("aot");
+        Path cache = CacheFolder.of(Home.current()).folder("aot");
         for (int i = 0; isAtWork(cache, start); i++) {
             if (i == AOT_LIMIT_SECONDS) {
                 System.out.println("The AOT cache is not ready; Queztl starts without.");

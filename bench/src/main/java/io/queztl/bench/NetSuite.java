@@ -1,7 +1,7 @@
 package io.queztl.bench;
 
 import io.queztl.bench.Item.Group;
-import io.queztl.server.guest.StockModules;
+import io.queztl.guests.stock.StockModules;
 import java.util.ArrayList;
 import java.util.List;
 

@@ -1,7 +1,7 @@
 package io.queztl.bench;
 
+import io.queztl.base.json.Json;
 import io.queztl.bench.Measurements.Cost;
-import io.queztl.server.control.Json;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;

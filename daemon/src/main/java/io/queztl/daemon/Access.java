@@ -1,9 +1,9 @@
 package io.queztl.daemon;
 
+import io.queztl.base.CommandException;
+import io.queztl.base.ErrorCode;
+import io.queztl.base.files.CacheFolder;
 import io.queztl.linux.DurableFiles;
-import io.queztl.server.CommandException;
-import io.queztl.server.ExitStatus;
-import io.queztl.server.guest.CacheFolder;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -55,7 +55,7 @@ final class Access {
             return new Access(Files.readString(file).strip());
         } catch (IOException e) {
             throw new CommandException(
-                    ExitStatus.HOST,
+                    ErrorCode.HOST_FAILURE,
                     "the token in %s cannot be read or made: %s."
                             .formatted(file, CacheFolder.reason(e)),
                     e);

@@ -1,7 +1,7 @@
 package io.queztl.daemon;
 
-import io.queztl.daemon.request.Connections;
-import io.queztl.daemon.request.RequestException;
+import io.queztl.docker.request.Connections;
+import io.queztl.docker.request.RequestException;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 import org.eclipse.jetty.io.Connection;

@@ -1,14 +1,15 @@
 package io.queztl.daemon;
 
-import io.queztl.daemon.request.Limit;
-import io.queztl.server.CommandException;
-import io.queztl.server.DebugLog;
-import io.queztl.server.control.ControlClient;
-import io.queztl.server.control.Json;
-import io.queztl.server.vm.LogReader;
-import io.queztl.server.vm.Operation;
-import io.queztl.server.vm.Operations;
-import io.queztl.server.vm.Vms;
+import io.queztl.api.control.ControlClient;
+import io.queztl.api.control.Operation;
+import io.queztl.api.control.Operations;
+import io.queztl.base.CommandException;
+import io.queztl.base.DebugLog;
+import io.queztl.base.files.Home;
+import io.queztl.base.json.Json;
+import io.queztl.docker.request.Limit;
+import io.queztl.node.Vms;
+import io.queztl.store.vm.LogReader;
 import java.io.IOException;
 import java.io.InterruptedIOException;
 import java.io.OutputStream;
@@ -58,7 +59,7 @@ public final class ConsoleSocket implements Session.Listener.AutoDemanding {
                 "/v1/vms/{vm}/console",
                 (exchange, path) -> {
                     String vm = path.getOrDefault("vm", "");
-                    ControlClient client = Vms.of(System.getenv()).connect(vm);
+                    ControlClient client = Vms.of(Home.current()).connect(vm);
                     // Before, since the request may be complete when upgrade returns.
                     exchange.upgraded(true);
                     boolean upgraded =
@@ -87,7 +88,7 @@ public final class ConsoleSocket implements Session.Listener.AutoDemanding {
     }
 
     private void show(Session session) {
-        try (LogReader log = LogReader.of(vm, System.getenv())) {
+        try (LogReader log = LogReader.of(vm, Home.current())) {
             if (log == null) {
                 close(session, REFUSED, "the VM has its console where it was started");
                 return;

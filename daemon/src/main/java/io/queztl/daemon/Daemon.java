@@ -1,15 +1,17 @@
 package io.queztl.daemon;
 
-import io.queztl.daemon.docker.DockerService;
-import io.queztl.daemon.request.Limit;
-import io.queztl.server.CommandException;
-import io.queztl.server.DaemonService;
-import io.queztl.server.ExitStatus;
-import io.queztl.server.QueztlVersion;
-import io.queztl.server.control.RuntimeFolder;
-import io.queztl.server.detached.VmStore;
-import io.queztl.server.guest.DataFolder;
-import io.queztl.server.process.ShutdownHook;
+import io.queztl.api.DaemonService;
+import io.queztl.base.CommandException;
+import io.queztl.base.ErrorCode;
+import io.queztl.base.QueztlVersion;
+import io.queztl.base.files.DataFolder;
+import io.queztl.base.files.Home;
+import io.queztl.base.files.RuntimeFolder;
+import io.queztl.base.process.ShutdownHook;
+import io.queztl.docker.DockerService;
+import io.queztl.docker.request.Limit;
+import io.queztl.runner.ExitStatus;
+import io.queztl.store.vm.VmStore;
 import java.io.IOException;
 import java.io.PrintStream;
 import java.net.InetSocketAddress;
@@ -46,7 +48,7 @@ public final class Daemon implements DaemonService {
     @Override
     public int run(Options options, PrintStream err) throws InterruptedException {
         InetSocketAddress address = Listeners.address(options);
-        Path folder = RuntimeFolder.of(System.getenv()).path();
+        Path folder = RuntimeFolder.of(Home.current()).path();
         try (FileChannel lock =
                 FileChannel.open(
                         folder.resolve(SOCKET + ".lock"),
@@ -57,14 +59,14 @@ public final class Daemon implements DaemonService {
                     return ExitStatus.OK; // two have wanted one at the same time
                 }
                 throw new CommandException(
-                        ExitStatus.REFUSED, "a daemon of this user is running already.");
+                        ErrorCode.CONFLICT, "a daemon of this user is running already.");
             }
             ServiceLog log = new ServiceLog(err, options.jsonLog());
             log.captureLoggers();
             return serve(options, folder.resolve(SOCKET), address, log);
         } catch (IOException e) {
             throw new CommandException(
-                    ExitStatus.HOST,
+                    ErrorCode.HOST_FAILURE,
                     "the daemon's socket in %s cannot be made: %s."
                             .formatted(folder, e.getMessage()),
                     e);
@@ -74,7 +76,7 @@ public final class Daemon implements DaemonService {
     private static int serve(
             Options options, Path socket, @Nullable InetSocketAddress address, ServiceLog log)
             throws IOException, InterruptedException {
-        Access access = Access.of(DataFolder.of(System.getenv()).resolve("daemon/token"));
+        Access access = Access.of(DataFolder.of(Home.current()).resolve("daemon/token"));
         // No bound: handlers block, and the task that would wake one must not queue behind them.
         // ConnectionGate bounds the work.
         VirtualThreadPool threads = new VirtualThreadPool(0);
@@ -93,7 +95,7 @@ public final class Daemon implements DaemonService {
         server.addConnector(here);
         Listeners listeners = new Listeners(server, http, options);
         Tasks tasks = new Tasks();
-        Starts starts = new Starts(options.starts(), options.waiting());
+        StartQueue starts = new StartQueue(options.starts(), options.waiting());
         Router router = router(access, tasks, starts, server);
         router.add(
                 "POST",
@@ -120,7 +122,7 @@ public final class Daemon implements DaemonService {
                 Thread.ofPlatform()
                         .daemon()
                         .name("queztl-log")
-                        .unstarted(() -> log.follow(VmStore.of(System.getenv()).journal()));
+                        .unstarted(() -> log.follow(VmStore.of(Home.current()).journal()));
         try (docker;
                 ShutdownHook _ = ShutdownHook.add("queztl-daemon", end::countDown)) {
             start(server);
@@ -174,7 +176,7 @@ public final class Daemon implements DaemonService {
     }
 
     /** All that can be asked for, but for what needs a daemon that runs. */
-    static Router router(Access access, Tasks tasks, Starts starts, Server server) {
+    static Router router(Access access, Tasks tasks, StartQueue starts, Server server) {
         Router router = new Router(access);
         router.addOpen(
                 "/openapi.json",

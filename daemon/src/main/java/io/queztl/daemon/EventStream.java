@@ -1,6 +1,7 @@
 package io.queztl.daemon;
 
-import io.queztl.server.detached.VmStore;
+import io.queztl.base.files.Home;
+import io.queztl.store.vm.VmStore;
 import java.io.EOFException;
 import java.io.IOException;
 import java.io.OutputStream;
@@ -28,7 +29,7 @@ final class EventStream {
         Instant from = exchange.flag("all") ? Instant.EPOCH : Instant.now();
         long[] last = {System.nanoTime()};
         try (OutputStream out = exchange.stream("text/event-stream")) {
-            VmStore.of(System.getenv())
+            VmStore.of(Home.current())
                     .journal()
                     .follow(
                             from,

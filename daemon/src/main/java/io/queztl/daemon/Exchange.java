@@ -1,7 +1,7 @@
 package io.queztl.daemon;
 
-import io.queztl.daemon.request.JsonBody;
-import io.queztl.server.control.Json;
+import io.queztl.base.json.Json;
+import io.queztl.docker.request.JsonBody;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.io.PushbackInputStream;

@@ -1,9 +1,9 @@
 package io.queztl.daemon;
 
-import io.queztl.daemon.request.Limit;
-import io.queztl.server.CommandException;
-import io.queztl.server.DaemonService;
-import io.queztl.server.ExitStatus;
+import io.queztl.api.DaemonService;
+import io.queztl.base.CommandException;
+import io.queztl.base.ErrorCode;
+import io.queztl.docker.request.Limit;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
@@ -61,7 +61,7 @@ final class Listeners {
     }
 
     private static CommandException usage(String sentence) {
-        return new CommandException(ExitStatus.USAGE, sentence);
+        return new CommandException(ErrorCode.INVALID_ARGUMENT, sentence);
     }
 
     /** Listens there, with TLS if there is a certificate. */
@@ -89,7 +89,7 @@ final class Listeners {
         } catch (IOException e) {
             server.removeConnector(connector);
             throw new CommandException(
-                    ExitStatus.HOST,
+                    ErrorCode.HOST_FAILURE,
                     "the daemon cannot listen on %s: %s.".formatted(address, reason(e)),
                     e);
         } catch (Exception e) {

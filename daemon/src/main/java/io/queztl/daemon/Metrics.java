@@ -3,13 +3,14 @@ package io.queztl.daemon;
 import io.prometheus.metrics.config.EscapingScheme;
 import io.prometheus.metrics.expositionformats.PrometheusTextFormatWriter;
 import io.prometheus.metrics.model.snapshots.Labels;
-import io.queztl.server.CommandException;
-import io.queztl.server.control.ControlClient;
-import io.queztl.server.control.RecordJson;
-import io.queztl.server.vm.HostUsage;
-import io.queztl.server.vm.Operation;
-import io.queztl.server.vm.Operations;
-import io.queztl.server.vm.Vms;
+import io.queztl.api.control.ControlClient;
+import io.queztl.api.control.Operation;
+import io.queztl.api.control.Operations;
+import io.queztl.base.CommandException;
+import io.queztl.base.files.Home;
+import io.queztl.base.json.RecordJson;
+import io.queztl.node.HostUsage;
+import io.queztl.node.Vms;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.util.Map;
@@ -18,7 +19,7 @@ import java.util.TreeMap;
 
 /** {@code /metrics} for Prometheus, and what one VM takes of the host. */
 final class Metrics {
-    private final Vms vms = Vms.of(System.getenv());
+    private final Vms vms = Vms.of(Home.current());
 
     private Metrics() {}
 

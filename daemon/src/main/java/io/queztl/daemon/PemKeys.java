@@ -1,7 +1,7 @@
 package io.queztl.daemon;
 
-import io.queztl.server.CommandException;
-import io.queztl.server.ExitStatus;
+import io.queztl.base.CommandException;
+import io.queztl.base.ErrorCode;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.charset.StandardCharsets;
@@ -64,7 +64,7 @@ final class PemKeys {
     private static CommandException wrong(Path file, String why, @Nullable Exception cause) {
         String sentence = "%s cannot be used for TLS: %s.".formatted(file, why);
         return cause == null
-                ? new CommandException(ExitStatus.USAGE, sentence)
-                : new CommandException(ExitStatus.USAGE, sentence, cause);
+                ? new CommandException(ErrorCode.INVALID_ARGUMENT, sentence)
+                : new CommandException(ErrorCode.INVALID_ARGUMENT, sentence, cause);
     }
 }

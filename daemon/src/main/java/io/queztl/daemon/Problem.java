@@ -1,8 +1,7 @@
 package io.queztl.daemon;
 
-import io.queztl.daemon.request.Failures;
-import io.queztl.server.CommandException;
-import io.queztl.server.ExitStatus;
+import io.queztl.base.CommandException;
+import io.queztl.docker.request.Failures;
 import io.queztl.vmm.config.VmException;
 import java.util.LinkedHashMap;
 import java.util.Map;
@@ -23,12 +22,12 @@ final class Problem extends Exception {
     /** What a command would end with, as HTTP has it. */
     static Problem of(CommandException e) {
         return new Problem(
-                switch (e.status()) {
-                    case ExitStatus.USAGE -> 400;
-                    case ExitStatus.NO_VM -> 404;
-                    case ExitStatus.REFUSED -> 409;
-                    case ExitStatus.IMAGE, ExitStatus.BOOT -> 422;
-                    case ExitStatus.HOST -> 503;
+                switch (e.code()) {
+                    case INVALID_ARGUMENT -> 400;
+                    case NOT_FOUND -> 404;
+                    case CONFLICT -> 409;
+                    case BAD_IMAGE, BAD_KERNEL -> 422;
+                    case HOST_FAILURE -> 503;
                     default -> 500;
                 },
                 e.getMessage());

@@ -1,10 +1,10 @@
 package io.queztl.daemon;
 
-import io.queztl.daemon.request.Failures;
-import io.queztl.server.control.Json;
-import io.queztl.server.detached.StoredVm;
-import io.queztl.server.detached.VmJournal;
-import io.queztl.server.process.ServiceLoop;
+import io.queztl.base.json.Json;
+import io.queztl.base.process.ServiceLoop;
+import io.queztl.docker.request.Failures;
+import io.queztl.store.vm.StoredVm;
+import io.queztl.store.vm.VmJournal;
 import java.io.PrintStream;
 import java.time.Instant;
 import java.util.ArrayList;

@@ -1,11 +1,12 @@
 package io.queztl.daemon;
 
-import io.queztl.server.CommandException;
-import io.queztl.server.ExitStatus;
-import io.queztl.server.detached.StoredVm;
-import io.queztl.server.process.HostIo;
-import io.queztl.server.process.QueztlProgram;
-import io.queztl.server.vm.Background;
+import io.queztl.base.CommandException;
+import io.queztl.base.ErrorCode;
+import io.queztl.base.process.HostIo;
+import io.queztl.base.process.QueztlProgram;
+import io.queztl.node.Launcher;
+import io.queztl.runner.ExitStatus;
+import io.queztl.store.vm.StoredVm;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.InputStream;
@@ -31,7 +32,7 @@ final class Starter {
             throws IOException, InterruptedException {
         Lines errors = new Lines(progress);
         int status =
-                Background.start(
+                Launcher.start(
                         new HostIo(
                                 InputStream.nullInputStream(),
                                 OutputStream.nullOutputStream(),
@@ -39,7 +40,7 @@ final class Starter {
                                 null),
                         vm);
         if (status != ExitStatus.OK) {
-            throw new CommandException(status, errors.sentence(vm.title()));
+            throw new CommandException(ErrorCode.ofExitStatus(status), errors.sentence(vm.title()));
         }
     }
 

@@ -1,15 +1,16 @@
 package io.queztl.daemon;
 
-import io.queztl.server.CommandException;
-import io.queztl.server.control.ControlClient;
-import io.queztl.server.guest.CacheFolder;
-import io.queztl.server.image.ImageReference;
-import io.queztl.server.image.ImageStore;
-import io.queztl.server.snapshot.SnapshotStore;
-import io.queztl.server.vm.Operation;
-import io.queztl.server.vm.Operations;
-import io.queztl.server.vm.Snapshot;
-import io.queztl.server.vm.Vms;
+import io.queztl.api.control.ControlClient;
+import io.queztl.api.control.Operation;
+import io.queztl.api.control.Operations;
+import io.queztl.api.spec.ImageReference;
+import io.queztl.base.CommandException;
+import io.queztl.base.files.CacheFolder;
+import io.queztl.base.files.Home;
+import io.queztl.guests.oci.ImageStore;
+import io.queztl.node.Vms;
+import io.queztl.store.snapshot.SnapshotManifest;
+import io.queztl.store.snapshot.SnapshotStore;
 import java.io.IOException;
 import java.time.Instant;
 import java.util.ArrayList;
@@ -23,17 +24,17 @@ import org.jspecify.annotations.Nullable;
 final class StoreRoutes {
     private static final int MAX_COPIES = 100;
 
-    private final Vms vms = Vms.of(System.getenv());
-    private final SnapshotStore snapshots = SnapshotStore.of(System.getenv());
+    private final Vms vms = Vms.of(Home.current());
+    private final SnapshotStore snapshots = SnapshotStore.of(Home.current());
     private final Tasks tasks;
-    private final Starts starts;
+    private final StartQueue starts;
 
-    private StoreRoutes(Tasks tasks, Starts starts) {
+    private StoreRoutes(Tasks tasks, StartQueue starts) {
         this.tasks = tasks;
         this.starts = starts;
     }
 
-    static void addTo(Router router, Tasks tasks, Starts starts) {
+    static void addTo(Router router, Tasks tasks, StartQueue starts) {
         StoreRoutes all = new StoreRoutes(tasks, starts);
         router.add("GET", "/v1/images", all::images);
         router.add("POST", "/v1/images", all::pull);
@@ -46,7 +47,7 @@ final class StoreRoutes {
     }
 
     private static ImageStore store(Consumer<String> progress) {
-        return new ImageStore(CacheFolder.of(System.getenv()), System.getenv(), progress);
+        return new ImageStore(CacheFolder.of(Home.current()), Home.current(), progress);
     }
 
     private static Map<String, Object> members(ImageStore.Image image) {
@@ -100,7 +101,7 @@ final class StoreRoutes {
             Map<String, @Nullable Object> members = new LinkedHashMap<>();
             members.put("name", name);
             try {
-                Snapshot snapshot = Snapshot.listed(snapshots.folder(name));
+                SnapshotManifest snapshot = SnapshotManifest.listed(snapshots.folder(name));
                 members.put("vm", snapshot.vm());
                 members.put("taken", snapshot.taken().toString());
             } catch (CommandException e) {

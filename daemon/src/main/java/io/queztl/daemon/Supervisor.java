@@ -1,13 +1,14 @@
 package io.queztl.daemon;
 
-import io.queztl.server.CommandException;
-import io.queztl.server.detached.Restart;
-import io.queztl.server.detached.Restarts;
-import io.queztl.server.detached.StoredVm;
-import io.queztl.server.detached.VmFacts;
-import io.queztl.server.detached.VmRun;
-import io.queztl.server.detached.VmStore;
-import io.queztl.server.process.ServiceLoop;
+import io.queztl.api.spec.Restart;
+import io.queztl.base.CommandException;
+import io.queztl.base.files.Home;
+import io.queztl.base.process.ServiceLoop;
+import io.queztl.store.vm.Restarts;
+import io.queztl.store.vm.StoredVm;
+import io.queztl.store.vm.VmMetadata;
+import io.queztl.store.vm.VmRun;
+import io.queztl.store.vm.VmStore;
 import java.io.IOException;
 import java.time.Duration;
 import java.time.Instant;
@@ -28,8 +29,8 @@ final class Supervisor {
     /** Who has run for so long has not failed at its start. */
     private static final Duration GOOD = Duration.ofSeconds(10);
 
-    private final VmStore store = VmStore.of(System.getenv());
-    private final Starts starts;
+    private final VmStore store = VmStore.of(Home.current());
+    private final StartQueue starts;
     private final ServiceLog log;
     private final Map<String, Duration> delays = new ConcurrentHashMap<>();
     private final Map<String, Thread> starting = new ConcurrentHashMap<>();
@@ -40,7 +41,7 @@ final class Supervisor {
     private boolean booting;
     private volatile boolean needed;
 
-    Supervisor(Starts starts, ServiceLog log) {
+    Supervisor(StartQueue starts, ServiceLog log) {
         this.starts = starts;
         this.log = log;
     }
@@ -90,7 +91,7 @@ final class Supervisor {
      * Starts a VM if it is due; returns whether it needs another look even if it does not change.
      */
     private boolean look(StoredVm vm, boolean all) {
-        VmFacts facts = vm.facts();
+        VmMetadata facts = vm.facts();
         if (facts.restart().equals(Restart.NO)) {
             return false;
         }

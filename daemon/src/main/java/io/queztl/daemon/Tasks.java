@@ -1,6 +1,6 @@
 package io.queztl.daemon;
 
-import io.queztl.server.CommandException;
+import io.queztl.base.CommandException;
 import io.queztl.vmm.config.VmException;
 import java.io.IOException;
 import java.time.Instant;

@@ -1,24 +1,25 @@
 package io.queztl.daemon;
 
-import io.queztl.daemon.request.GuestOutput;
-import io.queztl.daemon.request.Limit;
-import io.queztl.server.CommandException;
-import io.queztl.server.control.ControlClient;
-import io.queztl.server.control.Json;
-import io.queztl.server.control.RecordJson;
-import io.queztl.server.detached.Restart;
-import io.queztl.server.detached.StoredVm;
-import io.queztl.server.detached.VmFacts;
-import io.queztl.server.process.InputSource;
-import io.queztl.server.vm.Ends;
-import io.queztl.server.vm.ExecClient;
-import io.queztl.server.vm.LogReader;
-import io.queztl.server.vm.Operation;
-import io.queztl.server.vm.Operations;
-import io.queztl.server.vm.VmRequest;
-import io.queztl.server.vm.VmSpec;
-import io.queztl.server.vm.VmSpecJson;
-import io.queztl.server.vm.Vms;
+import io.queztl.api.control.ControlClient;
+import io.queztl.api.control.ExecClient;
+import io.queztl.api.control.Operation;
+import io.queztl.api.control.Operations;
+import io.queztl.api.spec.Restart;
+import io.queztl.api.spec.VmRequest;
+import io.queztl.api.spec.VmSpec;
+import io.queztl.api.spec.VmSpecJson;
+import io.queztl.base.CommandException;
+import io.queztl.base.files.Home;
+import io.queztl.base.json.Json;
+import io.queztl.base.json.RecordJson;
+import io.queztl.base.process.InputSource;
+import io.queztl.docker.request.GuestOutput;
+import io.queztl.docker.request.Limit;
+import io.queztl.node.Ends;
+import io.queztl.node.Vms;
+import io.queztl.store.vm.LogReader;
+import io.queztl.store.vm.StoredVm;
+import io.queztl.store.vm.VmMetadata;
 import io.queztl.vmm.config.MemorySize;
 import java.io.ByteArrayInputStream;
 import java.io.EOFException;
@@ -42,17 +43,17 @@ final class VmRoutes {
     private static final int POLL_MILLIS = 200;
     private static final int MAX_LINES = 1_000_000;
 
-    private final Vms vms = Vms.of(System.getenv());
+    private final Vms vms = Vms.of(Home.current());
     private final Tasks tasks;
-    private final Starts starts;
+    private final StartQueue starts;
     private final ReentrantLock making = new ReentrantLock();
 
-    private VmRoutes(Tasks tasks, Starts starts) {
+    private VmRoutes(Tasks tasks, StartQueue starts) {
         this.tasks = tasks;
         this.starts = starts;
     }
 
-    static void addTo(Router router, Tasks tasks, Starts starts) {
+    static void addTo(Router router, Tasks tasks, StartQueue starts) {
         VmRoutes all = new VmRoutes(tasks, starts);
         router.add("GET", "/v1/vms", all::list);
         router.add("POST", "/v1/vms", all::create);
@@ -161,8 +162,8 @@ final class VmRoutes {
         if (name != null && running.contains(name)) {
             throw new Problem(409, "a VM called '%s' is running already.".formatted(name));
         }
-        VmFacts facts =
-                new VmFacts(
+        VmMetadata facts =
+                new VmMetadata(
                         Instant.now(),
                         Path.of(System.getProperty("user.home")),
                         restart,
@@ -334,7 +335,7 @@ final class VmRoutes {
         String vm = path.getOrDefault("vm", "");
         boolean follow = exchange.flag("follow");
         int tail = exchange.number("tail", -1, MAX_LINES);
-        try (LogReader log = LogReader.of(vm, System.getenv())) {
+        try (LogReader log = LogReader.of(vm, Home.current())) {
             if (log == null) {
                 throw new Problem(404, "there is no output of a VM '%s'.".formatted(vm));
             }

@@ -2,7 +2,7 @@ package io.queztl.daemon;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.queztl.server.control.Json;
+import io.queztl.base.json.Json;
 import java.io.InputStream;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
@@ -24,7 +24,7 @@ class ContractTest {
                 Daemon.router(
                         Access.of(folder.resolve("token")),
                         new Tasks(),
-                        new Starts(0, 1),
+                        new StartQueue(0, 1),
                         new Server());
         List<String> written = new ArrayList<>();
         try (InputStream in = Daemon.class.getResourceAsStream("openapi.json")) {

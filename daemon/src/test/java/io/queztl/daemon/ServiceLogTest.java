@@ -2,8 +2,9 @@ package io.queztl.daemon;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.queztl.server.control.Json;
-import io.queztl.server.detached.VmStore;
+import io.queztl.base.files.Home;
+import io.queztl.base.json.Json;
+import io.queztl.store.vm.VmStore;
 import java.io.ByteArrayOutputStream;
 import java.io.PrintStream;
 import java.nio.charset.StandardCharsets;
@@ -55,7 +56,7 @@ class ServiceLogTest {
                             assertThat(said.get("time")).isNotNull();
                         });
 
-        VmStore store = VmStore.of(Map.of("XDG_DATA_HOME", folder.toString()));
+        VmStore store = VmStore.of(new Home(Map.of("XDG_DATA_HOME", folder.toString())));
         Thread follower = Thread.ofVirtual().start(() -> log.follow(store.journal()));
         String event = EVENT.formatted(Instant.now().plusSeconds(60));
         Files.writeString(journal, before + "\n" + event + "\n");

@@ -2,8 +2,8 @@ package io.queztl.e2e;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.queztl.server.cli.Cli;
-import io.queztl.server.guest.ShellText;
+import io.queztl.base.process.ShellText;
+import io.queztl.cli.Cli;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
 import java.io.InputStream;

@@ -3,7 +3,7 @@ package io.queztl.e2e;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.queztl.images.disk.Images;
-import io.queztl.server.ExitStatus;
+import io.queztl.runner.ExitStatus;
 import java.io.IOException;
 import java.lang.reflect.Field;
 import java.nio.file.Files;

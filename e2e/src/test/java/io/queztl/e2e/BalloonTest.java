@@ -2,15 +2,16 @@ package io.queztl.e2e;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.queztl.base.files.CacheFolder;
+import io.queztl.base.files.Home;
 import io.queztl.devices.virtio.balloon.BalloonStatistics;
 import io.queztl.devices.virtio.balloon.VirtioBalloon;
 import io.queztl.emulator.SoftwareAccelerator;
-import io.queztl.server.guest.CacheFolder;
-import io.queztl.server.guest.StockGuest;
-import io.queztl.server.guest.StockModules;
+import io.queztl.guests.stock.StockGuest;
+import io.queztl.guests.stock.StockModules;
 import io.queztl.testkit.LongTest;
+import io.queztl.vmm.builder.MachineBuilder;
 import io.queztl.vmm.builder.VirtualMachine;
-import io.queztl.vmm.builder.VmBuilder;
 import io.queztl.vmm.config.BalloonConfig;
 import io.queztl.vmm.config.VmConfig;
 import java.io.ByteArrayOutputStream;
@@ -63,7 +64,7 @@ class BalloonTest {
 
     @Test
     void memory_freedOrInTheBalloon_isTheHostsAgain() throws Exception {
-        StockGuest stock = StockGuest.obtain(CacheFolder.of(System.getenv()), line -> {});
+        StockGuest stock = StockGuest.obtain(CacheFolder.of(Home.current()), line -> {});
         VmConfig config =
                 StockMachine.config(
                                 stock,
@@ -75,7 +76,7 @@ class BalloonTest {
         ByteArrayOutputStream out = new ByteArrayOutputStream();
         long before = shared();
         try (VirtualMachine vm =
-                new VmBuilder(config, new SoftwareAccelerator()).console(out).build()) {
+                new MachineBuilder(config, new SoftwareAccelerator()).console(out).build()) {
             VirtioBalloon balloon = vm.devices(VirtioBalloon.class).getFirst();
             vm.start();
             await("filled", () -> out.toString(StandardCharsets.US_ASCII).contains("filled"));

@@ -2,7 +2,7 @@ package io.queztl.e2e;
 
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
-import io.queztl.server.control.Json;
+import io.queztl.base.json.Json;
 import java.net.URI;
 import java.net.http.HttpClient;
 import java.net.http.WebSocket;

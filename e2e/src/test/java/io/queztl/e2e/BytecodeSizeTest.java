@@ -29,8 +29,8 @@ class BytecodeSizeTest {
                     "io.queztl.machine.bus.Bus",
                     "io.queztl.emulator.SoftwareAccelerator",
                     "io.queztl.devices.legacy.Serial",
-                    "io.queztl.vmm.builder.VmBuilder",
-                    "io.queztl.server.cli.Main");
+                    "io.queztl.vmm.builder.MachineBuilder",
+                    "io.queztl.cli.Main");
 
     @Test
     void everyMethod_isSmallEnoughToBeCompiled() throws Exception {

@@ -3,8 +3,8 @@ package io.queztl.e2e;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
-import io.queztl.server.image.DiskFolder;
-import io.queztl.server.image.TarAttributes;
+import io.queztl.guests.oci.DiskFolder;
+import io.queztl.guests.oci.TarAttributes;
 import io.queztl.testkit.LongTest;
 import io.queztl.testkit.Prerequisites;
 import java.io.IOException;

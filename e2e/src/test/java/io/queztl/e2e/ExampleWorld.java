@@ -2,10 +2,11 @@ package io.queztl.e2e;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.queztl.base.files.CacheFolder;
+import io.queztl.base.files.Home;
+import io.queztl.base.process.ShellText;
+import io.queztl.guests.stock.StockGuest;
 import io.queztl.images.archive.CpioWriter;
-import io.queztl.server.guest.CacheFolder;
-import io.queztl.server.guest.ShellText;
-import io.queztl.server.guest.StockGuest;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -76,7 +77,7 @@ final class ExampleWorld {
         environment.put("XDG_RUNTIME_DIR", folder.resolve("run").toString());
         environment.put("TERM", "linux");
         Files.copy(Path.of("../README.md"), folder.resolve("README.md"));
-        CacheFolder cache = CacheFolder.of(System.getenv());
+        CacheFolder cache = CacheFolder.of(Home.current());
         StockGuest guest = StockGuest.obtain(cache, line2 -> {});
         Files.copy(guest.kernel(), folder.resolve("vmlinuz"));
         initrd(guest.busybox(), folder.resolve("initrd.img"));

@@ -3,9 +3,9 @@ package io.queztl.e2e;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.queztl.emulator.SoftwareAccelerator;
+import io.queztl.vmm.builder.MachineBuilder;
 import io.queztl.vmm.builder.Outcome;
 import io.queztl.vmm.builder.VirtualMachine;
-import io.queztl.vmm.builder.VmBuilder;
 import io.queztl.vmm.config.VmConfig;
 import io.queztl.vmm.gdb.GdbServer;
 import java.io.IOException;
@@ -83,7 +83,7 @@ class GdbServerTest {
 
     private VirtualMachine machine(TinyKernel kernel) throws IOException {
         VmConfig config = VmConfig.of(kernel.write(folder)).withMemory(4 << 20).withDebugExit(true);
-        return new VmBuilder(config, new SoftwareAccelerator()).build();
+        return new MachineBuilder(config, new SoftwareAccelerator()).build();
     }
 
     @Test

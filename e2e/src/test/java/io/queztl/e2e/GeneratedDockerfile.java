@@ -1,6 +1,6 @@
 package io.queztl.e2e;
 
-import io.queztl.server.control.Json;
+import io.queztl.base.json.Json;
 import java.util.ArrayList;
 import java.util.EnumSet;
 import java.util.LinkedHashSet;

@@ -1,8 +1,9 @@
 package io.queztl.e2e;
 
+import io.queztl.base.files.CacheFolder;
+import io.queztl.base.files.Home;
+import io.queztl.guests.stock.StockGuest;
 import io.queztl.images.archive.CpioWriter;
-import io.queztl.server.guest.CacheFolder;
-import io.queztl.server.guest.StockGuest;
 import io.queztl.testkit.Prerequisites;
 import java.io.IOException;
 import java.io.OutputStream;
@@ -88,7 +89,7 @@ final class GrubDisk {
 
     /** Makes the raw image. */
     static Path create(Path folder) throws IOException, InterruptedException {
-        StockGuest stock = StockGuest.obtain(CacheFolder.of(System.getenv()), line -> {});
+        StockGuest stock = StockGuest.obtain(CacheFolder.of(Home.current()), line -> {});
         Path disk = folder.resolve("grub.raw");
         Path initrd = folder.resolve("initrd");
         writeInitrd(initrd, stock.busybox());

@@ -3,9 +3,9 @@ package io.queztl.e2e;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.queztl.emulator.SoftwareAccelerator;
+import io.queztl.vmm.builder.MachineBuilder;
 import io.queztl.vmm.builder.Outcome;
 import io.queztl.vmm.builder.VirtualMachine;
-import io.queztl.vmm.builder.VmBuilder;
 import io.queztl.vmm.config.VmConfig;
 import io.queztl.vmm.snapshot.SavedMachine;
 import java.io.ByteArrayOutputStream;
@@ -43,7 +43,7 @@ class JavaApiTest {
         Path forked = folder.resolve("forked");
         Path restored = Files.createDirectory(folder.resolve("restored"));
 
-        try (VirtualMachine vm = new VmBuilder(config, accelerator).console(first).build()) {
+        try (VirtualMachine vm = new MachineBuilder(config, accelerator).console(first).build()) {
             vm.start();
             vm.save(saved); // it runs on
             try (VirtualMachine copy = vm.fork(forked).console(second).build()) {
@@ -53,7 +53,7 @@ class JavaApiTest {
             type(vm, '1');
         }
         SavedMachine machine = SavedMachine.in(saved);
-        VmBuilder builder = VmBuilder.restore(machine, config, accelerator, restored);
+        MachineBuilder builder = MachineBuilder.restore(machine, config, accelerator, restored);
         try (VirtualMachine vm = builder.console(third).build()) {
             vm.start(); // from where it was saved, as often as you like
             type(vm, '3');

@@ -4,9 +4,9 @@ import io.queztl.emulator.SoftwareAccelerator;
 import io.queztl.machine.cpu.Accelerator;
 import io.queztl.machine.cpu.AcceleratorProvider;
 import io.queztl.machine.cpu.Feature;
+import io.queztl.vmm.builder.MachineBuilder;
 import io.queztl.vmm.builder.Outcome;
 import io.queztl.vmm.builder.VirtualMachine;
-import io.queztl.vmm.builder.VmBuilder;
 import io.queztl.vmm.config.VmConfig;
 import io.queztl.vmm.snapshot.SavedMachine;
 import java.io.ByteArrayOutputStream;
@@ -79,7 +79,8 @@ final class KvmGuest {
         Outcome outcome = null;
         for (int n = 3; n < arguments.length; n++) {
             ByteArrayOutputStream printed = new ByteArrayOutputStream();
-            VmBuilder builder = new VmBuilder(config, accelerator(arguments[n])).console(printed);
+            MachineBuilder builder =
+                    new MachineBuilder(config, accelerator(arguments[n])).console(printed);
             if (origin != null) {
                 builder.from(origin);
             }

@@ -2,8 +2,9 @@ package io.queztl.e2e;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.queztl.server.guest.CacheFolder;
-import io.queztl.server.guest.StockGuest;
+import io.queztl.base.files.CacheFolder;
+import io.queztl.base.files.Home;
+import io.queztl.guests.stock.StockGuest;
 import io.queztl.testkit.KvmBed;
 import io.queztl.testkit.LongTest;
 import io.queztl.testkit.Prerequisites;
@@ -19,7 +20,7 @@ class KvmGuestTest {
     @Test
     void guest_goesOnUnderTheSoftwareCpu_andBackUnderKvm(@TempDir Path job) throws Exception {
         Prerequisites.require(KvmBed.isPossible(), "there is no QEMU to emulate a host with KVM");
-        StockGuest stock = StockGuest.obtain(CacheFolder.of(System.getenv()), line -> {});
+        StockGuest stock = StockGuest.obtain(CacheFolder.of(Home.current()), line -> {});
         Files.copy(stock.kernel(), job.resolve("kernel"));
         StockMachine.config(stock, job.resolve("initrd"), KvmGuest.WORK, List.of());
 

@@ -3,7 +3,7 @@ package io.queztl.e2e;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.sun.net.httpserver.HttpServer;
-import io.queztl.server.cli.Main;
+import io.queztl.cli.Main;
 import io.queztl.testkit.KvmBed;
 import io.queztl.testkit.LongTest;
 import io.queztl.testkit.Prerequisites;

@@ -2,14 +2,15 @@ package io.queztl.e2e;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.queztl.api.control.Operation;
+import io.queztl.base.files.CacheFolder;
+import io.queztl.base.files.Home;
 import io.queztl.emulator.ExecutionMode;
+import io.queztl.guests.debian.DebianImage;
 import io.queztl.images.ext4.Ext4Writer;
 import io.queztl.images.tree.FileTree;
 import io.queztl.images.tree.Spool;
-import io.queztl.server.debian.DebianImage;
-import io.queztl.server.guest.CacheFolder;
-import io.queztl.server.vm.Operation;
-import io.queztl.server.vm.Snapshot;
+import io.queztl.store.snapshot.SnapshotManifest;
 import io.queztl.testkit.LongTest;
 import io.queztl.testkit.Prerequisites;
 import io.queztl.testkit.random.Seeds;
@@ -131,7 +132,7 @@ class MomentsTest {
             count.at(snapshot);
             sleep(300);
             vm.kill();
-            assertThat(Snapshot.faults(own.snapshot(snapshot))).isEmpty();
+            assertThat(SnapshotManifest.faults(own.snapshot(snapshot))).isEmpty();
             SavedDisk.check(own.snapshot(snapshot), disk, true);
             vm.restore(mode());
             count.passed();
@@ -202,7 +203,7 @@ class MomentsTest {
 
     private MovedVm debian(MomentsWork work, Path program, int port, int cpus) throws Exception {
         // Else the VM would be waited for while its disk is built.
-        DebianImage _ = DebianImage.obtain(CacheFolder.of(System.getenv()), System.out::println);
+        DebianImage _ = DebianImage.obtain(CacheFolder.of(Home.current()), System.out::println);
         Path tools = GuestProgram.installed("/usr/bin/sqlite3", folder);
         MovedVm vm =
                 vm(

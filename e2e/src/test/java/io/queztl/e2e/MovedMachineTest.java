@@ -3,15 +3,16 @@ package io.queztl.e2e;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 
+import io.queztl.base.files.CacheFolder;
+import io.queztl.base.files.Home;
 import io.queztl.emulator.SoftwareAccelerator;
-import io.queztl.server.guest.CacheFolder;
-import io.queztl.server.guest.StockFirmware;
-import io.queztl.server.guest.StockGuest;
-import io.queztl.server.guest.StockModules;
+import io.queztl.guests.stock.StockFirmware;
+import io.queztl.guests.stock.StockGuest;
+import io.queztl.guests.stock.StockModules;
 import io.queztl.testkit.LongTest;
+import io.queztl.vmm.builder.MachineBuilder;
 import io.queztl.vmm.builder.Outcome;
 import io.queztl.vmm.builder.VirtualMachine;
-import io.queztl.vmm.builder.VmBuilder;
 import io.queztl.vmm.config.AgentConfig;
 import io.queztl.vmm.config.BalloonConfig;
 import io.queztl.vmm.config.ConsoleConfig;
@@ -93,8 +94,8 @@ class MovedMachineTest {
         SavedMachine origin = null;
         for (int i = 1; ; i++) {
             Path saved = folder.resolve("saved" + i);
-            VmBuilder builder =
-                    new VmBuilder(
+            MachineBuilder builder =
+                    new MachineBuilder(
                                     config.withDevices(disks(config, origin)),
                                     new SoftwareAccelerator())
                             .console(printed);
@@ -166,7 +167,7 @@ class MovedMachineTest {
     private void goesOn(int cpus) throws Exception {
         StockGuest stock =
                 StockGuest.obtain(
-                        CacheFolder.of(System.getenv()), StockGuest.Flavour.GENERIC, line -> {});
+                        CacheFolder.of(Home.current()), StockGuest.Flavour.GENERIC, line -> {});
         NetConfig net =
                 Objects.requireNonNull(NetConfig.parse("user,mac=06:00:5e:12:34:56", () -> folder));
         Path share = Files.createDirectory(folder.resolve("share"));
@@ -196,7 +197,7 @@ class MovedMachineTest {
     @LongTest
     void machineThatFirmwareBoots_goesOn(String name) throws Exception {
         GrubDisk.require();
-        CacheFolder cache = CacheFolder.of(System.getenv());
+        CacheFolder cache = CacheFolder.of(Home.current());
         StockFirmware firmware =
                 name.equals("ovmf")
                         ? StockFirmware.ovmf(cache, line -> {})
@@ -216,7 +217,7 @@ class MovedMachineTest {
         Path kernel = TinyKernel.LOOP.write(folder);
         VmConfig config = VmConfig.of(kernel).withMemory(16 << 20);
         Path saved = folder.resolve("saved");
-        try (VirtualMachine vm = new VmBuilder(config, new SoftwareAccelerator()).build()) {
+        try (VirtualMachine vm = new MachineBuilder(config, new SoftwareAccelerator()).build()) {
             vm.save(saved);
         }
         for (VmConfig other :
@@ -224,8 +225,9 @@ class MovedMachineTest {
                         config.withCpus(2),
                         config.withMemory(32 << 20),
                         config.withDevices(List.of(new BalloonConfig(0))))) {
-            VmBuilder builder =
-                    new VmBuilder(other, new SoftwareAccelerator()).from(SavedMachine.in(saved));
+            MachineBuilder builder =
+                    new MachineBuilder(other, new SoftwareAccelerator())
+                            .from(SavedMachine.in(saved));
             assertThat(
                             assertThrows(
                                     VmException.class,

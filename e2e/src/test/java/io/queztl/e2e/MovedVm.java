@@ -2,12 +2,13 @@ package io.queztl.e2e;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.queztl.api.control.ControlClient;
+import io.queztl.api.control.Operation;
+import io.queztl.api.control.Operations;
+import io.queztl.base.CommandException;
+import io.queztl.base.files.Home;
+import io.queztl.base.files.RuntimeFolder;
 import io.queztl.emulator.ExecutionMode;
-import io.queztl.server.CommandException;
-import io.queztl.server.control.ControlClient;
-import io.queztl.server.control.RuntimeFolder;
-import io.queztl.server.vm.Operation;
-import io.queztl.server.vm.Operations;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -41,7 +42,7 @@ final class MovedVm {
         this.name = name;
         this.own = own;
         this.work = work;
-        sockets = RuntimeFolder.of(Map.of("XDG_RUNTIME_DIR", own.folder().toString()));
+        sockets = RuntimeFolder.of(new Home(Map.of("XDG_RUNTIME_DIR", own.folder().toString())));
     }
 
     /** Starts the first process. */

@@ -4,8 +4,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import io.airlift.compress.v3.zstd.ZstdOutputStream;
-import io.queztl.server.guest.CacheFolder;
-import io.queztl.server.guest.StockGuest;
+import io.queztl.base.files.CacheFolder;
+import io.queztl.base.files.Home;
+import io.queztl.guests.stock.StockGuest;
 import io.queztl.testkit.random.Seeds;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
@@ -114,7 +115,7 @@ class OciImageTest {
 
     private static byte[] base() throws IOException {
         Path busybox =
-                StockGuest.obtain(CacheFolder.of(System.getenv()), System.err::println).busybox();
+                StockGuest.obtain(CacheFolder.of(Home.current()), System.err::println).busybox();
         ByteArrayOutputStream bytes = new ByteArrayOutputStream();
         try (TarArchiveOutputStream tar = new TarArchiveOutputStream(bytes)) {
             put(tar, "bin/busybox", (byte) '0', 0755, 0, Files.readAllBytes(busybox));

@@ -2,8 +2,8 @@ package io.queztl.e2e;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.queztl.server.ExitStatus;
-import io.queztl.server.cli.Main;
+import io.queztl.cli.Main;
+import io.queztl.runner.ExitStatus;
 import java.io.File;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
@@ -140,7 +140,7 @@ class OutcomeTest {
         String text = new String(process.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
         assertThat(text)
                 .startsWith("queztl: an error in Queztl, please report it")
-                .contains("\tat io.queztl.server.cli.Main");
+                .contains("\tat io.queztl.cli.Main");
         assertThat(process.waitFor()).isEqualTo(ExitStatus.INTERNAL);
     }
 }

@@ -2,7 +2,8 @@ package io.queztl.e2e;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.queztl.server.snapshot.SnapshotStore;
+import io.queztl.base.files.Home;
+import io.queztl.store.snapshot.SnapshotStore;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.charset.StandardCharsets;
@@ -60,7 +61,7 @@ record OwnFolders(Path folder, List<String> launcher) {
 
     /** Deletes a snapshot. */
     void remove(String name) {
-        SnapshotStore.of(Map.of("XDG_DATA_HOME", folder.toString())).remove(name);
+        SnapshotStore.of(new Home(Map.of("XDG_DATA_HOME", folder.toString()))).remove(name);
     }
 
     /** Ends all VMs there, and then what still runs, so that the folder can be deleted. */

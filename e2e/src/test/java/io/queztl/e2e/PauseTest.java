@@ -3,9 +3,9 @@ package io.queztl.e2e;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.queztl.emulator.SoftwareAccelerator;
+import io.queztl.vmm.builder.MachineBuilder;
 import io.queztl.vmm.builder.Outcome;
 import io.queztl.vmm.builder.VirtualMachine;
-import io.queztl.vmm.builder.VmBuilder;
 import io.queztl.vmm.config.VmConfig;
 import java.nio.file.Path;
 import java.util.Map;
@@ -26,7 +26,7 @@ class PauseTest {
                         .withCpus(2)
                         .withMemory(4 << 20)
                         .withDebugExit(true);
-        return new VmBuilder(config, new SoftwareAccelerator()).build();
+        return new MachineBuilder(config, new SoftwareAccelerator()).build();
     }
 
     @Test

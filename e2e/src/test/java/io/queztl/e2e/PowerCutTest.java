@@ -3,22 +3,23 @@ package io.queztl.e2e;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.sun.net.httpserver.HttpServer;
+import io.queztl.base.files.CacheFolder;
+import io.queztl.base.files.Home;
+import io.queztl.guests.oci.ImageStore;
+import io.queztl.guests.oci.RootDisk;
 import io.queztl.images.disk.DiskImage;
 import io.queztl.images.disk.ImageFormat;
 import io.queztl.images.disk.ImageOptions;
 import io.queztl.images.disk.Images;
 import io.queztl.images.ext4.Ext4Reader;
 import io.queztl.images.partition.DiskSlice;
-import io.queztl.server.detached.StoredVm;
-import io.queztl.server.detached.VmStore;
-import io.queztl.server.guest.CacheFolder;
-import io.queztl.server.guest.VolumeStore;
-import io.queztl.server.image.ImageStore;
-import io.queztl.server.image.RootDisk;
-import io.queztl.server.network.NetworkStore;
-import io.queztl.server.snapshot.SnapshotStore;
-import io.queztl.server.vm.Snapshot;
-import io.queztl.server.vm.VmDamage;
+import io.queztl.store.network.NetworkStore;
+import io.queztl.store.snapshot.SnapshotManifest;
+import io.queztl.store.snapshot.SnapshotStore;
+import io.queztl.store.vm.StoredVm;
+import io.queztl.store.vm.VmDamage;
+import io.queztl.store.vm.VmStore;
+import io.queztl.store.volume.VolumeStore;
 import io.queztl.testkit.LongTest;
 import io.queztl.testkit.Prerequisites;
 import java.io.IOException;
@@ -146,7 +147,7 @@ class PowerCutTest extends OwnFoldersFixture {
     /** Opens every store, requires that nothing is damaged, and returns all "KIND name". */
     private static Set<String> contents(Map<String, String> environment) throws IOException {
         Set<String> found = new TreeSet<>();
-        for (StoredVm vm : VmStore.of(environment).list()) {
+        for (StoredVm vm : VmStore.of(new Home(environment)).list()) {
             assertThat(VmDamage.of(vm)).as(vm.title()).isNull();
             found.add("CONTAINER " + vm.title());
             if (vm.title().matches("n\\d+")) {
@@ -154,21 +155,25 @@ class PowerCutTest extends OwnFoldersFixture {
                 assertBusybox(RootDisk.existing(vm.folder()).location(), ImageFormat.QCOW2);
             }
         }
-        ImageStore images = new ImageStore(CacheFolder.of(environment), environment, line -> {});
+        ImageStore images =
+                new ImageStore(
+                        CacheFolder.of(new Home(environment)), new Home(environment), line -> {});
         assertThat(images.damaged()).isEmpty();
         for (ImageStore.Image image : images.list()) {
             assertBusybox(image.disk().toString(), ImageFormat.RAW);
             found.add("IMAGE " + image.reference().replaceAll(".*/|:latest", ""));
         }
-        for (VolumeStore.Kept volume : VolumeStore.of(environment).list()) {
+        for (VolumeStore.Kept volume : VolumeStore.of(new Home(environment)).list()) {
             assertThat(volume.damage()).as(volume.name()).isNull();
             found.add("VOLUME " + volume.name());
         }
-        assertThat(NetworkStore.of(environment).damaged()).isEmpty();
-        NetworkStore.of(environment).list().forEach(each -> found.add("NETWORK " + each.name()));
-        SnapshotStore snapshots = SnapshotStore.of(environment);
+        assertThat(NetworkStore.of(new Home(environment)).damaged()).isEmpty();
+        NetworkStore.of(new Home(environment))
+                .list()
+                .forEach(each -> found.add("NETWORK " + each.name()));
+        SnapshotStore snapshots = SnapshotStore.of(new Home(environment));
         for (String name : snapshots.names()) {
-            assertThat(Snapshot.faults(snapshots.folder(name))).isEmpty();
+            assertThat(SnapshotManifest.faults(snapshots.folder(name))).isEmpty();
             found.add("SNAPSHOT " + name);
         }
         return found;
@@ -191,8 +196,8 @@ class PowerCutTest extends OwnFoldersFixture {
 
     /** Kernels and the JVM's cache stay where they are, so that the device has little to copy. */
     private static void linkKernels(LoopDisk disk) throws IOException {
-        Path cache = CacheFolder.of(environment(disk)).folder("");
-        try (var files = Files.list(CacheFolder.of(System.getenv()).folder(""))) {
+        Path cache = CacheFolder.of(new Home(environment(disk))).folder("");
+        try (var files = Files.list(CacheFolder.of(Home.current()).folder(""))) {
             for (Path file : files.filter(Files::isDirectory).toList()) {
                 if (!file.getFileName().toString().matches("images|warm|runs|logs")) {
                     Files.createSymbolicLink(cache.resolve(file.getFileName()), file);

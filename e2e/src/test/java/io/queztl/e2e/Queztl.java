@@ -2,9 +2,10 @@ package io.queztl.e2e;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.queztl.base.files.CacheFolder;
+import io.queztl.base.files.Home;
 import io.queztl.emulator.ExecutionMode;
-import io.queztl.server.guest.CacheFolder;
-import io.queztl.server.guest.StockGuest;
+import io.queztl.guests.stock.StockGuest;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.InputStream;
@@ -24,7 +25,7 @@ final class Queztl {
     static {
         // Here and not in a test, which may say what it expects on standard error, or have no
         // network.
-        StockGuest.obtain(CacheFolder.of(System.getenv()), System.err::println);
+        StockGuest.obtain(CacheFolder.of(Home.current()), System.err::println);
     }
 
     static final Launcher LAUNCHER = Launcher.ofCheckout();

@@ -7,9 +7,9 @@ import io.queztl.images.disk.DiskImage;
 import io.queztl.images.disk.ImageFormat;
 import io.queztl.images.disk.ImageOptions;
 import io.queztl.images.disk.Images;
+import io.queztl.vmm.builder.MachineBuilder;
 import io.queztl.vmm.builder.Outcome;
 import io.queztl.vmm.builder.VirtualMachine;
-import io.queztl.vmm.builder.VmBuilder;
 import io.queztl.vmm.config.DiskConfig;
 import io.queztl.vmm.config.VmConfig;
 import java.io.ByteArrayOutputStream;
@@ -62,7 +62,7 @@ class SavedAtTheEndTest {
                                                 false,
                                                 false)));
         VirtualMachine vm =
-                new VmBuilder(config, new SoftwareAccelerator()).console(console).build();
+                new MachineBuilder(config, new SoftwareAccelerator()).console(console).build();
         vm.start();
         while (!console.toString(StandardCharsets.US_ASCII).contains("ready")) {
             Thread.sleep(20);

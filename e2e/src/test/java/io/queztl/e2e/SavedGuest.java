@@ -2,15 +2,16 @@ package io.queztl.e2e;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.queztl.base.files.CacheFolder;
+import io.queztl.base.files.Home;
 import io.queztl.emulator.SoftwareAccelerator;
+import io.queztl.guests.stock.StockGuest;
+import io.queztl.guests.stock.StockModules;
 import io.queztl.images.disk.ImageFormat;
 import io.queztl.images.disk.Images;
-import io.queztl.server.guest.CacheFolder;
-import io.queztl.server.guest.StockGuest;
-import io.queztl.server.guest.StockModules;
+import io.queztl.vmm.builder.MachineBuilder;
 import io.queztl.vmm.builder.Outcome;
 import io.queztl.vmm.builder.VirtualMachine;
-import io.queztl.vmm.builder.VmBuilder;
 import io.queztl.vmm.config.DiskConfig;
 import io.queztl.vmm.config.VmConfig;
 import io.queztl.vmm.config.VmException;
@@ -83,7 +84,7 @@ final class SavedGuest {
 
     /** Without disks. */
     VmConfig config(Path initrd) throws Exception {
-        StockGuest stock = StockGuest.obtain(CacheFolder.of(System.getenv()), line -> {});
+        StockGuest stock = StockGuest.obtain(CacheFolder.of(Home.current()), line -> {});
         // Linux drops what is not printed yet when the command ends; this waits for it.
         String all = command + "\nstty -echo\n";
         return StockMachine.config(stock, initrd, all, List.of(StockModules.DISK)).withCpus(cpus);
@@ -143,7 +144,8 @@ final class SavedGuest {
         SavedMachine origin = from == 0 ? null : SavedMachine.in(guest.saved(from));
         VmConfig config = guest.config(guest.folder.resolve("initrd"));
         config = config.withDevices(List.copyOf(guest.disks(origin)));
-        VmBuilder builder = new VmBuilder(config, new SoftwareAccelerator()).console(System.out);
+        MachineBuilder builder =
+                new MachineBuilder(config, new SoftwareAccelerator()).console(System.out);
         if (origin != null) {
             builder.from(origin);
         }

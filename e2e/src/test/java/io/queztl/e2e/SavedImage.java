@@ -1,7 +1,7 @@
 package io.queztl.e2e;
 
-import io.queztl.server.control.Json;
-import io.queztl.server.image.DiskFolder;
+import io.queztl.base.json.Json;
+import io.queztl.guests.oci.DiskFolder;
 import java.io.ByteArrayInputStream;
 import java.io.IOException;
 import java.io.InputStream;

@@ -1,8 +1,8 @@
 package io.queztl.e2e;
 
-import io.queztl.server.guest.StockGuest;
-import io.queztl.server.guest.StockInitramfs;
-import io.queztl.server.guest.StockModules;
+import io.queztl.guests.stock.StockGuest;
+import io.queztl.guests.stock.StockInitramfs;
+import io.queztl.guests.stock.StockModules;
 import io.queztl.vmm.config.VmConfig;
 import java.io.IOException;
 import java.nio.file.Path;

@@ -2,8 +2,9 @@ package io.queztl.e2e;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.queztl.server.guest.AptSources;
-import io.queztl.server.guest.CacheFolder;
+import io.queztl.base.files.CacheFolder;
+import io.queztl.base.files.Home;
+import io.queztl.guests.stock.AptSources;
 import java.io.OutputStream;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -34,9 +35,9 @@ class StoredByOldVersionTest {
         // It is the folder for sockets, too.
         Files.setPosixFilePermissions(
                 folder.resolve("data/queztl"), PosixFilePermissions.fromString("rwx------"));
-        String kernel = "debian" + AptSources.of(System.getenv()).key();
+        String kernel = "debian" + AptSources.of(Home.current()).key();
         kernelLink = folder.resolve("cache/queztl").resolve(kernel);
-        Files.createSymbolicLink(kernelLink, CacheFolder.of(System.getenv()).folder(kernel));
+        Files.createSymbolicLink(kernelLink, CacheFolder.of(Home.current()).folder(kernel));
         List<String> launcher = new ArrayList<>(Queztl.command());
         launcher.add(1, "XDG_CACHE_HOME=" + folder.resolve("cache"));
         own = new OwnFolders(folder.resolve("data"), launcher);

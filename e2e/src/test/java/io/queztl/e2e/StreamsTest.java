@@ -2,7 +2,7 @@ package io.queztl.e2e;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.queztl.server.guest.ShellText;
+import io.queztl.base.process.ShellText;
 import io.queztl.testkit.LongTest;
 import java.io.IOException;
 import java.io.InputStream;

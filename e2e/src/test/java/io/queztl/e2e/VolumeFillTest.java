@@ -3,8 +3,9 @@ package io.queztl.e2e;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.sun.net.httpserver.HttpServer;
-import io.queztl.server.guest.CacheFolder;
-import io.queztl.server.guest.StockGuest;
+import io.queztl.base.files.CacheFolder;
+import io.queztl.base.files.Home;
+import io.queztl.guests.stock.StockGuest;
 import io.queztl.testkit.LongTest;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -24,7 +25,7 @@ class VolumeFillTest extends OwnFoldersFixture {
     void serveImage() throws Exception {
         registry =
                 ExampleImages.serve(
-                        StockGuest.obtain(CacheFolder.of(System.getenv()), line -> {}).busybox());
+                        StockGuest.obtain(CacheFolder.of(Home.current()), line -> {}).busybox());
         image = "127.0.0.1:" + registry.getAddress().getPort() + "/filled:1";
     }
 

@@ -3,9 +3,10 @@ package io.queztl.e2e;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.within;
 
-import io.queztl.server.debian.DebianImage;
-import io.queztl.server.guest.AptSources;
-import io.queztl.server.guest.CacheFolder;
+import io.queztl.base.files.CacheFolder;
+import io.queztl.base.files.Home;
+import io.queztl.guests.debian.DebianImage;
+import io.queztl.guests.stock.AptSources;
 import io.queztl.testkit.LongTest;
 import io.queztl.testkit.Prerequisites;
 import java.io.BufferedReader;
@@ -38,8 +39,8 @@ class WarmStartTest {
     /** A cache with Debian's kernel and nothing else. */
     @BeforeEach
     void kernelIsThere() throws IOException {
-        String name = "debian" + AptSources.of(System.getenv()).key();
-        Path stock = CacheFolder.of(System.getenv()).folder(name);
+        String name = "debian" + AptSources.of(Home.current()).key();
+        Path stock = CacheFolder.of(Home.current()).folder(name);
         Files.createDirectory(folder.resolve("queztl"));
         Files.createSymbolicLink(folder.resolve("queztl").resolve(name), stock);
     }
@@ -140,7 +141,7 @@ class WarmStartTest {
     void debian_isAnotherOneEachTime() throws Exception {
         Prerequisites.require(
                 Files.exists(Path.of("/usr/bin/mmdebstrap")), "mmdebstrap is not installed");
-        Path image = DebianImage.obtain(CacheFolder.of(System.getenv()), line -> {}).disk();
+        Path image = DebianImage.obtain(CacheFolder.of(Home.current()), line -> {}).disk();
         Path debian = Files.createDirectory(folder.resolve("queztl/debian-12"));
         for (String file : List.of("disk.raw", "image.properties")) {
             Files.createSymbolicLink(debian.resolve(file), image.resolveSibling(file));

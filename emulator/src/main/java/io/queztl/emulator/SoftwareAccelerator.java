@@ -6,7 +6,7 @@ import io.queztl.emulator.cpu.Cpu;
 import io.queztl.emulator.cpu.CpuidTable;
 import io.queztl.emulator.cpu.Shared;
 import io.queztl.emulator.decode.InstructionTable;
-import io.queztl.emulator.instrumentation.Sight;
+import io.queztl.emulator.instrumentation.Instrumentation;
 import io.queztl.emulator.interpret.JvmCompilers;
 import io.queztl.emulator.machinecode.HostCode;
 import io.queztl.emulator.ops.Reset;
@@ -38,7 +38,7 @@ public final class SoftwareAccelerator implements Accelerator {
 
     private final ExecutionMode mode;
     private final Check check;
-    private final Sight sight;
+    private final Instrumentation sight;
     private volatile @Nullable SoftwareVcpu checked;
     private volatile List<SoftwareVcpu> made = List.of();
 
@@ -54,11 +54,11 @@ public final class SoftwareAccelerator implements Accelerator {
 
     /** Runs guest code in a given mode, and has its translated code checked. */
     public SoftwareAccelerator(ExecutionMode mode, Check check) {
-        this(mode, check, new Sight());
+        this(mode, check, new Instrumentation());
     }
 
     /** As the other constructors; {@code sight} shows the one VM that is made. */
-    public SoftwareAccelerator(ExecutionMode mode, Check check, Sight sight) {
+    public SoftwareAccelerator(ExecutionMode mode, Check check, Instrumentation sight) {
         this.sight = sight;
         this.mode = mode;
         this.check = check;

@@ -1,6 +1,6 @@
 package io.queztl.emulator;
 
-import io.queztl.emulator.instrumentation.Sight;
+import io.queztl.emulator.instrumentation.Instrumentation;
 import io.queztl.machine.cpu.VmCpus;
 import io.queztl.machine.irq.LocalApics;
 import io.queztl.machine.memory.SecondStage;
@@ -21,9 +21,10 @@ final class SoftwareCpus implements VmCpus {
     private final List<SoftwareVcpu> vcpus;
     private final LocalApics apics;
     private final SecondStage stage;
-    private final Sight sight;
+    private final Instrumentation sight;
 
-    SoftwareCpus(List<SoftwareVcpu> vcpus, LocalApics apics, SecondStage stage, Sight sight) {
+    SoftwareCpus(
+            List<SoftwareVcpu> vcpus, LocalApics apics, SecondStage stage, Instrumentation sight) {
         this.sight = sight;
         this.vcpus = vcpus;
         this.apics = apics;

@@ -86,7 +86,7 @@ final class Engine {
                         "--enable-native-access=ALL-UNNAMED",
                         "-cp",
                         System.getProperty("java.class.path"),
-                        "io.queztl.server.cli.Main",
+                        "io.queztl.cli.Main",
                         "docker"));
         return command;
     }

@@ -4,8 +4,8 @@ import io.queztl.emulator.cpu.Cpu;
 import io.queztl.emulator.cpu.Flags;
 import io.queztl.emulator.cpu.GuestException;
 import io.queztl.emulator.decode.Insn;
+import io.queztl.emulator.instrumentation.Instrumentation;
 import io.queztl.emulator.instrumentation.InvalidationReason;
-import io.queztl.emulator.instrumentation.Sight;
 import io.queztl.emulator.mmu.Mmu;
 import io.queztl.emulator.mmu.TranslatedAccess;
 import java.lang.reflect.Method;
@@ -272,7 +272,7 @@ public abstract class Region implements Translated {
     }
 
     @Override
-    public final void invalidate(Sight sight, InvalidationReason reason) {
+    public final void invalidate(Instrumentation sight, InvalidationReason reason) {
         if (valid) {
             sight.invalidated(physical(), size, reason);
             invalidate();

@@ -1,7 +1,7 @@
 package io.queztl.emulator.bytecode;
 
+import io.queztl.emulator.instrumentation.Instrumentation;
 import io.queztl.emulator.instrumentation.InvalidationReason;
-import io.queztl.emulator.instrumentation.Sight;
 
 /** What was made of guest code, and must go when that changes. */
 public interface Translated {
@@ -9,5 +9,5 @@ public interface Translated {
     boolean valid();
 
     /** Makes everybody leave and nobody enter, seen by those who look on. */
-    void invalidate(Sight sight, InvalidationReason reason);
+    void invalidate(Instrumentation sight, InvalidationReason reason);
 }

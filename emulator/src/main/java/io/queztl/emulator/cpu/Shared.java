@@ -1,7 +1,7 @@
 package io.queztl.emulator.cpu;
 
 import io.queztl.emulator.ExecutionMode;
-import io.queztl.emulator.instrumentation.Sight;
+import io.queztl.emulator.instrumentation.Instrumentation;
 import io.queztl.emulator.interpret.CodeCache;
 import io.queztl.emulator.machinecode.HostCode;
 import io.queztl.machine.bus.Bus;
@@ -32,7 +32,7 @@ public final class Shared {
     public final int vcpus;
 
     /** What can be seen of all of it. */
-    public final Sight sight;
+    public final Instrumentation sight;
 
     /** Guest code as machine code of the host, or null. */
     public final @Nullable HostCode hostCode;
@@ -44,7 +44,7 @@ public final class Shared {
 
     /** Makes the shared part for {@code vcpus} vCPUs that run in a given mode. */
     public Shared(GuestMemory memory, Bus mmio, int vcpus, ExecutionMode mode) {
-        this(memory, mmio, vcpus, mode, new Sight(), true);
+        this(memory, mmio, vcpus, mode, new Instrumentation(), true);
     }
 
     /**
@@ -59,7 +59,7 @@ public final class Shared {
             Bus mmio,
             int vcpus,
             ExecutionMode mode,
-            Sight sight,
+            Instrumentation sight,
             boolean exactFlags) {
         this(
                 memory,
@@ -76,7 +76,7 @@ public final class Shared {
             Bus mmio,
             int vcpus,
             ExecutionMode mode,
-            Sight sight,
+            Instrumentation sight,
             @Nullable HostCode hostCode) {
         this.sight = sight;
         this.mode = mode;
@@ -102,6 +102,7 @@ public final class Shared {
      * code, so memory, which tells one accelerator of changes, stays with the other.
      */
     public static Shared forSingleInstructions(GuestMemory memory, Bus mmio, int vcpus) {
-        return new Shared(memory, mmio, vcpus, ExecutionMode.INTERPRETER, new Sight(), null);
+        return new Shared(
+                memory, mmio, vcpus, ExecutionMode.INTERPRETER, new Instrumentation(), null);
     }
 }

@@ -17,7 +17,7 @@ public final class Translation {
         OVERTAKEN
     }
 
-    private final Sight sight;
+    private final Instrumentation sight;
 
     /** Guest-linear address of the block it is made for. */
     final long linear;
@@ -42,7 +42,7 @@ public final class Translation {
 
     private final long begin = System.nanoTime();
 
-    Translation(Sight sight, long linear, long physical, int instructions) {
+    Translation(Instrumentation sight, long linear, long physical, int instructions) {
         this.sight = sight;
         this.linear = linear;
         this.physical = physical;

@@ -4,8 +4,8 @@ import io.queztl.emulator.bytecode.Part;
 import io.queztl.emulator.bytecode.RegionEntry;
 import io.queztl.emulator.bytecode.Translated;
 import io.queztl.emulator.decode.Insn;
+import io.queztl.emulator.instrumentation.Instrumentation;
 import io.queztl.emulator.instrumentation.InvalidationReason;
-import io.queztl.emulator.instrumentation.Sight;
 import java.util.Arrays;
 import org.jspecify.annotations.Nullable;
 
@@ -125,7 +125,7 @@ final class Block {
     }
 
     /** Returns true if translated code was invalidated with it. */
-    boolean invalidate(Sight sight, InvalidationReason reason) {
+    boolean invalidate(Instrumentation sight, InvalidationReason reason) {
         boolean used;
         synchronized (this) {
             valid = false;

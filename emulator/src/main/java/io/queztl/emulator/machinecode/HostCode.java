@@ -2,8 +2,8 @@ package io.queztl.emulator.machinecode;
 
 import io.queztl.emulator.bytecode.Part;
 import io.queztl.emulator.bytecode.RegionDump;
+import io.queztl.emulator.instrumentation.Instrumentation;
 import io.queztl.emulator.instrumentation.InvalidationReason;
-import io.queztl.emulator.instrumentation.Sight;
 import io.queztl.emulator.mmu.RawMemory;
 import io.queztl.linux.LinuxException;
 import io.queztl.linux.Mmap;
@@ -127,7 +127,7 @@ public final class HostCode {
     }
 
     /** Drops all regions; no vCPU may run machine code meanwhile. */
-    public synchronized void empty(Sight sight) {
+    public synchronized void empty(Instrumentation sight) {
         HostRegion[] old = regions;
         int length = count;
         regions = new HostRegion[1024];

@@ -2,8 +2,8 @@ package io.queztl.emulator.machinecode;
 
 import io.queztl.emulator.bytecode.Translated;
 import io.queztl.emulator.decode.Insn;
+import io.queztl.emulator.instrumentation.Instrumentation;
 import io.queztl.emulator.instrumentation.InvalidationReason;
-import io.queztl.emulator.instrumentation.Sight;
 
 /**
  * Machine code of some basic blocks of one guest page, and what it takes to go on in the
@@ -116,7 +116,7 @@ public final class HostRegion implements Translated {
     }
 
     @Override
-    public void invalidate(Sight sight, InvalidationReason reason) {
+    public void invalidate(Instrumentation sight, InvalidationReason reason) {
         if (valid) {
             valid = false;
             owner.close(this);

@@ -8,8 +8,8 @@ import io.queztl.emulator.ExecutionMode;
 import io.queztl.emulator.cpu.Cpu;
 import io.queztl.emulator.instrumentation.Counters;
 import io.queztl.emulator.instrumentation.Events;
+import io.queztl.emulator.instrumentation.Instrumentation;
 import io.queztl.emulator.instrumentation.Profiler;
-import io.queztl.emulator.instrumentation.Sight;
 import io.queztl.emulator.instrumentation.SymbolMap;
 import java.io.IOException;
 import java.lang.classfile.ClassFile;
@@ -122,7 +122,7 @@ final class SightTest {
     @Test
     void statistics_interpreter_translatesNothing() {
         try (Guest g = Guest.longMode(ExecutionMode.INTERPRETER)) {
-            Sight sight = g.cpu.shared.sight;
+            Instrumentation sight = g.cpu.shared.sight;
             sight.add(g.cpu);
             g.cpu.r[Cpu.RCX] = 5;
             g.code(Guest.CODE, WRITES_ITSELF);

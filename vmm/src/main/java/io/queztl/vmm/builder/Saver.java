@@ -65,7 +65,7 @@ final class Saver {
     /** Does something while the machine stands, unless it has ended. */
     void standing(Runnable task) throws InterruptedException {
         ramAtWork.lock();
-        try (Standstill _ = stand(DEVICE_NANOS)) {
+        try (Quiesce _ = stand(DEVICE_NANOS)) {
             if (!machine.ended()) {
                 task.run();
             }
@@ -138,7 +138,7 @@ final class Saver {
             settle(ram);
             MachineState state;
             HostFile memory;
-            try (Standstill _ = stand(DEVICE_NANOS)) {
+            try (Quiesce _ = stand(DEVICE_NANOS)) {
                 checkNotEnded();
                 state = board.state();
                 memory = ram.freeze();
@@ -170,15 +170,15 @@ final class Saver {
     private void settle(RamFile ram) throws InterruptedException {
         ram.prepare();
         while (!ram.live()) {
-            try (Standstill _ = stand(DEVICE_NANOS)) {
+            try (Quiesce _ = stand(DEVICE_NANOS)) {
                 ram.settle(SETTLE_NANOS);
             }
         }
     }
 
-    /** Has the whole machine stand; see {@link Standstill}. */
-    private Standstill stand(long nanos) throws InterruptedException {
-        return new Standstill(
+    /** Has the whole machine stand; see {@link Quiesce}. */
+    private Quiesce stand(long nanos) throws InterruptedException {
+        return new Quiesce(
                 machine,
                 board.devices,
                 started,
@@ -193,7 +193,7 @@ final class Saver {
             giveUp = copy::close;
             checkNotEnded();
             ramAtWork.lockInterruptibly();
-            try (Standstill _ = stand(DEVICE_NANOS)) {
+            try (Quiesce _ = stand(DEVICE_NANOS)) {
                 copy.begin();
             } finally {
                 ramAtWork.unlock();
@@ -213,7 +213,7 @@ final class Saver {
         }
         try {
             for (int piece = 0; piece >= 0 && !machine.ended(); ) {
-                try (Standstill _ = stand(0)) {
+                try (Quiesce _ = stand(0)) {
                     piece = ram.trim(piece);
                 }
             }

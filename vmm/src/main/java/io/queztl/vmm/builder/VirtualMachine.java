@@ -26,7 +26,7 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A machine that was put together by {@link VmBuilder}. Its life:
+ * A machine that was put together by {@link MachineBuilder}. Its life:
  *
  * <pre>
  *   built ──start──▶ running ◀──resume── paused
@@ -342,9 +342,9 @@ public final class VirtualMachine implements AutoCloseable {
      * @return for the copy, whose streams are still to be said
      * @throws VmException as {@link #save(Path)}
      */
-    public VmBuilder fork(Path folder) throws IOException, InterruptedException {
+    public MachineBuilder fork(Path folder) throws IOException, InterruptedException {
         save(folder);
-        return VmBuilder.restore(SavedMachine.in(folder), board.config, accelerator, folder);
+        return MachineBuilder.restore(SavedMachine.in(folder), board.config, accelerator, folder);
     }
 
     /**

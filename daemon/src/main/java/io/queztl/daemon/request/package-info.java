@@ -1,5 +1,0 @@
-/** What the REST API and Docker's API share: limits, connections, JSON bodies and the error log. */
-@NullMarked
-package io.queztl.daemon.request;
-
-import org.jspecify.annotations.NullMarked;

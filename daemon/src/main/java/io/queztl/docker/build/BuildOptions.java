@@ -1,0 +1,115 @@
+package io.queztl.docker.build;
+
+import io.queztl.base.json.Json;
+import io.queztl.docker.http.DockerException;
+import io.queztl.docker.http.Fields;
+import io.queztl.docker.http.HttpExchange;
+import io.queztl.docker.image.ClientLogins;
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The query of {@code POST /build}.
+ *
+ * @param dockerfile its path in the context
+ * @param arguments values for ARG
+ * @param labels added to the image
+ * @param target the last stage to build; empty for all
+ * @param cached whether the results of earlier builds may be used
+ * @param pull whether registries are asked for newer base images
+ * @param logins for registries
+ * @param host the {@code HostConfig} of each RUN
+ * @param warnings about options that have no effect
+ */
+record BuildOptions(
+        String dockerfile,
+        Map<String, String> arguments,
+        Map<String, String> labels,
+        String target,
+        boolean cached,
+        boolean pull,
+        ClientLogins logins,
+        Map<String, @Nullable Object> host,
+        List<String> warnings) {
+    /** Parameters that are numbers, with their members of {@code HostConfig}. */
+    private static final Map<String, String> NUMBERS =
+            Map.of(
+                    "memory", "Memory",
+                    "shmsize", "ShmSize",
+                    "cpushares", "CpuShares",
+                    "cpuperiod", "CpuPeriod",
+                    "cpuquota", "CpuQuota");
+
+    static BuildOptions of(HttpExchange call) throws DockerException {
+        requireThisPlatform(call.query("platform"));
+        List<String> warnings = new ArrayList<>(call.warnings());
+        String dockerfile = call.query("dockerfile").lines().findFirst().orElse("");
+        return new BuildOptions(
+                dockerfile.isEmpty() ? "Dockerfile" : dockerfile,
+                strings(call, "buildargs"),
+                strings(call, "labels"),
+                call.query("target"),
+                !call.flag("nocache"),
+                call.flag("pull"),
+                ClientLogins.of(call),
+                host(call, warnings),
+                warnings);
+    }
+
+    static void requireThisPlatform(String platform) throws DockerException {
+        if (!platform.matches("(?i)|linux|(linux/)?(amd64|x86[_-]64)(/v[1-3])?")) {
+            throw new DockerException(
+                    DockerException.UNKNOWN_HERE,
+                    "--platform: images are for linux/amd64 here, not for '%s'."
+                            .formatted(platform));
+        }
+    }
+
+    private static Map<String, @Nullable Object> host(HttpExchange call, List<String> warnings)
+            throws DockerException {
+        Map<String, @Nullable Object> host = new LinkedHashMap<>();
+        for (Map.Entry<String, String> each : NUMBERS.entrySet()) {
+            String text = call.query(each.getKey());
+            if (!text.matches("|-?[0-9]{1,18}")) {
+                throw Build.wrong("'%s' must be a whole number.".formatted(each.getKey()));
+            }
+            if (!text.isEmpty() && Long.parseLong(text) > 0) {
+                host.put(each.getValue(), Long.valueOf(text));
+            }
+        }
+        String network = call.query("networkmode");
+        if (!network.matches("|host|container:.*")) {
+            host.put("NetworkMode", network);
+        }
+        host.put("ExtraHosts", call.query("extrahosts").lines().toList());
+        if (call.has("rm") && !call.flag("rm")) {
+            warnings.add("--rm=false has no effect: the VM of each step is always removed.");
+        }
+        host.put("Ulimits", json(call, "ulimits"));
+        return host;
+    }
+
+    private static Map<String, String> strings(HttpExchange call, String name)
+            throws DockerException {
+        Map<String, String> strings = new LinkedHashMap<>();
+        Fields.of(json(call, name))
+                .members()
+                .forEach((key, value) -> {
+                    if (value != null) {
+                        strings.put(key, value.toString());
+                    }
+                });
+        return strings;
+    }
+
+    private static @Nullable Object json(HttpExchange call, String name) throws DockerException {
+        try {
+            return call.query(name).isEmpty() ? null : Json.parse(call.query(name));
+        } catch (Json.SyntaxException e) {
+            throw Build.wrong("'%s' is not valid JSON: %s.".formatted(name, e.getMessage()));
+        }
+    }
+}

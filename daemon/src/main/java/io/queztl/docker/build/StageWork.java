@@ -1,0 +1,203 @@
+package io.queztl.docker.build;
+
+import io.queztl.base.CommandException;
+import io.queztl.base.DebugLog;
+import io.queztl.docker.copy.BuildTree;
+import io.queztl.docker.copy.StageFiles;
+import io.queztl.docker.http.DockerException;
+import io.queztl.guests.oci.BuildDisks;
+import io.queztl.guests.oci.DiskFolder;
+import io.queztl.guests.oci.StepStore;
+import java.io.BufferedOutputStream;
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.Set;
+import org.apache.commons.compress.archivers.tar.TarArchiveEntry;
+import org.apache.commons.compress.archivers.tar.TarArchiveOutputStream;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Brings the disks of stages up to date with their instructions, and keeps them for later builds.
+ */
+final class StageWork {
+    /** Where a guest finds a script of the build: in memory, so that it is not in the image. */
+    static final String SCRIPT = "/dev/.queztl-build-script";
+
+    private static final String BUSYBOX = "/dev/.queztl/busybox";
+
+    /** The host writes a disk of up to this size anew in less time than a guest takes to boot. */
+    private static final long SMALL_DISK_BYTES = 32 << 20;
+
+    /** Known without an ARG, and not kept in the image. */
+    private static final Set<String> PROXIES =
+            Set.of("HTTP_PROXY", "HTTPS_PROXY", "FTP_PROXY", "NO_PROXY", "ALL_PROXY");
+
+    private final StepStore store;
+    private final BuildDisks disks;
+    private final BuildVm vm;
+    private final BuildOptions options;
+
+    /**
+     * What a RUN runs.
+     *
+     * @param script the content of {@link #SCRIPT}; empty if the command needs none
+     */
+    record Command(List<String> words, String script) {}
+
+    /** A pending change to a stage's files. */
+    @FunctionalInterface
+    interface Change {
+        void applyTo(StageFiles files) throws DockerException, IOException;
+    }
+
+    StageWork(StepStore store, BuildDisks disks, BuildVm vm, BuildOptions options) {
+        this.store = store;
+        this.disks = disks;
+        this.vm = vm;
+        this.options = options;
+    }
+
+    static boolean isProxy(String argument) {
+        return PROXIES.contains(argument.toUpperCase(Locale.ROOT));
+    }
+
+    /** A stage's disk with all pending changes on it. */
+    BuildDisks.Disk settled(BuildStage stage)
+            throws DockerException, IOException, InterruptedException {
+        BuildDisks.Disk disk = update(stage, null);
+        keep(stage, disk);
+        return disk;
+    }
+
+    void keep(BuildStage stage, BuildDisks.Disk disk) {
+        StepStore.Result steps = stage.taken(disk);
+        try {
+            if (steps != null) {
+                store.keep(disks, steps);
+            }
+        } catch (IOException | CommandException e) {
+            // The next build does it again.
+            DebugLog.ended(StageWork.class, "what a step has left", e);
+        }
+    }
+
+    /** Applies a stage's pending changes, then runs a command if there is one. */
+    BuildDisks.Disk update(BuildStage stage, @Nullable Command command)
+            throws DockerException, IOException, InterruptedException {
+        BuildDisks.Disk disk = stage.disk();
+        Path archive = disks.newFile();
+        try {
+            List<Path> forGuest = List.of();
+            if (disk == null) {
+                write(applied(stage, BuildTree.empty()), archive, true);
+                disk = disks.of(List.of(archive));
+            } else if (!stage.pending.isEmpty()) {
+                boolean onHost;
+                boolean changed;
+                List<String> fixes;
+                try (DiskFolder folder = DiskFolder.open(disks.config(disk))) {
+                    BuildTree tree = BuildTree.of(folder);
+                    onHost = command == null && tree.isSmallerThan(SMALL_DISK_BYTES);
+                    if (stage.base.equals("scratch") && disk.files().size() == 1) {
+                        // The result must not depend on whether the stage has had a disk before.
+                        tree.removeGuestFolders();
+                        onHost = true;
+                    }
+                    StageFiles files = applied(stage, tree);
+                    onHost |= files.needsNewDisk();
+                    changed = files.isChanged();
+                    fixes = files.linkOwnerCommands(BUSYBOX + " chown");
+                    write(files, archive, changed && onHost);
+                }
+                if (changed && onHost) {
+                    disk = disks.of(List.of(archive));
+                } else if (changed && (command == null || !fixes.isEmpty())) {
+                    disk = unpack(stage, disk, archive, fixes);
+                } else if (changed) {
+                    forGuest = List.of(archive);
+                }
+            }
+            if (command != null) {
+                byte[] script = command.script.getBytes(StandardCharsets.UTF_8);
+                disk = run(disk, forGuest, script, container(stage, command.words));
+            }
+            stage.disk(disk);
+            return disk;
+        } finally {
+            Files.deleteIfExists(archive);
+        }
+    }
+
+    private static StageFiles applied(BuildStage stage, BuildTree tree)
+            throws DockerException, IOException {
+        StageFiles files = new StageFiles(tree);
+        for (Change each : stage.pending) {
+            each.applyTo(files);
+        }
+        return files;
+    }
+
+    private static void write(StageFiles files, Path archive, boolean all) throws IOException {
+        files.write(new BufferedOutputStream(Files.newOutputStream(archive), 1 << 16), all);
+    }
+
+    /** Boots a guest only to unpack an archive. */
+    private BuildDisks.Disk unpack(
+            BuildStage stage, BuildDisks.Disk disk, Path archive, List<String> fixes)
+            throws DockerException, IOException, InterruptedException {
+        Map<String, @Nullable Object> container = new LinkedHashMap<>();
+        container.put("Image", stage.base);
+        container.put("Cmd", List.of(BUSYBOX, "sh", SCRIPT));
+        container.put("HostConfig", Map.of("NetworkMode", "none"));
+        // Paths in the commands have one character per byte.
+        byte[] script =
+                ("set -e\n" + String.join("\n", fixes)).getBytes(StandardCharsets.ISO_8859_1);
+        return run(disk, List.of(archive), script, container);
+    }
+
+    private BuildDisks.Disk run(
+            BuildDisks.Disk disk,
+            List<Path> archives,
+            byte[] script,
+            Map<String, @Nullable Object> container)
+            throws DockerException, IOException, InterruptedException {
+        List<Path> all = new ArrayList<>(archives);
+        if (script.length > 0) {
+            all.add(disks.newFile());
+            try (TarArchiveOutputStream tar =
+                    DiskFolder.archive(Files.newOutputStream(all.getLast()))) {
+                TarArchiveEntry entry = new TarArchiveEntry(SCRIPT.substring(1));
+                entry.setMode(0755);
+                entry.setSize(script.length);
+                tar.putArchiveEntry(entry);
+                tar.write(script);
+                tar.closeArchiveEntry();
+            }
+        }
+        return vm.run(disk, all, container);
+    }
+
+    private Map<String, @Nullable Object> container(BuildStage stage, List<String> words)
+            throws DockerException {
+        Map<String, String> variables = new LinkedHashMap<>(options.arguments());
+        variables.keySet().removeIf(name -> !isProxy(name));
+        variables.putAll(stage.variables());
+        List<String> lines = new ArrayList<>();
+        variables.forEach((name, value) -> lines.add(name + "=" + value));
+        Map<String, @Nullable Object> container = new LinkedHashMap<>();
+        container.put("Image", stage.base);
+        container.put("Cmd", words);
+        container.put("Env", lines);
+        container.put("WorkingDir", stage.config.text("WorkingDir"));
+        container.put("User", stage.config.text("User"));
+        container.put("HostConfig", options.host());
+        return container;
+    }
+}

@@ -1,0 +1,253 @@
+package io.queztl.docker.container;
+
+import io.queztl.api.spec.Volume;
+import io.queztl.base.files.Home;
+import io.queztl.docker.http.DockerException;
+import io.queztl.docker.http.Fields;
+import io.queztl.store.volume.VolumeStore;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.InvalidPathException;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.TreeMap;
+
+/**
+ * The binds, volumes and tmpfs folders of a new container. For each path the first of these counts:
+ * {@code -v}, {@code --mount} or {@code --tmpfs}; {@code --volumes-from}; an anonymous volume for
+ * {@code Config.Volumes} and the image's {@code VOLUME}. Nothing is made before {@link #make}.
+ */
+final class ContainerMounts {
+    /** By their targets, so that a mount comes after those that it lies in. */
+    private final Map<String, MountPoint> points = new TreeMap<>();
+
+    /** The options of each tmpfs, by its target. */
+    private final Map<String, String> tmpfs = new TreeMap<>();
+
+    /** The labels of new volumes, by their names. */
+    private final Map<String, Map<String, String>> labels = new HashMap<>();
+
+    private final Set<String> newVolumes = new HashSet<>();
+    private final Map<String, Object> declared = new LinkedHashMap<>();
+
+    /** Finds the containers that {@code --volumes-from} names. */
+    @FunctionalInterface
+    interface Others {
+        List<MountPoint> mountsOf(String container) throws DockerException, IOException;
+    }
+
+    /**
+     * Reads and checks them.
+     *
+     * @param image the configuration of the image
+     * @param body of the request
+     */
+    ContainerMounts(Fields image, Fields body, Others others) throws DockerException, IOException {
+        Fields host = body.object("HostConfig");
+        for (String bind : host.texts("Binds")) {
+            add(MountPoint.ofBind(bind), Map.of());
+        }
+        for (Map.Entry<String, String> each : host.strings("Tmpfs").entrySet()) {
+            tmpfs.put(free(absolute(each.getKey())), each.getValue());
+        }
+        for (Fields mount : host.objects("Mounts")) {
+            addMount(mount);
+        }
+        for (String text : host.texts("VolumesFrom").reversed()) {
+            inherit(text, others);
+        }
+        for (Fields config : List.of(image, body)) {
+            for (String path : config.object("Volumes").members().keySet()) {
+                declared.put(path, Map.of());
+                String target = MountPoint.clean(path);
+                // An image with VOLUME / still runs: its root is the container's disk.
+                if (!isTaken(target) && !(target.equals("/") && config.equals(image))) {
+                    add(new MountPoint("", target, List.of(), "", false), Map.of());
+                }
+            }
+        }
+    }
+
+    private static DockerException invalid(String message) {
+        return new DockerException(DockerException.BAD, message);
+    }
+
+    private static String absolute(String target) throws DockerException {
+        if (!target.startsWith("/")) {
+            throw invalid("invalid mount path: '%s' mount path must be absolute".formatted(target));
+        }
+        return MountPoint.clean(target);
+    }
+
+    private boolean isTaken(String target) {
+        return points.containsKey(target) || tmpfs.containsKey(target);
+    }
+
+    private String free(String target) throws DockerException {
+        if (target.equals("/") || target.indexOf('\0') >= 0) {
+            throw invalid("invalid mount path: the destination must be a path below '/'");
+        }
+        if (isTaken(target)) {
+            throw invalid("Duplicate mount point: " + target);
+        }
+        return target;
+    }
+
+    private void add(MountPoint wanted, Map<String, String> volumeLabels) throws DockerException {
+        MountPoint point = wanted;
+        if (wanted.source().isEmpty()) {
+            point = wanted.named(VolumeRoutes.anonymousName());
+            newVolumes.add(point.source());
+        }
+        if (point.isBind()) {
+            Path source = path(point.source());
+            if (Files.exists(source)
+                    && !Files.isDirectory(source)
+                    && !Files.isRegularFile(source)) {
+                throw new DockerException(
+                        DockerException.UNKNOWN_HERE,
+                        ("--volume %s is not supported: it is neither folder nor file, and a VM"
+                                        + " cannot share sockets or devices; connect over TCP.")
+                                .formatted(source));
+            }
+        }
+        points.put(free(point.target()), point);
+        labels.putIfAbsent(point.source(), volumeLabels);
+    }
+
+    private static Path path(String source) throws DockerException {
+        try {
+            return Path.of(source);
+        } catch (InvalidPathException e) {
+            throw invalid("invalid mount source '%s': %s".formatted(source, e.getReason()));
+        }
+    }
+
+    private void addMount(Fields mount) throws DockerException {
+        String type = mount.text("Type");
+        String target = absolute(mount.text("Target"));
+        String source = mount.text("Source");
+        String wrong = "invalid mount config for type \"%s\": ".formatted(type);
+        for (String kind : List.of("Bind", "Volume", "Tmpfs")) {
+            if (!kind.equalsIgnoreCase(type)
+                    && Fields.asksForSomething(mount.members().get(kind + "Options"))) {
+                throw invalid(wrong + "field %sOptions must not be specified".formatted(kind));
+            }
+        }
+        if (type.equals("tmpfs")) {
+            tmpfs.put(free(target), tmpfsOptions(mount));
+            return;
+        }
+        MountPoint point = MountPoint.ofMount(mount);
+        if (!type.equals(point.isBind() ? "bind" : "volume")) {
+            throw invalid(
+                    wrong
+                            + "the source of type=bind is an absolute path, and that of"
+                            + " type=volume a name, not '%s'".formatted(source));
+        }
+        if (point.isBind()
+                && !mount.object("BindOptions").flag("CreateMountpoint")
+                && !Files.exists(path(source))) {
+            throw invalid(wrong + "bind source path does not exist: " + source);
+        }
+        if (!point.subpath().isEmpty()
+                && (source.isEmpty()
+                        || point.subpath().startsWith("/")
+                        || List.of(point.subpath().split("/", -1)).contains(".."))) {
+            throw invalid(wrong + "volume-subpath must be a relative path within a named volume");
+        }
+        add(point, mount.object("VolumeOptions").strings("Labels"));
+    }
+
+    private static String tmpfsOptions(Fields mount) throws DockerException {
+        Fields wanted = mount.object("TmpfsOptions");
+        List<String> options = new ArrayList<>();
+        if (mount.flag("ReadOnly")) {
+            options.add("ro");
+        }
+        if (wanted.number("SizeBytes") != 0) {
+            options.add("size=" + wanted.number("SizeBytes"));
+        }
+        if (wanted.number("Mode") != 0) {
+            options.add("mode=" + Long.toOctalString(wanted.number("Mode")));
+        }
+        if (wanted.members().get("Options") instanceof List<?> more) {
+            for (Object option : more) {
+                // Each is a name alone, or a name and a value.
+                options.add(
+                        String.join("=", Fields.of(Map.of("Options", option)).texts("Options")));
+            }
+        }
+        return String.join(",", options);
+    }
+
+    /** Takes the mounts of {@code CONTAINER[:ro|:rw]} for the paths that are still free. */
+    private void inherit(String text, Others others) throws DockerException, IOException {
+        String[] parts = text.split(":", 2);
+        if (parts.length > 1 && !parts[1].matches("ro|rw")) {
+            throw invalid(
+                    "invalid mode: --volumes-from takes CONTAINER[:ro|:rw], not '%s'"
+                            .formatted(text));
+        }
+        for (MountPoint point : others.mountsOf(parts[0])) {
+            if (!isTaken(point.target())) {
+                add(text.endsWith(":ro") ? point.readOnly() : point, Map.of());
+            }
+        }
+    }
+
+    /** The binds and volumes, outer ones first. */
+    List<MountPoint> points() {
+        return List.copyOf(points.values());
+    }
+
+    /** Each tmpfs as {@code PATH[:OPTIONS]}. */
+    List<String> tmpfs() {
+        return tmpfs.entrySet().stream()
+                .map(each ->
+                        each.getKey() + (each.getValue().isEmpty() ? "" : ":" + each.getValue()))
+                .toList();
+    }
+
+    /** {@code Config.Volumes} of the container: those of the image and of the request. */
+    Map<String, Object> declared() {
+        return declared;
+    }
+
+    /** Makes the volumes and the folders of the host that are missing, as Docker does. */
+    List<Volume> make() throws DockerException, IOException {
+        List<Volume> volumes = new ArrayList<>();
+        for (MountPoint point : points.values()) {
+            Path folder;
+            if (point.isBind()) {
+                folder = path(point.source());
+                if (Files.notExists(folder)) {
+                    Files.createDirectories(folder);
+                }
+            } else {
+                Map<String, String> own = labels.getOrDefault(point.source(), Map.of());
+                folder =
+                        VolumeStore.of(Home.current())
+                                .create(
+                                        point.source(),
+                                        point.anonymous() ? VolumeRoutes.anonymous(own) : own)
+                                .folder();
+            }
+            volumes.add(
+                    new Volume(folder, point.target(), point.writable(), point.filled(), null)
+                            .beneath(point.subpath()));
+        }
+        return volumes;
+    }
+
+    /** Deletes the anonymous volumes that {@link #make} has made, if no container came of them. */
+    void discard() {
+        newVolumes.forEach(VolumeRoutes::removeIfUnused);
+    }
+}

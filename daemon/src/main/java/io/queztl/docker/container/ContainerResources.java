@@ -1,0 +1,64 @@
+package io.queztl.docker.container;
+
+import io.queztl.api.spec.VmSpec;
+import io.queztl.docker.http.DockerException;
+import io.queztl.docker.http.Fields;
+import io.queztl.vmm.config.Limits;
+import java.util.Map;
+import org.jspecify.annotations.Nullable;
+
+/** What a container is to have of the host's CPUs and memory, as a VM has it. */
+record ContainerResources(Fields host) {
+    /** Enough for most programs; the host gives only what is used. */
+    private static final long MEMORY = 1L << 30;
+
+    /** What the guest's kernel takes, which no client counts, and what a guest needs to boot. */
+    private static final long KERNEL_MEMORY = 64L << 20;
+
+    private static final long LEAST_MEMORY = 128L << 20;
+
+    /** What Docker makes of others. */
+    private static final long LEAST_SHARES = 2;
+
+    private static final long MOST_SHARES = 262_144;
+
+    private static final int NANOS_OF_A_PERCENT = 10_000_000;
+
+    /** What a client is told of a VM that {@code queztl run -d} has made. */
+    static Map<String, @Nullable Object> of(VmSpec spec) {
+        return Map.of(
+                "NetworkMode",
+                "default",
+                "Memory",
+                spec.memoryBytes(),
+                "NanoCpus",
+                spec.limits().cpuPercent() * NANOS_OF_A_PERCENT,
+                "CpuShares",
+                spec.limits().cpuShares());
+    }
+
+    /** Time of the CPU that it may take, where 100 is one core; 0 for any. */
+    private long percent() throws DockerException {
+        long quota = host.number("CpuQuota");
+        long period = host.number("CpuPeriod");
+        return quota > 0
+                ? quota * 100 / (period > 0 ? period : 100_000)
+                : host.number("NanoCpus") / NANOS_OF_A_PERCENT;
+    }
+
+    int cpus() throws DockerException {
+        return Math.clamp((percent() + 99) / 100, 1, Runtime.getRuntime().availableProcessors());
+    }
+
+    long memory() throws DockerException {
+        long memory = host.number("Memory");
+        return memory == 0 ? MEMORY : Math.max(memory + KERNEL_MEMORY, LEAST_MEMORY) & -(1L << 20);
+    }
+
+    Limits limits() throws DockerException {
+        long shares = host.number("CpuShares");
+        return Limits.NONE
+                .withCpu((int) Math.min(percent(), Integer.MAX_VALUE))
+                .withShares(shares == 0 ? 0 : Math.clamp(shares, LEAST_SHARES, MOST_SHARES));
+    }
+}

@@ -1,0 +1,72 @@
+package io.queztl.docker.container;
+
+import io.queztl.api.spec.HealthCheck;
+import io.queztl.api.spec.HealthCheckSpec;
+import io.queztl.docker.http.DockerException;
+import io.queztl.docker.http.Fields;
+import io.queztl.store.vm.Health;
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import org.jspecify.annotations.Nullable;
+
+/** Health checks as Docker's clients write them, and as they are told of them. */
+final class HealthRequest {
+    private HealthRequest() {}
+
+    /** What the configuration of a container says. */
+    static HealthCheckSpec order(Fields config) throws DockerException {
+        Fields health = config.object("Healthcheck");
+        return new HealthCheckSpec(
+                health.texts("Test"),
+                config.texts("Shell"),
+                config.text("User"),
+                health.number("Interval"),
+                health.number("Timeout"),
+                health.number("StartPeriod"),
+                health.number("StartInterval"),
+                health.number("Retries"));
+    }
+
+    /** What the VM is told; null if nobody wants to know. */
+    static @Nullable HealthCheck check(HealthCheckSpec order) throws DockerException {
+        try {
+            return order.check();
+        } catch (IllegalArgumentException e) {
+            throw new DockerException(DockerException.BAD, String.valueOf(e.getMessage()));
+        }
+    }
+
+    /** How Docker calls it; {@code none} if nobody wants to know. */
+    static String status(Container container) {
+        Health health = container.vm().health();
+        return health == null
+                ? "none"
+                : !container.vm().running()
+                        ? "unhealthy" // as in Docker, where nobody asks it any more
+                        : health.status().text();
+    }
+
+    /** What {@code State.Health} is; null if there is none. */
+    static @Nullable Map<String, Object> state(Container container) {
+        Health health = container.vm().health();
+        if (health == null) {
+            return null;
+        }
+        List<Object> log = new ArrayList<>();
+        for (Health.Probe probe : health.log()) {
+            Map<String, Object> each = new LinkedHashMap<>();
+            each.put("Start", probe.start().toString());
+            each.put("End", probe.end().toString());
+            each.put("ExitCode", probe.status());
+            each.put("Output", probe.output());
+            log.add(each);
+        }
+        Map<String, Object> members = new LinkedHashMap<>();
+        members.put("Status", status(container));
+        members.put("FailingStreak", health.streak());
+        members.put("Log", log);
+        return members;
+    }
+}

@@ -1,0 +1,153 @@
+package io.queztl.docker.container;
+
+import io.queztl.api.control.ControlClient;
+import io.queztl.api.control.Operation;
+import io.queztl.api.control.Operations;
+import io.queztl.base.CommandException;
+import io.queztl.base.json.Json;
+import io.queztl.docker.http.DockerException;
+import io.queztl.docker.http.HttpExchange;
+import io.queztl.docker.http.Routes;
+import io.queztl.node.HostUsage;
+import io.queztl.node.Vms;
+import java.io.IOException;
+import java.io.OutputStream;
+import java.nio.charset.StandardCharsets;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicBoolean;
+import org.jspecify.annotations.Nullable;
+
+/** What containers take, as {@code docker stats} shows it. */
+public final class StatisticsRoutes {
+    private final Containers containers;
+
+    private StatisticsRoutes(Containers containers) {
+        this.containers = containers;
+    }
+
+    public static void addTo(Routes routes, Containers containers) {
+        StatisticsRoutes all = new StatisticsRoutes(containers);
+        routes.add("GET", "/containers/{id}/stats", all::statistics);
+    }
+
+    private void statistics(HttpExchange call)
+            throws DockerException, IOException, InterruptedException {
+        Container container = containers.get(call);
+        boolean again = !call.has("stream") || call.flag("stream");
+        AtomicBoolean left = new AtomicBoolean();
+        try (OutputStream out = call.stream("application/json")) {
+            call.whenLeft(() -> left.set(true));
+            HostUsage before = usage(container);
+            do {
+                if (before != null && !call.flag("one-shot")) {
+                    TimeUnit.SECONDS.sleep(1);
+                }
+                HostUsage now = usage(container);
+                out.write(
+                        (Json.write(statistics(container, before, now)) + "\n")
+                                .getBytes(StandardCharsets.UTF_8));
+                before = now;
+            } while (again && !left.get() && container.vm().running());
+        }
+    }
+
+    private @Nullable HostUsage usage(Container container) {
+        Vms.Line line = containers.vms().line(container.id());
+        Long pid = line == null ? null : line.pid();
+        try {
+            return pid == null ? null : HostUsage.of(pid);
+        } catch (IOException e) {
+            return null; // it has just ended
+        }
+    }
+
+    /** What the guest has moved by now; nothing if it has just ended. */
+    private List<Operation.Way> traffic(Container container) {
+        try (ControlClient client = containers.vms().connect(container.id())) {
+            return Operations.ask(client, new Operation.Traffic()).ways();
+        } catch (CommandException e) {
+            return List.of();
+        }
+    }
+
+    private static Map<String, Object> networks(List<Operation.Way> traffic) {
+        Map<String, Map<String, Object>> all = new TreeMap<>();
+        for (Operation.Way way : traffic) {
+            if (way.device().startsWith("net")) {
+                String direction = way.way().equals("send") ? "tx" : "rx";
+                long packets = way.counts().stream().mapToLong(Long::longValue).sum();
+                Map<String, Object> card =
+                        all.computeIfAbsent(
+                                way.device().replace("net", "eth"), name -> new TreeMap<>());
+                card.put(direction + "_bytes", way.bytes());
+                card.put(direction + "_packets", packets);
+            }
+        }
+        return new LinkedHashMap<>(all);
+    }
+
+    private static Map<String, Object> disks(List<Operation.Way> traffic) {
+        List<Object> bytes = new ArrayList<>();
+        for (Operation.Way way : traffic) {
+            if (way.device().startsWith("disk") && !way.way().equals("flush")) {
+                bytes.add(Map.of("op", way.way(), "value", way.bytes()));
+            }
+        }
+        return Map.of("io_service_bytes_recursive", bytes);
+    }
+
+    /** What the VM's process takes of the host, and its guest of disks and networks. */
+    private Map<String, Object> statistics(
+            Container container, @Nullable HostUsage before, @Nullable HostUsage now) {
+        Vms.Line line = containers.vms().line(container.id());
+        Long memory = line == null ? null : line.memoryBytes();
+        Map<String, Object> members = new LinkedHashMap<>();
+        members.put("read", Instant.now().toString());
+        members.put("preread", Instant.now().minusSeconds(1).toString());
+        members.put("id", container.id());
+        members.put("name", "/" + container.vm().title());
+        members.put("num_procs", 0);
+        members.put("pids_stats", Map.of());
+        List<Operation.Way> traffic = now == null ? List.of() : traffic(container);
+        members.put("blkio_stats", disks(traffic));
+        members.put("networks", networks(traffic));
+        members.put("storage_stats", Map.of());
+        long clock = System.nanoTime();
+        members.put("cpu_stats", processor(now, clock));
+        members.put("precpu_stats", processor(before, clock - TimeUnit.SECONDS.toNanos(1)));
+        members.put(
+                "memory_stats",
+                now == null
+                        ? Map.of()
+                        : Map.of(
+                                "usage",
+                                now.residentBytes(),
+                                "limit",
+                                memory == null ? 0 : memory,
+                                "stats",
+                                Map.of()));
+        return members;
+    }
+
+    private static Map<String, Object> processor(@Nullable HostUsage usage, long clock) {
+        int cpus = Runtime.getRuntime().availableProcessors();
+        if (usage == null) {
+            return Map.of("cpu_usage", Map.of("total_usage", 0));
+        }
+        return Map.of(
+                "cpu_usage",
+                Map.of("total_usage", (long) (usage.cpuSeconds() * 1e9)),
+                "system_cpu_usage",
+                clock * cpus,
+                "online_cpus",
+                cpus,
+                "throttling_data",
+                Map.of());
+    }
+}

@@ -1,0 +1,327 @@
+package io.queztl.docker.container;
+
+import io.queztl.docker.http.Ages;
+import io.queztl.docker.http.Defaults;
+import io.queztl.docker.http.DockerException;
+import io.queztl.docker.http.Fields;
+import io.queztl.docker.image.StoredImages;
+import io.queztl.node.Vms;
+import io.queztl.store.network.Network;
+import io.queztl.store.vm.Restarts;
+import io.queztl.store.vm.VmRun;
+import io.queztl.vmm.config.Membership;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+import org.jspecify.annotations.Nullable;
+
+/** Containers as Docker describes them. */
+final class Views {
+    private static final Pattern PORT = Pattern.compile("(.*):([0-9]+)->([0-9]+)/(tcp|udp)");
+
+    private Views() {}
+
+    /** A state of a VM in Docker's words. */
+    static String state(Vms.@Nullable Line line) {
+        return line == null
+                ? "exited"
+                : switch (line.state()) {
+                    case "created" -> "created";
+                    case "ended" -> "exited";
+                    case Vms.DAMAGED -> "dead";
+                    case "paused" -> "paused";
+                    default -> "running";
+                };
+    }
+
+    /** The same for a container, whose restart policy may be about to start it. */
+    private static String state(Container container, Vms.@Nullable Line line) {
+        String state = state(line);
+        return state.equals("exited") && container.active() ? "restarting" : state;
+    }
+
+    /** The same for people. */
+    private static String status(
+            Container container, Vms.@Nullable Line line, @Nullable VmRun run) {
+        String state = state(container, line);
+        if (line != null && state.equals("dead")) {
+            return "Damaged: " + line.reason();
+        }
+        if (run == null || state.equals("created")) {
+            return "Created";
+        }
+        Instant ended = run.ended();
+        if (state.equals("exited") || state.equals("restarting")) {
+            return "%s (%d) %s ago"
+                    .formatted(
+                            state.equals("exited") ? "Exited" : "Restarting",
+                            status(run),
+                            Ages.since(ended == null ? Instant.now() : ended));
+        }
+        String health = HealthRequest.status(container);
+        return "Up "
+                + Ages.since(run.started())
+                + (state.equals("paused")
+                        ? " (Paused)"
+                        : switch (health) {
+                            case "none" -> "";
+                            case "starting" -> " (health: starting)";
+                            default -> " (" + health + ")";
+                        });
+    }
+
+    static int status(@Nullable VmRun run) {
+        Integer status = run == null ? null : run.status();
+        return status == null ? 0 : status;
+    }
+
+    /** A port of the host that leads to one of a container. */
+    private record Port(String address, int number, int inside, String protocol) {}
+
+    private static List<Port> ports(Vms.@Nullable Line line) {
+        List<Port> ports = new ArrayList<>();
+        List<String> shown = line == null ? null : line.ports();
+        for (String text : shown == null ? List.<String>of() : shown) {
+            Matcher m = PORT.matcher(text);
+            if (m.matches()) {
+                ports.add(
+                        new Port(
+                                m.group(1).replaceAll("[\\[\\]]", ""),
+                                Integer.parseInt(m.group(2)),
+                                Integer.parseInt(m.group(3)),
+                                m.group(4)));
+            }
+        }
+        return ports;
+    }
+
+    /** How one is in a list. */
+    static Map<String, @Nullable Object> line(Container container, Vms.@Nullable Line line)
+            throws DockerException {
+        VmRun run = container.vm().run();
+        Map<String, @Nullable Object> members = new LinkedHashMap<>();
+        members.put("Id", container.id());
+        members.put("Names", List.of("/" + container.vm().title()));
+        members.put("Image", container.image());
+        members.put("ImageID", StoredImages.idOf(container.vm().folder()));
+        members.put("Command", String.join(" ", container.words()));
+        members.put("Created", container.vm().facts().created().getEpochSecond());
+        List<Map<String, Object>> ports = new ArrayList<>();
+        for (Port port : ports(line)) {
+            Map<String, Object> each = new LinkedHashMap<>();
+            each.put("IP", port.address());
+            each.put("PrivatePort", port.inside());
+            each.put("PublicPort", port.number());
+            each.put("Type", port.protocol());
+            ports.add(each);
+        }
+        if (container.vm().running()) {
+            ports.addAll(exposed(container, ports(line)));
+        }
+        members.put("Ports", ports);
+        members.put("Labels", container.labels());
+        members.put("State", state(container, line));
+        members.put("SizeRw", null);
+        members.put("SizeRootFs", null);
+        members.put("Status", status(container, line, run));
+        members.put("HostConfig", Map.of("NetworkMode", mode(container)));
+        members.put("NetworkSettings", Map.of("Networks", networks(container, false)));
+        members.put("Mounts", mounts(container));
+        return members;
+    }
+
+    /** Ports that a container listens on by its own account, and that the host has none for. */
+    private static List<Map<String, Object>> exposed(Container container, List<Port> published)
+            throws DockerException {
+        List<Map<String, Object>> ports = new ArrayList<>();
+        for (String text : container.config().object("ExposedPorts").members().keySet()) {
+            String[] parts = text.split("/", 2);
+            String protocol = parts.length > 1 ? parts[1] : "tcp";
+            if (parts[0].matches("[0-9]{1,5}")) {
+                int number = Integer.parseInt(parts[0]);
+                if (published.stream()
+                        .noneMatch(p -> p.inside() == number && p.protocol().equals(protocol))) {
+                    ports.add(Map.of("PrivatePort", number, "Type", protocol));
+                }
+            }
+        }
+        return ports;
+    }
+
+    private static String mode(Container container) throws DockerException {
+        String mode = container.host().text("NetworkMode");
+        return mode.isEmpty() ? "default" : mode;
+    }
+
+    /**
+     * Addresses are those that others can use: none of a guest that is alone in its network.
+     *
+     * @param addresses whether they are wanted, for which each VM there is asked
+     */
+    private static Map<String, Object> networks(Container container, boolean addresses)
+            throws DockerException {
+        Map<String, Object> all = new LinkedHashMap<>();
+        String builtIn = container.builtInNetwork();
+        if (builtIn != null) {
+            Map<String, @Nullable Object> endpoint = endpoint(NetworkRoutes.id(builtIn), "", null);
+            endpoint.put("MacAddress", container.macAddress(null));
+            all.put(builtIn, endpoint);
+        }
+        for (Membership each : container.networks()) {
+            Network network = find(each.network());
+            String address =
+                    addresses && network != null ? NetworkRoutes.address(network, container) : "";
+            Map<String, @Nullable Object> endpoint =
+                    endpoint(NetworkRoutes.id(each.network()), address, network);
+            endpoint.put("Aliases", each.aliases());
+            endpoint.put("MacAddress", container.macAddress(each.network()));
+            List<String> names = new ArrayList<>(List.of(container.vm().title()));
+            names.addAll(each.aliases());
+            names.add(Containers.shortId(container.id()));
+            endpoint.put("DNSNames", names.stream().distinct().toList());
+            String fixed = each.address();
+            if (fixed != null) {
+                endpoint.put(
+                        "IPAMConfig",
+                        Map.of("IPv4Address", fixed, "IPv6Address", "", "LinkLocalIPs", List.of()));
+            }
+            if (!each.links().isEmpty()) {
+                endpoint.put(
+                        "Links",
+                        each.links().entrySet().stream()
+                                .map(link -> link.getValue() + ":" + link.getKey())
+                                .toList());
+            }
+            all.put(each.network(), endpoint);
+        }
+        return all;
+    }
+
+    private static @Nullable Network find(String word) {
+        return NetworkRoutes.usable(word);
+    }
+
+    private static Map<String, @Nullable Object> endpoint(
+            String id, String address, @Nullable Network network) {
+        Network in = address.isEmpty() ? null : network;
+        Map<String, @Nullable Object> endpoint = Defaults.ENDPOINT.complete(Map.of());
+        endpoint.put("NetworkID", id);
+        endpoint.put("EndpointID", in == null ? "" : id);
+        endpoint.put("Gateway", in == null ? "" : in.gateway());
+        endpoint.put("IPAddress", address);
+        endpoint.put("IPPrefixLen", in == null ? 0 : Integer.parseInt(NetworkRoutes.bits(in)));
+        return endpoint;
+    }
+
+    private static List<Map<String, Object>> mounts(Container container) throws DockerException {
+        List<Map<String, Object>> mounts = new ArrayList<>();
+        container.mounts().forEach(point -> mounts.add(point.describe()));
+        for (Fields each : container.host().objects("Mounts")) {
+            if (each.text("Type").equals("tmpfs")) {
+                Map<String, Object> mount = new LinkedHashMap<>();
+                List.of("Name", "Source", "Driver", "Mode", "Propagation")
+                        .forEach(name -> mount.put(name, ""));
+                mount.put("Type", "tmpfs");
+                mount.put("Destination", each.text("Target"));
+                mount.put("RW", !each.flag("ReadOnly"));
+                mounts.add(mount);
+            }
+        }
+        return mounts;
+    }
+
+    /** All that is known of one. */
+    static Map<String, @Nullable Object> whole(Container container, Vms.@Nullable Line line)
+            throws DockerException {
+        VmRun run = container.vm().run();
+        List<String> words = container.words();
+        Map<String, @Nullable Object> members = new LinkedHashMap<>();
+        members.put("Id", container.id());
+        members.put("Created", container.vm().facts().created().toString());
+        members.put("Path", words.isEmpty() ? "" : words.getFirst());
+        members.put("Args", words.isEmpty() ? List.of() : words.subList(1, words.size()));
+        members.put("State", state(container, line, run));
+        members.put("Image", StoredImages.idOf(container.vm().folder()));
+        members.put("ResolvConfPath", "");
+        members.put("HostnamePath", "");
+        members.put("HostsPath", "");
+        members.put("LogPath", "");
+        members.put("Name", "/" + container.vm().title());
+        members.put(
+                "RestartCount",
+                Restarts.count(container.vm()) + (Restarts.pending(container.vm()) ? 1 : 0));
+        members.put("Driver", "qcow2");
+        members.put("Platform", "linux");
+        members.put("MountLabel", "");
+        members.put("ProcessLabel", "");
+        members.put("AppArmorProfile", "");
+        members.put("ExecIDs", null);
+        members.put("HostConfig", Defaults.HOST_CONFIG.complete(container.host().members()));
+        members.put("SizeRw", null);
+        members.put("SizeRootFs", null);
+        Map<String, @Nullable Object> driver = new LinkedHashMap<>();
+        driver.put("Name", "qcow2");
+        driver.put("Data", null);
+        members.put("GraphDriver", driver);
+        members.put("Mounts", mounts(container));
+        members.put("Config", Defaults.CONFIG.complete(container.config().members()));
+        members.put("NetworkSettings", network(container, line));
+        return members;
+    }
+
+    private static Map<String, Object> state(
+            Container container, Vms.@Nullable Line line, @Nullable VmRun run) {
+        String state = state(container, line);
+        boolean restarting = state.equals("restarting");
+        boolean runs = state.equals("running") || state.equals("paused");
+        Instant ended = run == null || runs ? null : run.ended();
+        Map<String, Object> members = new LinkedHashMap<>();
+        members.put("Status", state);
+        members.put("Running", runs || restarting);
+        members.put("Paused", state.equals("paused"));
+        members.put("Restarting", restarting);
+        String outcome = run == null || runs ? null : run.outcome();
+        members.put("OOMKilled", VmRun.OUT_OF_MEMORY.equals(outcome));
+        members.put("Dead", state.equals("dead"));
+        members.put("Pid", run == null || !runs ? 0 : run.pid());
+        members.put("ExitCode", runs ? 0 : status(run));
+        members.put("Error", run == null || run.commanded() || outcome == null ? "" : outcome);
+        if (line != null && state.equals("dead")) {
+            members.put("Error", "damaged: " + line.reason());
+        }
+        members.put("StartedAt", run == null ? Ages.NEVER : run.started().toString());
+        members.put("FinishedAt", ended == null ? Ages.NEVER : ended.toString());
+        Map<String, Object> health = HealthRequest.state(container);
+        if (health != null) {
+            members.put("Health", health);
+        }
+        return members;
+    }
+
+    private static Map<String, @Nullable Object> network(
+            Container container, Vms.@Nullable Line line) throws DockerException {
+        Map<String, @Nullable Object> ports = new LinkedHashMap<>();
+        for (String exposed : container.config().object("ExposedPorts").members().keySet()) {
+            ports.put(exposed, null);
+        }
+        for (Port port : ports(line)) {
+            String inside = port.inside() + "/" + port.protocol();
+            List<Object> bindings = new ArrayList<>();
+            if (ports.get(inside) instanceof List<?> before) {
+                bindings.addAll(before);
+            }
+            bindings.add(
+                    Map.of("HostIp", port.address(), "HostPort", String.valueOf(port.number())));
+            ports.put(inside, bindings);
+        }
+        Map<String, Object> members = new LinkedHashMap<>();
+        members.put("Ports", ports);
+        members.put("MacAddress", container.macAddress(null));
+        members.put("Networks", networks(container, container.vm().running()));
+        return Defaults.NETWORK_SETTINGS.complete(members);
+    }
+}

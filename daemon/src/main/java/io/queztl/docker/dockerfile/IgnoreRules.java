@@ -1,0 +1,68 @@
+package io.queztl.docker.dockerfile;
+
+import java.util.ArrayList;
+import java.util.BitSet;
+import java.util.List;
+
+/** The patterns of a {@code .dockerignore}: the last one that matches a path decides. */
+public final class IgnoreRules {
+    /** The longest pattern, here and in {@code COPY}: that of a path on Linux. */
+    public static final int MAX_PATTERN = 4096;
+
+    private IgnoreRules() {}
+
+    /**
+     * Whether a file is excluded, by its own path or by that of a folder above it.
+     *
+     * @param rules the text of the file
+     */
+    public static boolean excludes(String rules, String path) {
+        List<String> names = names(path);
+        for (String line : rules.lines().toList().reversed()) {
+            String rule = line.strip();
+            boolean exception = rule.startsWith("!");
+            if (!line.startsWith("#")
+                    && rule.length() <= MAX_PATTERN
+                    && matches(names(exception ? rule.substring(1).strip() : rule), names)) {
+                return !exception;
+            }
+        }
+        return false;
+    }
+
+    /** The names of a path, with {@code .} and {@code ..} resolved; none leads above the root. */
+    public static List<String> names(String path) {
+        List<String> names = new ArrayList<>();
+        for (String name : path.split("/", -1)) {
+            if (name.equals("..")) {
+                if (!names.isEmpty()) {
+                    names.removeLast();
+                }
+            } else if (!name.isEmpty() && !name.equals(".")) {
+                names.add(name);
+            }
+        }
+        return names;
+    }
+
+    private static boolean matches(List<String> pattern, List<String> path) {
+        // How many names of the path the pattern can have consumed so far.
+        BitSet consumed = new BitSet();
+        consumed.set(0);
+        for (int i = 0; i < pattern.size() && !consumed.isEmpty(); i++) {
+            String part = pattern.get(i);
+            BitSet next = new BitSet();
+            if (part.equals("**")) {
+                int least = consumed.nextSetBit(0) + (i == pattern.size() - 1 ? 1 : 0);
+                next.set(least, path.size() + 1);
+            } else {
+                Glob glob = Glob.ofName(part);
+                consumed.stream()
+                        .filter(count -> count < path.size() && glob.matches(path.get(count)))
+                        .forEach(count -> next.set(count + 1));
+            }
+            consumed = next;
+        }
+        return consumed.nextSetBit(1) > 0;
+    }
+}

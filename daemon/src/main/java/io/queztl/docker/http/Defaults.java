@@ -1,0 +1,52 @@
+package io.queztl.docker.http;
+
+import io.queztl.base.json.Json;
+import java.util.LinkedHashMap;
+import java.util.Map;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The members that objects of Docker's API have when nobody has set them, from {@code
+ * defaults.json}. Clients read them without looking whether they are there.
+ */
+public enum Defaults {
+    CONFIG("Config"),
+    HOST_CONFIG("HostConfig"),
+    NETWORK_SETTINGS("NetworkSettings"),
+    ENDPOINT("Endpoint");
+
+    private static final Fields ALL = read();
+
+    private final String key;
+
+    Defaults(String key) {
+        this.key = key;
+    }
+
+    private static Fields read() {
+        try {
+            return Fields.of(Json.parse(Resources.text("defaults.json")));
+        } catch (Json.SyntaxException e) {
+            throw new IllegalStateException("defaults.json", e);
+        }
+    }
+
+    /** An object with all its members and no others: those that are set, else the defaults. */
+    public Map<String, @Nullable Object> complete(Map<String, ? extends @Nullable Object> set) {
+        return merged(Fields.of(ALL.members().get(key)), Fields.of(set));
+    }
+
+    private static Map<String, @Nullable Object> merged(Fields defaults, Fields set) {
+        Map<String, @Nullable Object> members = new LinkedHashMap<>();
+        for (Map.Entry<String, @Nullable Object> each : defaults.members().entrySet()) {
+            Object value = set.members().get(each.getKey());
+            if (each.getValue() instanceof Map<?, ?> within && !within.isEmpty()) {
+                members.put(each.getKey(), merged(Fields.of(within), Fields.of(value)));
+            } else {
+                members.put(
+                        each.getKey(), value == null || "".equals(value) ? each.getValue() : value);
+            }
+        }
+        return members;
+    }
+}

@@ -1,0 +1,74 @@
+package io.queztl.docker.image;
+
+import io.queztl.base.CommandException;
+import io.queztl.base.DebugLog;
+import io.queztl.base.files.CacheFolder;
+import io.queztl.base.files.Home;
+import io.queztl.base.files.WorkFolder;
+import io.queztl.docker.request.RequestException;
+import java.io.IOException;
+import java.io.InputStream;
+import java.io.OutputStream;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.attribute.PosixFilePermissions;
+
+/**
+ * A private folder in the cache for the files of one {@code docker save}, {@code load} or {@code
+ * import}. The next daemon deletes what a killed one has left.
+ */
+public final class ArchiveFolder implements AutoCloseable {
+    private static final String PREFIX = "queztl-load-";
+    private static final int CHUNK = 1 << 20;
+
+    /** Stays free, so that a compressed archive cannot fill the disk that VMs write to. */
+    private static final long RESERVE = 64L << 20;
+
+    private final Path folder;
+    private int files;
+
+    ArchiveFolder() throws IOException {
+        Files.setPosixFilePermissions(parent(), PosixFilePermissions.fromString("rwx------"));
+        folder = WorkFolder.make(parent(), PREFIX);
+    }
+
+    private static Path parent() {
+        return CacheFolder.of(Home.current()).folder("archives");
+    }
+
+    /** Deletes the folders of daemons that are gone. */
+    public static void clean() {
+        try {
+            WorkFolder.clean(parent(), PREFIX);
+        } catch (IOException | CommandException e) {
+            DebugLog.ended(ArchiveFolder.class, "the cleaning of image archives", e);
+        }
+    }
+
+    /** A name that is not taken yet. */
+    Path newFile() {
+        return folder.resolve(String.valueOf(files++));
+    }
+
+    /** Copies the rest of a stream into a new file. */
+    Path store(InputStream in) throws IOException {
+        Path file = newFile();
+        try (OutputStream out = Files.newOutputStream(file)) {
+            for (byte[] part = in.readNBytes(CHUNK); part.length > 0; part = in.readNBytes(CHUNK)) {
+                if (folder.toFile().getUsableSpace() < RESERVE) {
+                    throw new RequestException(
+                            413,
+                            "the archive does not fit into %s; make room there."
+                                    .formatted(parent()));
+                }
+                out.write(part);
+            }
+        }
+        return file;
+    }
+
+    @Override
+    public void close() {
+        CacheFolder.delete(folder);
+    }
+}

@@ -1,0 +1,58 @@
+package io.queztl.docker.image;
+
+import io.queztl.api.spec.ImageReference;
+import io.queztl.base.json.Json;
+import io.queztl.docker.http.DockerException;
+import io.queztl.docker.http.Fields;
+import io.queztl.docker.http.HttpExchange;
+import io.queztl.guests.registry.RegistryLogin;
+import java.nio.charset.StandardCharsets;
+import java.util.Base64;
+import java.util.LinkedHashMap;
+import java.util.Locale;
+import java.util.Map;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Logins that a client sends with a request, from a file that may not be the one that counts here:
+ * one for the registry that is meant, or one for each.
+ */
+public record ClientLogins(@Nullable RegistryLogin one, Map<String, RegistryLogin> all) {
+    /** Those of a request. */
+    public static ClientLogins of(HttpExchange call) throws DockerException {
+        Map<String, RegistryLogin> all = new LinkedHashMap<>();
+        Fields many = header(call, "X-Registry-Config");
+        for (String registry : many.members().keySet()) {
+            RegistryLogin login = login(many.object(registry));
+            if (login != null) {
+                all.put(RegistryLogin.registry(registry), login);
+            }
+        }
+        return new ClientLogins(login(header(call, "X-Registry-Auth")), all);
+    }
+
+    private static @Nullable RegistryLogin login(Fields fields) throws DockerException {
+        String user = fields.text("username");
+        String token = fields.text("identitytoken");
+        return user.isEmpty() && token.isEmpty()
+                ? null
+                : RegistryLogin.of(user, fields.text("password"), token);
+    }
+
+    /** A JSON object in either of the two alphabets of Base64. */
+    private static Fields header(HttpExchange call, String name) throws DockerException {
+        String header = call.header(name.toLowerCase(Locale.ROOT));
+        try {
+            byte[] text = Base64.getUrlDecoder().decode(header.replace('+', '-').replace('/', '_'));
+            return Fields.of(
+                    text.length == 0 ? null : Json.parse(new String(text, StandardCharsets.UTF_8)));
+        } catch (IllegalArgumentException | Json.SyntaxException e) {
+            throw new DockerException(DockerException.BAD, name + " has no login.");
+        }
+    }
+
+    /** The one for an image; null if the user's own counts. */
+    public @Nullable RegistryLogin of(ImageReference image) {
+        return one == null ? all.get(image.registry()) : one;
+    }
+}

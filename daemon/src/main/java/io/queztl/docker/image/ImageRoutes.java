@@ -1,0 +1,351 @@
+package io.queztl.docker.image;
+
+import io.queztl.api.spec.Digest;
+import io.queztl.api.spec.ImageReference;
+import io.queztl.base.CommandException;
+import io.queztl.base.json.Json;
+import io.queztl.docker.container.Container;
+import io.queztl.docker.container.Containers;
+import io.queztl.docker.http.Ages;
+import io.queztl.docker.http.Defaults;
+import io.queztl.docker.http.DockerException;
+import io.queztl.docker.http.Fields;
+import io.queztl.docker.http.Filters;
+import io.queztl.docker.http.HttpExchange;
+import io.queztl.docker.http.NameFilters;
+import io.queztl.docker.http.Routes;
+import io.queztl.guests.oci.ImageStore;
+import io.queztl.guests.registry.RegistryLogin;
+import java.io.IOException;
+import java.io.OutputStream;
+import java.nio.charset.StandardCharsets;
+import java.time.Instant;
+import java.time.format.DateTimeParseException;
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import org.jspecify.annotations.Nullable;
+
+/** {@code /images}: what containers are made of. */
+public final class ImageRoutes {
+    private final Containers containers;
+    private final StoredImages images;
+
+    private ImageRoutes(Containers containers) {
+        this.containers = containers;
+        images = containers.images();
+    }
+
+    public static void addTo(Routes routes, Containers containers) {
+        ImageRoutes all = new ImageRoutes(containers);
+        routes.add("GET", "/images/json", all::list);
+        routes.add("POST", "/images/create", all::pull);
+        routes.add("POST", "/images/prune", all::prune);
+        routes.add("GET", "/images/{name*}/json", all::inspect);
+        routes.add("GET", "/images/{name*}/history", all::history);
+        routes.add("POST", "/images/{name*}/tag", all::tag);
+        routes.add("DELETE", "/images/{name*}", all::remove);
+    }
+
+    // ---- lists
+
+    private void list(HttpExchange call) throws DockerException, IOException {
+        Filters filters = Filters.of(call, "reference", "label", "dangling");
+        // How a name was asked for before version 1.41; docker-java does so with any.
+        String name = call.query("filter");
+        List<StoredImages.Stored> wanted = new ArrayList<>();
+        for (StoredImages.Stored each : images.list()) {
+            boolean fits =
+                    (name.isEmpty() || matches(each, name))
+                            && filters.any("reference", pattern -> matches(each, pattern))
+                            && filters.any(
+                                    "dangling", word -> word.matches("true|1") == each.isNameless())
+                            && filters.labels(each.config().strings("Labels"));
+            if (fits) {
+                wanted.add(each);
+            }
+        }
+        List<Map<String, @Nullable Object>> lines = lines(wanted);
+        if (call.flag("shared-size")) {
+            lines.forEach(line -> line.put("SharedSize", 0)); // each image has a disk of its own
+        }
+        call.json(200, lines);
+    }
+
+    private static boolean matches(StoredImages.Stored image, String pattern) {
+        return image.names().stream().anyMatch(name -> NameFilters.reference(pattern, name));
+    }
+
+    /** How they are in a list. */
+    public static List<Map<String, @Nullable Object>> lines(List<StoredImages.Stored> images)
+            throws DockerException {
+        List<Map<String, @Nullable Object>> lines = new ArrayList<>();
+        for (StoredImages.Stored each : images) {
+            Map<String, @Nullable Object> line = new LinkedHashMap<>();
+            line.put("Id", each.id());
+            line.put("ParentId", "");
+            line.put("RepoTags", tags(each));
+            line.put("RepoDigests", digests(each));
+            line.put("Created", created(each).getEpochSecond());
+            line.put("Size", each.image().bytes());
+            line.put("SharedSize", -1);
+            line.put("VirtualSize", each.image().bytes());
+            line.put("Labels", each.config().strings("Labels"));
+            line.put("Containers", -1);
+            lines.add(line);
+        }
+        return lines;
+    }
+
+    private static List<String> tags(StoredImages.Stored image) {
+        return image.names().stream().filter(name -> name.indexOf('@') < 0).toList();
+    }
+
+    private static List<String> digests(StoredImages.Stored image) {
+        return image.names().stream()
+                .filter(name -> !name.matches(StoredImages.UNNAMED))
+                .map(name ->
+                        name.indexOf('@') > 0
+                                ? name
+                                : name.replaceFirst(":[^:/]*$", "") + "@" + image.image().digest())
+                .distinct()
+                .toList();
+    }
+
+    private static Instant created(StoredImages.Stored image) throws DockerException {
+        try {
+            return Instant.parse(image.document().text("created"));
+        } catch (DateTimeParseException e) {
+            return Instant.EPOCH;
+        }
+    }
+
+    private void inspect(HttpExchange call) throws DockerException, IOException {
+        StoredImages.Stored image = images.get(call.name("name"));
+        Fields document = image.document();
+        Map<String, @Nullable Object> members = new LinkedHashMap<>();
+        members.put("Id", image.id());
+        members.put("RepoTags", tags(image));
+        members.put("RepoDigests", digests(image));
+        members.put("Parent", "");
+        members.put("Comment", document.text("comment"));
+        members.put("Created", created(image).toString());
+        members.put("DockerVersion", document.text("docker_version"));
+        members.put("Author", document.text("author"));
+        members.put("Config", Defaults.CONFIG.complete(image.config().members()));
+        members.put("Container", document.text("container"));
+        members.put(
+                "ContainerConfig",
+                Defaults.CONFIG.complete(document.object("container_config").members()));
+        members.put("Variant", document.text("variant"));
+        members.put("OsVersion", document.text("os.version"));
+        members.put("Architecture", "amd64");
+        members.put("Os", "linux");
+        members.put("Size", image.image().bytes());
+        members.put("VirtualSize", image.image().bytes());
+        Map<String, @Nullable Object> driver = new LinkedHashMap<>();
+        driver.put("Name", "qcow2");
+        driver.put("Data", null);
+        members.put("GraphDriver", driver);
+        members.put(
+                "RootFS",
+                Map.of(
+                        "Type",
+                        "layers",
+                        "BaseLayer",
+                        "",
+                        "Layers",
+                        document.object("rootfs").texts("diff_ids")));
+        members.put("Metadata", Map.of("LastTagTime", Ages.NEVER));
+        call.json(200, members);
+    }
+
+    private void history(HttpExchange call) throws DockerException, IOException {
+        StoredImages.Stored image = images.get(call.name("name"));
+        List<Map<String, Object>> lines = new ArrayList<>();
+        for (Fields each : image.document().objects("history")) {
+            Map<String, Object> line = new LinkedHashMap<>();
+            long created = 0;
+            try {
+                created = Instant.parse(each.text("created")).getEpochSecond();
+            } catch (DateTimeParseException e) {
+                // It does not say.
+            }
+            line.put("Id", "<missing>");
+            line.put("Created", created);
+            line.put("CreatedBy", each.text("created_by"));
+            line.put("Tags", List.of());
+            line.put("Size", 0);
+            line.put("Comment", each.text("comment"));
+            lines.addFirst(line);
+        }
+        if (!lines.isEmpty()) {
+            // Its files are on one disk: only the whole has a size.
+            lines.getFirst().put("Id", image.id());
+            lines.getFirst().put("Tags", tags(image));
+            lines.getFirst().put("Size", image.image().bytes());
+        }
+        call.json(200, lines);
+    }
+
+    // ---- changes
+
+    private void pull(HttpExchange call) throws DockerException, IOException {
+        String name = call.query("fromImage");
+        if (name.isEmpty()) {
+            ImageArchives.importFiles(call);
+            return;
+        }
+        ImageReference reference = StoredImages.reference(name, call.query("tag"));
+        String title = StoredImages.familiar(reference.toString());
+        StoredImages.Stored before = images.find(reference.toString());
+        RegistryLogin login = ClientLogins.of(call).of(reference);
+        try (OutputStream out = call.stream("application/json")) {
+            call.warnings().forEach(warning -> tell(out, "WARNING: " + warning));
+            String version =
+                    reference.tag() == null
+                            ? Objects.requireNonNull(reference.digest())
+                            : reference.tag();
+            say(out, Map.of("id", version, "status", "Pulling from " + reference.repository()));
+            try {
+                ImageStore.Image now =
+                        StoredImages.store(line -> tell(out, line))
+                                .as(login)
+                                .pull(reference, new LayerLines(out));
+                boolean same = before != null && before.image().digest().equals(now.digest());
+                say(out, Map.of("status", "Digest: " + now.digest()));
+                say(
+                        out,
+                        Map.of(
+                                "status",
+                                "Status: %s for %s"
+                                        .formatted(
+                                                same
+                                                        ? "Image is up to date"
+                                                        : "Downloaded newer image",
+                                                title)));
+            } catch (CommandException e) {
+                say(out, DockerException.told(e));
+            }
+        }
+    }
+
+    /** A line of JSON, as all clients read them. */
+    public static void say(OutputStream out, Map<String, ?> members) throws IOException {
+        out.write((Json.write(members) + "\r\n").getBytes(StandardCharsets.UTF_8));
+    }
+
+    /** Whoever has asked may have gone; the image is pulled nevertheless. */
+    private static void tell(OutputStream out, String line) {
+        try {
+            say(out, Map.of("status", line));
+        } catch (IOException e) {
+            // Nobody hears it.
+        }
+    }
+
+    private void tag(HttpExchange call) throws DockerException, IOException {
+        StoredImages.Stored image = images.get(call.name("name"));
+        ImageReference name = StoredImages.reference(call.query("repo"), call.query("tag"));
+        StoredImages.store().name(image.image(), name);
+        call.nothing(201);
+    }
+
+    private void remove(HttpExchange call) throws DockerException, IOException {
+        String word = call.name("name");
+        StoredImages.Stored image = images.getAny(word);
+        String familiar = StoredImages.familiar(word);
+        boolean byName =
+                image.names().contains(familiar) || image.names().contains(familiar + ":latest");
+        if (!byName && image.names().size() > 1 && !call.flag("force")) {
+            throw new DockerException(
+                    DockerException.CONFLICT,
+                    "conflict: unable to delete %s (must be forced) - image is referenced in multiple repositories"
+                            .formatted(word));
+        }
+        if ((!byName || image.names().size() == 1) && !call.flag("force")) {
+            requireUnused(image, word);
+        }
+        List<Map<String, String>> done = new ArrayList<>();
+        List<String> names =
+                !byName
+                        ? image.names()
+                        : List.of(
+                                image.names().contains(familiar) ? familiar : familiar + ":latest");
+        for (String name : names) {
+            boolean _ = StoredImages.store().remove(ImageReference.parse(name));
+            done.add(Map.of("Untagged", name));
+        }
+        if (names.size() == image.names().size()) {
+            done.add(Map.of("Deleted", image.id()));
+        }
+        call.json(200, done);
+    }
+
+    private void requireUnused(StoredImages.Stored image, String word)
+            throws DockerException, IOException {
+        for (Container each : containers.list()) {
+            if (StoredImages.idOf(each.vm().folder()).equals(image.id())) {
+                throw new DockerException(
+                        DockerException.CONFLICT,
+                        ("conflict: unable to remove repository reference \"%s\" (must force) -"
+                                        + " container %s is using its referenced image %s")
+                                .formatted(
+                                        word,
+                                        each.id().substring(0, 12),
+                                        Digest.shown(image.id())));
+            }
+        }
+    }
+
+    /** Deletes images that have no name and are not used, with what steps of builds have left. */
+    private void prune(HttpExchange call) throws DockerException, IOException {
+        Filters filters = Filters.of(call, "dangling", "label", "label!", "until");
+        Instant until = filters.until();
+        boolean all = filters.values("dangling").stream().anyMatch(word -> word.matches("false|0"));
+        List<Map<String, String>> done = new ArrayList<>();
+        long bytes =
+                filters.values("label").isEmpty() && until.equals(Instant.MAX)
+                        ? StoredImages.steps().clear()
+                        : 0;
+        for (StoredImages.Stored each : unused(containers)) {
+            if ((all || each.isNameless())
+                    && created(each).isBefore(until)
+                    && filters.labels(each.config().strings("Labels"))) {
+                for (String name : each.names()) {
+                    boolean _ = StoredImages.store().remove(ImageReference.parse(name));
+                    done.add(Map.of("Untagged", name));
+                }
+                done.add(Map.of("Deleted", each.id()));
+                bytes += each.image().bytes();
+            }
+        }
+        call.json(200, Map.of("ImagesDeleted", done, "SpaceReclaimed", bytes));
+    }
+
+    /** Those that no container is made of. */
+    private static List<StoredImages.Stored> unused(Containers containers)
+            throws DockerException, IOException {
+        List<String> used =
+                containers.list().stream()
+                        .map(each -> StoredImages.idOf(each.vm().folder()))
+                        .toList();
+        return containers.images().list().stream()
+                .filter(each -> !used.contains(each.id()))
+                .toList();
+    }
+
+    /** Deletes those with labels, once their containers are gone. */
+    public static void reap(Containers containers, Map<String, String> labels)
+            throws DockerException, IOException {
+        for (StoredImages.Stored each : unused(containers)) {
+            if (each.config().strings("Labels").entrySet().containsAll(labels.entrySet())) {
+                for (String name : each.names()) {
+                    boolean _ = StoredImages.store().remove(ImageReference.parse(name));
+                }
+            }
+        }
+    }
+}

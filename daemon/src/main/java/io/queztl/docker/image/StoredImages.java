@@ -1,0 +1,227 @@
+package io.queztl.docker.image;
+
+import io.queztl.api.spec.Digest;
+import io.queztl.api.spec.ImageReference;
+import io.queztl.base.CommandException;
+import io.queztl.base.files.CacheFolder;
+import io.queztl.base.files.Home;
+import io.queztl.base.json.Json;
+import io.queztl.docker.http.DockerException;
+import io.queztl.docker.http.Fields;
+import io.queztl.guests.oci.ImageStore;
+import io.queztl.guests.oci.StepStore;
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+
+/** The images of the user as Docker names them: an id, and any number of names. */
+public final class StoredImages {
+    private static final String PREFIX = "sha256:";
+
+    /** What the store calls images that have no name. */
+    public static final String UNNAMED = "(built|loaded)@.*";
+
+    /** The label of a damaged image, volume or network; its value says what is wrong. */
+    public static final String DAMAGED = "io.queztl.damaged";
+
+    /**
+     * An image.
+     *
+     * @param id the digest of its configuration
+     * @param names as people write them, such as {@code alpine:3.20}
+     * @param image one of those in the store
+     * @param document its configuration
+     */
+    public record Stored(String id, List<String> names, ImageStore.Image image, Fields document) {
+        /** Whether nobody has given it a name: it was built or loaded without one. */
+        boolean isNameless() {
+            return names.stream().allMatch(name -> name.matches(UNNAMED));
+        }
+
+        /** What the image says of its command. */
+        public Fields config() throws DockerException {
+            return document.object("config");
+        }
+    }
+
+    /** The store itself. */
+    public static ImageStore store() {
+        return store(line -> {});
+    }
+
+    /** The same with somebody who is told what takes long. */
+    static ImageStore store(Consumer<String> progress) {
+        return new ImageStore(CacheFolder.of(Home.current()), Home.current(), progress);
+    }
+
+    /** What the steps of builds have left. */
+    public static StepStore steps() {
+        return new StepStore(CacheFolder.of(Home.current()));
+    }
+
+    /** A name as people write it. */
+    public static String familiar(String reference) {
+        return reference.replaceFirst("^docker\\.io/(library/)?", "");
+    }
+
+    /**
+     * A name that clients give in two parts.
+     *
+     * @param tag or digest, in place of that which the name may have; empty if there is none
+     */
+    public static ImageReference reference(String name, String tag) {
+        return ImageReference.parse(
+                tag.isEmpty()
+                        ? name
+                        : name.replaceFirst("^([^@]*):[^:/@]*$", "$1")
+                                + (tag.startsWith(PREFIX) ? "@" : ":")
+                                + tag);
+    }
+
+    /** The id of an image with such a configuration. */
+    public static String id(byte[] config) {
+        return Digest.of(config);
+    }
+
+    /** The id of the image that a VM was made of. */
+    public static String idOf(Path vm) {
+        try {
+            return id(Files.readAllBytes(vm.resolve("image/config.json")));
+        } catch (IOException e) {
+            return ""; // it has not started yet
+        }
+    }
+
+    /** All images, each with all its names; a damaged one has the label {@link #DAMAGED}. */
+    public List<Stored> list() throws IOException {
+        List<Stored> all = new ArrayList<>(whole());
+        for (ImageStore.Damaged each : store().damaged()) {
+            all.add(standIn(each));
+        }
+        return all;
+    }
+
+    private static Stored standIn(ImageStore.Damaged damaged) {
+
+        String id = id(damaged.reference().getBytes(StandardCharsets.UTF_8));
+        return new Stored(
+                id,
+                List.of(familiar(damaged.reference())),
+                damaged.placeholder(),
+                Fields.of(Map.of("config", Map.of("Labels", Map.of(DAMAGED, damaged.reason())))));
+    }
+
+    private static List<Stored> whole() {
+        Map<String, Stored> byId = new LinkedHashMap<>();
+        for (ImageStore.Image image : store().list()) {
+            Stored one = stored(image);
+            if (one != null) {
+                Stored _ =
+                        byId.merge(
+                                one.id(),
+                                one,
+                                (all, more) -> {
+                                    List<String> names = new ArrayList<>(all.names());
+                                    names.addAll(more.names());
+                                    return new Stored(all.id(), names, all.image(), all.document());
+                                });
+            }
+        }
+        return List.copyOf(byId.values());
+    }
+
+    private static @Nullable Stored stored(ImageStore.Image image) {
+        try {
+            byte[] bytes = Files.readAllBytes(image.disk().resolveSibling("config.json"));
+            return new Stored(
+                    id(bytes),
+                    List.of(familiar(image.reference())),
+                    image,
+                    Fields.of(Json.parse(new String(bytes, StandardCharsets.UTF_8))));
+        } catch (IOException | Json.SyntaxException e) {
+            return null; // the store has just read it, so it has been deleted since
+        }
+    }
+
+    /**
+     * The one that a word means: a name, an id, or the beginning of one; null if there is none, or
+     * it is damaged.
+     */
+    public @Nullable Stored find(String word) throws DockerException, IOException {
+        return find(word, whole());
+    }
+
+    private static @Nullable Stored find(String word, List<Stored> all) throws DockerException {
+
+        String name = reference(word);
+        for (Stored each : all) {
+            if (each.id().equals(word) || name != null && each.names().contains(familiar(name))) {
+                return each;
+            }
+        }
+        String digest = word.replaceFirst(".*@", "");
+        String digits = word.startsWith(PREFIX) ? word.substring(PREFIX.length()) : word;
+        List<Stored> begin =
+                all.stream()
+                        .filter(each ->
+                                digits.matches("[0-9a-f]{4,64}")
+                                                && each.id().startsWith(PREFIX + digits)
+                                        || word.indexOf('@') > 0
+                                                && each.image().digest().equals(digest))
+                        .toList();
+        if (begin.size() > 1) {
+            throw new DockerException(
+                    DockerException.BAD,
+                    "%d images have ids that begin with '%s'; say more of it."
+                            .formatted(begin.size(), word));
+        }
+        return begin.isEmpty() ? null : begin.getFirst();
+    }
+
+    /** The same; one that is missing is an error that clients know. */
+    public Stored get(String word) throws DockerException, IOException {
+        Stored found = find(word);
+        if (found != null) {
+            return found;
+        }
+        for (ImageStore.Damaged each : store().damaged()) {
+            // One in the cache counts as missing, so that the client pulls it again.
+            if (!each.cached() && find(word, List.of(standIn(each))) != null) {
+                throw new DockerException(
+                        DockerException.CONFLICT,
+                        "the image %s is damaged (%s); build or load it again, or remove it."
+                                .formatted(familiar(word), each.reason()));
+            }
+        }
+        throw missing(word);
+    }
+
+    /** The same for its removal: it may be damaged. */
+    Stored getAny(String word) throws DockerException, IOException {
+        Stored found = find(word, list());
+        if (found == null) {
+            throw missing(word);
+        }
+        return found;
+    }
+
+    private static DockerException missing(String word) { // Docker's clients pull it then.
+        return new DockerException(
+                DockerException.MISSING, "No such image: %s".formatted(familiar(word)));
+    }
+
+    private static @Nullable String reference(String word) {
+        try {
+            return ImageReference.parse(word).toString();
+        } catch (CommandException e) {
+            return null;
+        }
+    }
+}

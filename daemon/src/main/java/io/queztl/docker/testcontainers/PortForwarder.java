@@ -1,0 +1,112 @@
+package io.queztl.docker.testcontainers;
+
+import io.queztl.api.control.ControlClient;
+import io.queztl.api.control.Operation;
+import io.queztl.api.control.Operations;
+import io.queztl.api.spec.HostGateway;
+import io.queztl.base.CommandException;
+import io.queztl.base.DebugLog;
+import io.queztl.docker.container.Container;
+import io.queztl.docker.container.Containers;
+import io.queztl.docker.http.DockerException;
+import io.queztl.docker.http.Fields;
+import io.queztl.docker.ssh.SshForwarder;
+import java.io.IOException;
+import java.util.Map;
+import java.util.TreeMap;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Testcontainers' way from containers to the tests' host ({@code testcontainers/sshd}), without a
+ * container: the tests say by SSH which of their ports they expose. Containers of the same tests
+ * reach these, and no others, at their gateway.
+ */
+final class PortForwarder implements BuiltinContainer {
+    private static final String PASSWORD = "PASSWORD=";
+
+    private final String password;
+    private final String session;
+    private final Containers containers;
+    // guarded by this
+    private @Nullable SshForwarder server;
+    private Map<String, Integer> ports = Map.of();
+
+    /**
+     * @param order as a client has asked for the container
+     */
+    PortForwarder(Fields order, Containers containers) throws DockerException {
+        this.containers = containers;
+        session = BuiltinContainers.session(order.strings("Labels"));
+        password =
+                order.texts("Env").stream()
+                        .filter(each -> each.startsWith(PASSWORD))
+                        .map(each -> each.substring(PASSWORD.length()))
+                        .findFirst()
+                        .orElse("");
+        if (password.isEmpty() || session.isEmpty()) {
+            throw new DockerException(
+                    DockerException.BAD,
+                    "testcontainers/sshd is a part of the engine here, which needs the variable"
+                            + " PASSWORD and the label of a session.");
+        }
+    }
+
+    @Override
+    public synchronized int port() {
+        return server == null ? 0 : server.port();
+    }
+
+    @Override
+    public synchronized void start() throws IOException {
+        if (server == null) {
+            server = SshForwarder.start(password, this::expose);
+        }
+    }
+
+    private void expose(Map<Integer, Integer> exposed) {
+        Map<String, Integer> now = new TreeMap<>();
+        exposed.forEach((port, here) -> now.put(String.valueOf(port), here));
+        synchronized (this) {
+            ports = now;
+        }
+        try {
+            containers.list().forEach(this::tell);
+        } catch (IOException e) {
+            DebugLog.ended(PortForwarder.class, "ports for containers", e);
+        }
+    }
+
+    /** Has a container know the ports, if it is one of these tests'. */
+    void tell(Container container) {
+        Map<String, Integer> now;
+        synchronized (this) {
+            now = ports;
+        }
+        try {
+            boolean asks =
+                    container.host().texts("ExtraHosts").stream()
+                            .anyMatch(each -> each.endsWith(":" + HostGateway.CLOSED));
+            if (!asks
+                    || !BuiltinContainers.isOf(session, container.labels())
+                    || !container.vm().running()) {
+                return;
+            }
+            try (ControlClient control = containers.vms().connect(container.id())) {
+                Operation.Done _ = Operations.ask(control, new Operation.HostPorts(now));
+            }
+        } catch (CommandException | DockerException e) {
+            DebugLog.ended(PortForwarder.class, "ports for a container", e);
+        }
+    }
+
+    @Override
+    public void close() {
+        SshForwarder served;
+        synchronized (this) {
+            served = server;
+        }
+        if (served != null) {
+            served.close();
+        }
+    }
+}

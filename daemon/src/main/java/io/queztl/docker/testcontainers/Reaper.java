@@ -1,0 +1,267 @@
+package io.queztl.docker.testcontainers;
+
+import io.queztl.base.CommandException;
+import io.queztl.base.DebugLog;
+import io.queztl.base.process.ServiceLoop;
+import io.queztl.docker.container.Container;
+import io.queztl.docker.container.Containers;
+import io.queztl.docker.container.NetworkRoutes;
+import io.queztl.docker.container.VolumeRoutes;
+import io.queztl.docker.http.DockerException;
+import io.queztl.docker.image.ImageRoutes;
+import java.io.BufferedReader;
+import java.io.IOException;
+import java.io.InputStreamReader;
+import java.net.InetAddress;
+import java.net.ServerSocket;
+import java.net.Socket;
+import java.net.URLDecoder;
+import java.nio.charset.StandardCharsets;
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.locks.Condition;
+import java.util.concurrent.locks.ReentrantLock;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Testcontainers' clean-up container, Ryuk, without a container: tests keep a connection to it, and
+ * some time after the last one has ended, all that they have made is deleted. A guest could not
+ * have the engine's socket.
+ */
+final class Reaper implements BuiltinContainer {
+    private static final long FIRST_SECONDS = 60;
+    private static final long AGAIN_SECONDS = 10;
+    private static final int MAX_LINE = 1 << 16;
+
+    /** Of the name of a session; that of Node has the fewest characters. */
+    private static final int LONG = 12;
+
+    private final Containers containers;
+    private final String name;
+
+    private final ReentrantLock lock = new ReentrantLock();
+    private final Condition changed = lock.newCondition();
+    // guarded by the lock
+    private final List<Map<String, String>> doomed = new ArrayList<>();
+    private int clients;
+    private boolean seen;
+    private boolean closed;
+    private @Nullable ServerSocket listener;
+
+    /**
+     * @param name of the container, which clients end with that of their session
+     */
+    Reaper(Containers containers, String name) {
+        this.containers = containers;
+        this.name = name;
+    }
+
+    @Override
+    public int port() {
+        lock.lock();
+        try {
+            return listener == null || closed ? 0 : listener.getLocalPort();
+        } finally {
+            lock.unlock();
+        }
+    }
+
+    @Override
+    public void start() throws IOException {
+        lock.lock();
+        try {
+            if (listener != null) {
+                return;
+            }
+            ServerSocket open = new ServerSocket(0, 50, InetAddress.getLoopbackAddress());
+            listener = open;
+            Thread _ = Thread.ofVirtual().name("queztl-reaper").start(() -> accept(open));
+            Thread _ = Thread.ofVirtual().name("queztl-reaper-end").start(this::await);
+        } finally {
+            lock.unlock();
+        }
+    }
+
+    private void accept(ServerSocket open) {
+        ServiceLoop.run(
+                "accepting clients of the clean-up",
+                () -> {
+                    try {
+                        Socket client = open.accept();
+                        count(1);
+                        Thread.ofVirtual().name("queztl-reaper-client").start(() -> serve(client));
+                        return true;
+                    } catch (IOException e) {
+                        if (open.isClosed()) {
+                            return false;
+                        }
+                        throw e;
+                    }
+                });
+    }
+
+    private void count(int more) {
+        lock.lock();
+        try {
+            clients += more;
+            seen = true;
+            changed.signalAll();
+        } finally {
+            lock.unlock();
+        }
+    }
+
+    /**
+     * Lines of labels, as in the query of an address; each is answered once it is noted. Other
+     * users of this host can connect, but do not know what a session is called. So a line must name
+     * one, until the client has named that of this container: then it may be a project of Compose,
+     * say.
+     */
+    private void serve(Socket client) {
+        try (client;
+                BufferedReader in =
+                        new BufferedReader(
+                                new InputStreamReader(
+                                        client.getInputStream(), StandardCharsets.UTF_8))) {
+            boolean owner = false;
+            for (String line = line(in); line != null; line = line(in)) {
+                Map<String, String> labels = labels(line);
+                if (labels == null) {
+                    return;
+                }
+                String session = BuiltinContainers.session(labels);
+                if (!owner && session.length() < LONG) {
+                    return;
+                }
+                owner |= name.endsWith("-" + session) || name.endsWith("_" + session);
+                lock.lock();
+                try {
+                    doomed.add(labels);
+                } finally {
+                    lock.unlock();
+                }
+                client.getOutputStream().write("ACK\n".getBytes(StandardCharsets.US_ASCII));
+            }
+        } catch (IOException e) {
+            // As good as its end: the test may have been killed.
+        } finally {
+            count(-1);
+        }
+    }
+
+    /** The next line, of which no more is read than tells that it is too long; null at the end. */
+    private static @Nullable String line(BufferedReader in) throws IOException {
+        StringBuilder line = new StringBuilder();
+        int c = in.read();
+        if (c < 0) {
+            return null;
+        }
+        for (; c >= 0 && c != '\n' && line.length() <= MAX_LINE; c = in.read()) {
+            line.append((char) c);
+        }
+        return line.toString().stripTrailing();
+    }
+
+    /** What all that is deleted must have; null if the line says anything else. */
+    private static @Nullable Map<String, String> labels(String line) {
+        Map<String, String> labels = new LinkedHashMap<>();
+        if (line.length() > MAX_LINE) {
+            return null;
+        }
+        for (String part : line.split("&", -1)) {
+            String text;
+            try {
+                text = URLDecoder.decode(part, StandardCharsets.UTF_8);
+            } catch (IllegalArgumentException e) {
+                return null;
+            }
+            int equals = text.indexOf('=', "label=".length());
+            if (!text.startsWith("label=") || equals < 0) {
+                return null;
+            }
+            String label = text.substring("label=".length(), equals);
+            String value = text.substring(equals + 1);
+            String _ = labels.put(label, value);
+        }
+        return labels;
+    }
+
+    private void await() {
+        try {
+            lock.lock();
+            try {
+                long left = TimeUnit.SECONDS.toNanos(FIRST_SECONDS);
+                while (!closed && left > 0) {
+                    if (clients > 0) {
+                        changed.await();
+                        left = TimeUnit.SECONDS.toNanos(seen ? AGAIN_SECONDS : FIRST_SECONDS);
+                    } else {
+                        left = changed.awaitNanos(left);
+                    }
+                }
+                if (closed) {
+                    return;
+                }
+            } finally {
+                lock.unlock();
+            }
+            reap();
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+        } finally {
+            close();
+        }
+    }
+
+    private void reap() throws InterruptedException {
+        List<Map<String, String>> all;
+        lock.lock();
+        try {
+            all = List.copyOf(doomed);
+        } finally {
+            lock.unlock();
+        }
+        for (Map<String, String> labels : all) {
+            try {
+                for (Container each : containers.list()) {
+                    if (each.labels().entrySet().containsAll(labels.entrySet())) {
+                        remove(each);
+                    }
+                }
+                NetworkRoutes.reap(labels);
+                VolumeRoutes.reap(labels);
+                ImageRoutes.reap(containers, labels);
+            } catch (IOException | DockerException e) {
+                DebugLog.ended(Reaper.class, "what tests have left", e);
+            }
+        }
+    }
+
+    private void remove(Container container) throws InterruptedException {
+        try {
+            containers.remove(container, true);
+            containers.removeVolumes(container);
+        } catch (CommandException | DockerException e) {
+            DebugLog.ended(Reaper.class, "a container that tests have left", e);
+        }
+    }
+
+    @Override
+    public void close() {
+        lock.lock();
+        try {
+            closed = true;
+            changed.signalAll();
+            if (listener != null) {
+                listener.close();
+            }
+        } catch (IOException e) {
+            // Nobody can connect any more.
+        } finally {
+            lock.unlock();
+        }
+    }
+}

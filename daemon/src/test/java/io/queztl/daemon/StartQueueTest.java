@@ -1,0 +1,96 @@
+package io.queztl.daemon;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.Semaphore;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.Consumer;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+
+@Timeout(60)
+class StartQueueTest {
+    private static final int AT_ONCE = 3;
+    private static final int REQUESTS = 20;
+
+    @Test
+    void manyStarts_areDoneSomeAtATime() throws Exception {
+        StartQueue starts = new StartQueue(AT_ONCE, REQUESTS);
+        Semaphore begun = new Semaphore(0);
+        Semaphore end = new Semaphore(0);
+        AtomicInteger now = new AtomicInteger();
+        AtomicInteger most = new AtomicInteger();
+        List<Thread> all = new ArrayList<>();
+        for (int i = 0; i < REQUESTS; i++) {
+            all.add(
+                    Thread.ofVirtual()
+                            .start(() -> {
+                                try {
+                                    int _ =
+                                            starts.inTurn(
+                                                    line -> {},
+                                                    () -> {
+                                                        int n = now.incrementAndGet();
+                                                        int _ = most.accumulateAndGet(n, Math::max);
+                                                        begun.release();
+                                                        end.acquire();
+                                                        return now.decrementAndGet();
+                                                    });
+                                } catch (Exception e) {
+                                    throw new IllegalStateException(e);
+                                }
+                            }));
+        }
+        begun.acquire(AT_ONCE);
+        end.release(REQUESTS);
+        for (Thread each : all) {
+            each.join();
+        }
+        begun.acquire(REQUESTS - AT_ONCE);
+        assertThat(most.get()).isEqualTo(AT_ONCE);
+    }
+
+    @Test
+    void tooManyThatWait_areRefused() throws Exception {
+        StartQueue starts = new StartQueue(1, 1);
+        starts.admit();
+        CountDownLatch begun = new CountDownLatch(1);
+        CountDownLatch waits = new CountDownLatch(1);
+        CountDownLatch end = new CountDownLatch(1);
+        StartQueue.Work<Boolean> work =
+                () -> {
+                    begun.countDown();
+                    end.await();
+                    return true;
+                };
+        Thread first = start(starts, line -> {}, work);
+        begun.await();
+        starts.admit();
+        Thread second = start(starts, line -> waits.countDown(), work);
+        waits.await();
+        assertThatThrownBy(starts::admit)
+                .isInstanceOfSatisfying(
+                        Problem.class, problem -> assertThat(problem.status()).isEqualTo(503))
+                .hasMessageStartingWith("1 starts wait for their turn");
+        end.countDown();
+        first.join();
+        second.join();
+        starts.admit();
+    }
+
+    private static Thread start(
+            StartQueue starts, Consumer<String> progress, StartQueue.Work<Boolean> work) {
+        return Thread.ofVirtual()
+                .start(() -> {
+                    try {
+                        boolean _ = starts.inTurn(progress, work);
+                    } catch (Exception e) {
+                        throw new IllegalStateException(e);
+                    }
+                });
+    }
+}

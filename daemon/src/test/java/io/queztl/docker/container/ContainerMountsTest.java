@@ -1,0 +1,120 @@
+package io.queztl.docker.container;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.queztl.base.json.Json;
+import io.queztl.devices.net.user.PortForward;
+import io.queztl.docker.http.DockerException;
+import io.queztl.docker.http.Fields;
+import io.queztl.store.vm.StoredVm;
+import io.queztl.vmm.config.ShareConfig;
+import java.net.InetAddress;
+import java.net.ServerSocket;
+import java.nio.file.Path;
+import java.util.List;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+
+class ContainerMountsTest {
+    private static Fields fields(String json) throws Exception {
+        return Fields.of(Json.parse(json));
+    }
+
+    private static ContainerMounts mounts(String image, String host) throws Exception {
+        return new ContainerMounts(
+                fields(image),
+                fields("{\"HostConfig\":%s}".formatted(host)),
+                other -> List.of(MountPoint.ofBind("theirs:/a"), MountPoint.ofBind("more:/b")));
+    }
+
+    @Test
+    void volumesOfTheImage_areAnonymousWhereNothingElseIsMounted() throws Exception {
+        ContainerMounts mounts =
+                mounts(
+                        """
+                        {"Volumes":{"/":{},"/a/":{},"/b":{},"/t":{},"c//d":{}}}\
+                        """,
+                        """
+                        {"Binds":["own:/a"],"VolumesFrom":["other:ro"],"Mounts":[
+                        {"Type":"tmpfs","Target":"/t","TmpfsOptions":{"Mode":1016}}]}\
+                        """);
+        assertThat(mounts.points())
+                .map(each ->
+                        "%s %s %b"
+                                .formatted(
+                                        each.anonymous() ? "-" : each.source(),
+                                        each.target(),
+                                        each.writable()))
+                .containsExactly("own /a true", "more /b false", "- /c/d true");
+        assertThat(mounts.tmpfs()).containsExactly("/t:mode=1770");
+    }
+
+    @ParameterizedTest
+    @CsvSource(
+            delimiter = '|',
+            textBlock =
+                    """
+                    {"Binds":["a:/x","b:/x/"]}                                  | Duplicate mount point: /x
+                    {"Binds":["a:/x"],"Tmpfs":{"/x":""}}                        | Duplicate mount point: /x
+                    {"Binds":["a:/x/.."]}                                       | below '/'
+                    {"Binds":["a:/x:or"]}                                       | invalid mode
+                    {"Binds":["a"]}                                             | invalid volume specification
+                    {"Mounts":[{"Type":"bind","Source":"/no/such","Target":"/x"}]} | does not exist: /no/such
+                    {"Mounts":[{"Type":"bind","Source":"a","Target":"/x"}]}     | absolute path
+                    {"Mounts":[{"Type":"volume","Source":"/","Target":"/x"}]}   | type=volume a name
+                    {"Mounts":[{"Type":"volume","Target":"x"}]}                 | must be absolute
+                    {"Mounts":[{"Type":"volume","Source":"a","Target":"/x","VolumeOptions":{"Subpath":"../b"}}]} | volume-subpath
+                    """)
+    void wrongMount_isRefused(String host, String message) {
+        assertThatThrownBy(() -> mounts("{}", host))
+                .isInstanceOfSatisfying(
+                        DockerException.class,
+                        e -> assertThat(e.status()).isEqualTo(DockerException.BAD))
+                .hasMessageContaining(message);
+    }
+
+    @Test
+    void containerWithoutAListOfMounts_getsNoAnonymousVolumes() throws Exception {
+        Fields about =
+                fields(
+                        """
+                        {"version":1,"Config":{"Volumes":{"/db":{}}},"HostConfig":{
+                        "Binds":["data:/data:ro,z"],"Mounts":[{"Type":"volume","Target":"/own"}]}}\
+                        """);
+        assertThat(new Container(new StoredVm("id", "name", Path.of("")), about).mounts())
+                .containsExactly(new MountPoint("data", "/data", List.of("ro", "z"), "", false));
+    }
+
+    @Test
+    void shareOfAVm_isABindFromTheVmsFolder() {
+        assertThat(
+                        MountPoint.ofShare(
+                                new ShareConfig(Path.of("."), "tag", false),
+                                "/src/",
+                                Path.of("/home")))
+                .isEqualTo(new MountPoint("/home", "/src", List.of("ro"), "", false));
+    }
+
+    @Test
+    void rangeOfPorts_givesEachContainerAnotherFreeOne() throws Exception {
+        InetAddress loopback = InetAddress.getByName("127.0.0.1");
+        try (ServerSocket busy = new ServerSocket(0, 1, loopback)) {
+            List<PortForward> range;
+            try (ServerSocket one = new ServerSocket(0, 1, loopback);
+                    ServerSocket two = new ServerSocket(0, 1, loopback)) {
+                range =
+                        List.of(busy, one, two).stream()
+                                .map(each -> PortForward.parse(each.getLocalPort() + ":80"))
+                                .toList();
+            }
+            assertThat(
+                            List.of(
+                                    PortRanges.choose(range),
+                                    PortRanges.choose(range),
+                                    PortRanges.choose(range)))
+                    .containsExactly(range.get(1), range.get(2), range.get(1));
+        }
+    }
+}

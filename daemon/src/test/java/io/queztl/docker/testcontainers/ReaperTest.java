@@ -1,0 +1,75 @@
+package io.queztl.docker.testcontainers;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.queztl.docker.container.Containers;
+import java.io.IOException;
+import java.net.InetAddress;
+import java.net.Socket;
+import java.nio.charset.StandardCharsets;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+
+class ReaperTest {
+    private static final String SESSION = "label=org.testcontainers.sessionId%3D";
+    private static final String OWN = "0123456789abcdef";
+    private static final String PROJECT = "label=com.docker.compose.project%3Dshop";
+
+    private final Reaper reaper =
+            new Reaper(new Containers((vm, progress) -> {}), "testcontainers-ryuk-" + OWN);
+
+    @BeforeEach
+    void start() throws IOException {
+        reaper.start();
+    }
+
+    /** Before it deletes anything. */
+    @AfterEach
+    void close() {
+        reaper.close();
+    }
+
+    /** How many lines of one connection are acknowledged. */
+    private long taken(String... lines) throws IOException {
+        try (Socket client = new Socket(InetAddress.getLoopbackAddress(), reaper.port())) {
+            client.getOutputStream()
+                    .write((String.join("\n", lines) + "\n").getBytes(StandardCharsets.US_ASCII));
+            client.shutdownOutput();
+            return new String(client.getInputStream().readAllBytes(), StandardCharsets.US_ASCII)
+                    .lines()
+                    .filter("ACK"::equals)
+                    .count();
+        }
+    }
+
+    @ParameterizedTest
+    @CsvSource(
+            delimiter = '|',
+            textBlock =
+                    """
+                    label=org.testcontainers.sessionId%3D0123456789abcdef0&label=a%3Db | 1
+                    label=org.testcontainers.session-id%3D0123456789ab                 | 1
+                    label=org.testcontainers.sessionId%3D1                             | 0
+                    label=org.testcontainers%3Dtrue                                    | 0
+                    name=x&label=org.testcontainers.sessionId%3D0123456789abcdef0      | 0
+                    """)
+    void firstLine_mustNameASession(String line, int count) throws IOException {
+        assertThat(taken(line)).isEqualTo(count);
+    }
+
+    @Test
+    void projectOfCompose_isTakenFromItsOwnSessionOnly() throws IOException {
+        assertThat(taken(SESSION + OWN, PROJECT)).isEqualTo(2);
+        assertThat(taken(SESSION + "fedcba9876543210", PROJECT)).isEqualTo(1);
+        assertThat(taken(PROJECT)).isZero();
+    }
+
+    @Test
+    void lineWithoutLabels_isNeverTaken() throws IOException {
+        assertThat(taken(SESSION + OWN, "")).isEqualTo(1);
+        assertThat(taken(SESSION + OWN, "&")).isEqualTo(1);
+    }
+}

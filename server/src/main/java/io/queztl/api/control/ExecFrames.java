@@ -1,0 +1,106 @@
+package io.queztl.api.control;
+
+import java.io.IOException;
+import java.io.OutputStream;
+import java.nio.ByteBuffer;
+
+/**
+ * What goes over a control connection after the answer to {@code exec}, both ways: frames of a kind
+ * [1], a length [4], most significant byte first, and so many bytes.
+ */
+public final class ExecFrames {
+    /** To the VM: what the command reads; empty at its end. */
+    public static final int INPUT = 0;
+
+    /** From the VM: what it prints. */
+    public static final int OUTPUT = 1;
+
+    /** From the VM: what it prints to standard error. */
+    public static final int ERROR = 2;
+
+    /** From the VM, the last: the status of the command [4]. */
+    public static final int STATUS = 3;
+
+    /** From the VM, the last: a sentence about why there is no status. */
+    public static final int FAILURE = 4;
+
+    /** To the VM: rows [2] and columns [2] of the terminal. */
+    public static final int RESIZE = 5;
+
+    /** To the VM: nobody reads what it prints ({@link #OUTPUT} or {@link #ERROR} [1]) any more. */
+    public static final int READER_GONE = 6;
+
+    /** From the VM, if asked for: how many bytes [8] of its input the command has read. */
+    public static final int CONSUMED = 7;
+
+    /** The longest frame, in bytes. */
+    public static final int MAX = 1 << 16;
+
+    private static final int HEADER = 5;
+
+    private ExecFrames() {}
+
+    /**
+     * A frame that came.
+     *
+     * @param kind one of the constants
+     * @param data what is in it
+     */
+    public record Frame(int kind, byte[] data) {}
+
+    /** Sends a frame, or several if one is not enough. */
+    public static void send(
+            ControlConnection connection, int kind, byte[] bytes, int start, int length)
+            throws IOException {
+        int done = 0;
+        do {
+            int n = Math.min(MAX, length - done);
+            ByteBuffer frame = ByteBuffer.allocate(HEADER + n);
+            frame.put((byte) kind).putInt(n).put(bytes, start + done, n).flip();
+            connection.write(frame);
+            done += n;
+        } while (done < length);
+    }
+
+    /** Sends a frame. */
+    public static void send(ControlConnection connection, int kind, ByteBuffer bytes)
+            throws IOException {
+        send(connection, kind, bytes.array(), 0, bytes.capacity());
+    }
+
+    /** A stream whose bytes go out as frames. */
+    public static OutputStream stream(ControlConnection connection, int kind) {
+        return new OutputStream() {
+            @Override
+            public void write(int b) throws IOException {
+                write(new byte[] {(byte) b}, 0, 1);
+            }
+
+            @Override
+            public void write(byte[] bytes, int start, int length) throws IOException {
+                if (length > 0) {
+                    send(connection, kind, bytes, start, length);
+                }
+            }
+        };
+    }
+
+    /**
+     * Reads a frame.
+     *
+     * @throws IOException also if the connection ends or the frame is too long
+     */
+    public static Frame read(ControlConnection connection) throws IOException {
+        byte[] header = new byte[HEADER];
+        connection.readFully(header, 0, HEADER);
+        ByteBuffer b = ByteBuffer.wrap(header);
+        int kind = b.get();
+        int length = b.getInt();
+        if (length < 0 || length > MAX) {
+            throw new IOException("a frame is too long");
+        }
+        byte[] data = new byte[length];
+        connection.readFully(data, 0, length);
+        return new Frame(kind, data);
+    }
+}

@@ -1,0 +1,60 @@
+package io.queztl.api.spec;
+
+import java.security.MessageDigest;
+import java.security.NoSuchAlgorithmException;
+import java.util.HexFormat;
+import java.util.regex.Pattern;
+
+/**
+ * Digests of the two forms that are registered (OCI image specification, "Digests"): {@code
+ * sha256:} and 64 hexadecimal digits, {@code sha512:} and 128.
+ */
+public final class Digest {
+    private static final Pattern FORM = Pattern.compile("sha256:[0-9a-f]{64}|sha512:[0-9a-f]{128}");
+    private static final String USUAL = "sha256:";
+    private static final int SHOWN = 12;
+
+    private Digest() {}
+
+    public static boolean isOne(String text) {
+        return FORM.matcher(text).matches();
+    }
+
+    /** The beginning of one, which is enough for people. */
+    public static String shown(String digest) {
+        int from = digest.indexOf(':') + 1;
+        return digest.substring(from, from + SHOWN);
+    }
+
+    /** Starts one of the usual kind. */
+    public static MessageDigest start() {
+        return start(USUAL);
+    }
+
+    /** Starts one of the same kind as another. */
+    public static MessageDigest start(String like) {
+        try {
+            return MessageDigest.getInstance(like.startsWith(USUAL) ? "SHA-256" : "SHA-512");
+        } catch (NoSuchAlgorithmException e) {
+            throw new AssertionError("every Java has both", e);
+        }
+    }
+
+    /** The text of one that was started. */
+    public static String end(MessageDigest digest) {
+        String kind = digest.getAlgorithm().equals("SHA-256") ? USUAL : "sha512:";
+        return kind + HexFormat.of().formatHex(digest.digest());
+    }
+
+    /** The one of these bytes, of the usual kind. */
+    public static String of(byte[] bytes) {
+        return of(bytes, USUAL);
+    }
+
+    /** The digest of the same kind as another. */
+    public static String of(byte[] bytes, String like) {
+        MessageDigest digest = start(like);
+        digest.update(bytes);
+        return end(digest);
+    }
+}

@@ -1,0 +1,151 @@
+package io.queztl.api.spec;
+
+import static io.queztl.base.CommandException.usage;
+
+import io.queztl.base.CommandException;
+import io.queztl.base.process.ShellText;
+import io.queztl.devices.net.user.UserNetworkOptions;
+import io.queztl.vmm.config.DeviceConfig;
+import io.queztl.vmm.config.NetConfig;
+import java.net.InetAddress;
+import java.net.InetSocketAddress;
+import java.util.ArrayList;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * A container's {@code /etc/resolv.conf}. What is left empty stays as its network says.
+ *
+ * @param servers IP addresses of name servers
+ * @param search domains for short names; {@code .} alone for none
+ * @param options as in resolv.conf(5), such as {@code ndots:2}
+ */
+public record DnsSettings(List<String> servers, List<String> search, List<String> options) {
+    private static final int PORT = 53;
+
+    /** Its arguments: patterns of the lines that go, and the lines that come. */
+    private static final String SCRIPT =
+            """
+            if is_own /etc/resolv.conf; then
+                text=
+                [ ! -f /etc/resolv.conf ] || while read -r line; do
+                    case $line in %s) ;; *) text="$text$line
+            " ;; esac
+                done </etc/resolv.conf
+                rm -f /etc/resolv.conf
+                printf %%s "$text"%s >/etc/resolv.conf || refuse --dns
+            fi
+            """;
+
+    /**
+     * Checks how they are written.
+     *
+     * @throws CommandException if one is written differently
+     */
+    public DnsSettings {
+        servers = List.copyOf(servers);
+        search = List.copyOf(search);
+        options = List.copyOf(options);
+        servers.forEach(DnsSettings::address);
+        check(search, "[A-Za-z0-9_.-]{1,253}", "--dns-search takes a domain, not '%s'.");
+        check(
+                options,
+                "[A-Za-z0-9_:-]{1,64}",
+                "--dns-option takes an option such as ndots:2, not '%s'.");
+    }
+
+    /** Whether nothing is asked for. */
+    public boolean isEmpty() {
+        return servers.isEmpty() && search.isEmpty() && options.isEmpty();
+    }
+
+    private static void check(List<String> texts, String pattern, String otherwise) {
+        for (String text : texts) {
+            if (!text.matches(pattern)) {
+                throw usage(otherwise.formatted(text));
+            }
+        }
+    }
+
+    private static InetSocketAddress address(String text) {
+        try {
+            if (text.matches("[0-9]+(\\.[0-9]+){3}|[0-9A-Fa-f.]*:[0-9A-Fa-f:.]+")) {
+                return new InetSocketAddress(InetAddress.ofLiteral(text), PORT);
+            }
+        } catch (IllegalArgumentException e) {
+            // Refused below.
+        }
+        throw usage("--dns takes an IP address, not '%s'.".formatted(text));
+    }
+
+    /**
+     * Lines for the guest's shell. In a network between VMs the gateway stays the first server,
+     * since only it knows the other VMs; see {@link #forwarded}.
+     */
+    String script(List<DeviceConfig> devices) {
+        List<String> replaced = new ArrayList<>(List.of("''"));
+        StringBuilder lines = new StringBuilder();
+        if (!servers.isEmpty() && devices.stream().allMatch(each -> member(each) == null)) {
+            replaced.add("nameserver*");
+        }
+        servers.forEach(server -> lines.append("nameserver ").append(server).append('\n'));
+        if (!search.isEmpty()) {
+            replaced.add("search*|domain*");
+            if (!search.equals(List.of("."))) {
+                lines.append("search ").append(String.join(" ", search)).append('\n');
+            }
+        }
+        if (!options.isEmpty()) {
+            replaced.add("options*");
+            lines.append("options ").append(String.join(" ", options)).append('\n');
+        }
+        return SCRIPT.formatted(String.join("|", replaced), ShellText.quoted(lines.toString()));
+    }
+
+    /** Has the gateway of a network between VMs ask the guest's servers for all other names. */
+    static List<DeviceConfig> forwarded(Guest guest, List<DeviceConfig> devices) {
+        DnsSettings dns = guest instanceof Guest.Image image ? image.surroundings().dns() : null;
+        if (dns == null || dns.servers.isEmpty()) {
+            return devices;
+        }
+        List<DeviceConfig> all = new ArrayList<>();
+        for (DeviceConfig device : devices) {
+            NetConfig.UserLink link = member(device);
+            all.add(
+                    link != null && device instanceof NetConfig net
+                            ? new NetConfig(
+                                    new NetConfig.UserLink(
+                                            dns.resolving(link.options()), link.networks()),
+                                    net.mac(),
+                                    net.mtu(),
+                                    net.capture())
+                            : device);
+        }
+        return all;
+    }
+
+    /** The link of an interface that is in a network between VMs; else null. */
+    private static NetConfig.@Nullable UserLink member(DeviceConfig device) {
+        return device instanceof NetConfig net
+                        && net.link() instanceof NetConfig.UserLink user
+                        && !user.networks().isEmpty()
+                ? user
+                : null;
+    }
+
+    private UserNetworkOptions resolving(UserNetworkOptions network) {
+        return new UserNetworkOptions(
+                network.subnet(),
+                network.hostname(),
+                network.mtu(),
+                servers.stream().map(DnsSettings::address).toList(),
+                network.ipv6(),
+                network.hostAccess(),
+                network.hostLoopback(),
+                network.restricted(),
+                network.allowed(),
+                network.denied(),
+                network.forwards(),
+                network.destinations());
+    }
+}

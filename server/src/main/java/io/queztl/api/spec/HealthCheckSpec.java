@@ -1,0 +1,165 @@
+package io.queztl.api.spec;
+
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * How a program is to be asked whether it is well, as far as somebody has said it: an image, who
+ * runs one, or a client of Docker's, whose configurations have it as {@code Healthcheck}. What is 0
+ * or empty is left to others.
+ *
+ * @param test {@code CMD} and a program with its arguments, {@code CMD-SHELL} and a line, or {@code
+ *     NONE}
+ * @param shell what runs such a line
+ * @param user whom it runs as
+ * @param interval nanoseconds, as all times here
+ * @param timeout how long one may take
+ * @param startPeriod how long failures do not count
+ * @param startInterval the interval then
+ * @param retries how many have to fail in a row
+ */
+public record HealthCheckSpec(
+        List<String> test,
+        List<String> shell,
+        String user,
+        long interval,
+        long timeout,
+        long startPeriod,
+        long startInterval,
+        long retries) {
+    /** Nothing is said. */
+    public static final HealthCheckSpec NONE =
+            new HealthCheckSpec(List.of(), List.of(), "", 0, 0, 0, 0, 0);
+
+    private static final List<String> SHELL = List.of("/bin/sh", "-c");
+
+    /** Copies the lists; a test of empty words is none. */
+    public HealthCheckSpec {
+        test = test.stream().allMatch(String::isEmpty) ? List.of() : List.copyOf(test);
+        shell = List.copyOf(shell);
+    }
+
+    /**
+     * What a configuration says. An image runs whatever that is, so what makes no sense counts as
+     * not said.
+     */
+    static HealthCheckSpec of(JsonDocument config) {
+        JsonDocument health = config.get("Healthcheck");
+        HealthCheckSpec all =
+                new HealthCheckSpec(
+                        health.get("Test").texts(),
+                        config.get("Shell").texts(),
+                        config.get("User").text(),
+                        Math.max(health.get("Interval").number(), 0),
+                        Math.max(health.get("Timeout").number(), 0),
+                        Math.max(health.get("StartPeriod").number(), 0),
+                        Math.max(health.get("StartInterval").number(), 0),
+                        Math.max(health.get("Retries").number(), 0));
+        try {
+            HealthCheck _ = all.check();
+            return all;
+        } catch (IllegalArgumentException e) {
+            return new HealthCheckSpec(List.of(), all.shell, all.user, 0, 0, 0, 0, 0);
+        }
+    }
+
+    /** The same; what it leaves out, another one says. */
+    public HealthCheckSpec or(HealthCheckSpec other) {
+        return new HealthCheckSpec(
+                test.isEmpty() ? other.test : test,
+                shell.isEmpty() ? other.shell : shell,
+                user.isEmpty() ? other.user : user,
+                interval == 0 ? other.interval : interval,
+                timeout == 0 ? other.timeout : timeout,
+                startPeriod == 0 ? other.startPeriod : startPeriod,
+                startInterval == 0 ? other.startInterval : startInterval,
+                retries == 0 ? other.retries : retries);
+    }
+
+    private Map<String, Long> times() {
+        Map<String, Long> times = new LinkedHashMap<>();
+        times.put("Interval", interval);
+        times.put("Timeout", timeout);
+        times.put("StartPeriod", startPeriod);
+        times.put("StartInterval", startInterval);
+        times.values().removeIf(time -> time == 0);
+        return times;
+    }
+
+    /** The members of {@code Healthcheck} that say something. */
+    public Map<String, Object> members() {
+        Map<String, Object> members = new LinkedHashMap<>();
+        if (!test.isEmpty()) {
+            members.put("Test", test);
+        }
+        members.putAll(times());
+        if (retries != 0) {
+            members.put("Retries", retries);
+        }
+        return members;
+    }
+
+    /**
+     * What a VM is told, with Docker's defaults for what nobody has said; null if it is not to be
+     * asked.
+     *
+     * @throws IllegalArgumentException with a sentence, if it makes no sense
+     */
+    public @Nullable HealthCheck check() {
+        times().forEach((name, nanos) -> {
+            if (millis(nanos) < 1) {
+                throw new IllegalArgumentException(
+                        "%s in Healthcheck cannot be less than 1ms".formatted(name));
+            }
+        });
+        if (retries < 0) {
+            throw new IllegalArgumentException("Retries in Healthcheck cannot be negative");
+        }
+        List<String> words = words();
+        return words == null
+                ? null
+                : new HealthCheck(
+                        words,
+                        user,
+                        interval == 0 ? HealthCheck.USUAL_MILLIS : millis(interval),
+                        timeout == 0 ? HealthCheck.USUAL_MILLIS : millis(timeout),
+                        retries == 0
+                                ? HealthCheck.USUAL_RETRIES
+                                : (int) Math.min(retries, Integer.MAX_VALUE),
+                        millis(startPeriod),
+                        startInterval == 0
+                                ? HealthCheck.USUAL_START_MILLIS
+                                : millis(startInterval));
+    }
+
+    private static long millis(long nanos) {
+        return TimeUnit.NANOSECONDS.toMillis(nanos);
+    }
+
+    private @Nullable List<String> words() {
+        String kind = test.isEmpty() ? "NONE" : test.getFirst();
+        List<String> rest = test.subList(Math.min(test.size(), 1), test.size());
+        List<String> words =
+                switch (kind) {
+                    case "NONE" -> null;
+                    case "CMD" -> rest;
+                    case "CMD-SHELL" -> {
+                        List<String> line = new ArrayList<>(shell.isEmpty() ? SHELL : shell);
+                        line.add(String.join(" ", rest));
+                        yield line;
+                    }
+                    default ->
+                            throw new IllegalArgumentException(
+                                    "Test in Healthcheck begins with CMD, CMD-SHELL or NONE, not '%s'"
+                                            .formatted(kind));
+                };
+        if (words != null && words.isEmpty()) {
+            throw new IllegalArgumentException("Test in Healthcheck has no command");
+        }
+        return words;
+    }
+}

@@ -1,0 +1,126 @@
+package io.queztl.api.spec;
+
+import io.queztl.images.tree.FileTree;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+
+/**
+ * What an image says about its command (OCI image specification, "Image Configuration").
+ *
+ * @param entrypoint what always runs
+ * @param command what is added if the user gives no command
+ * @param environment variables by name
+ * @param workingFolder where it starts
+ * @param user as whom; see {@code Account}
+ * @param volumes folders that are there even if no layer has them
+ * @param ports what the command may listen on, such as {@code 80/tcp}
+ * @param layers digests of the unpacked layers
+ * @param health how the command is asked whether it is well
+ * @param stopSignal what asks the command to end, see {@link SignalName}; empty for SIGTERM
+ */
+public record ImageConfig(
+        List<String> entrypoint,
+        List<String> command,
+        Map<String, String> environment,
+        String workingFolder,
+        String user,
+        List<String> volumes,
+        List<String> ports,
+        List<String> layers,
+        HealthCheckSpec health,
+        String stopSignal) {
+    private static final String PATH =
+            "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
+
+    /** One without a stop signal. */
+    public ImageConfig(
+            List<String> entrypoint,
+            List<String> command,
+            Map<String, String> environment,
+            String workingFolder,
+            String user,
+            List<String> volumes,
+            List<String> ports,
+            List<String> layers,
+            HealthCheckSpec health) {
+        this(
+                entrypoint,
+                command,
+                environment,
+                workingFolder,
+                user,
+                volumes,
+                ports,
+                layers,
+                health,
+                "");
+    }
+
+    /** Copies what is given. */
+    public ImageConfig {
+        entrypoint = List.copyOf(entrypoint);
+        command = List.copyOf(command);
+        environment = Collections.unmodifiableMap(new LinkedHashMap<>(environment));
+        volumes = List.copyOf(volumes);
+        ports = List.copyOf(ports);
+        layers = List.copyOf(layers);
+    }
+
+    /**
+     * Reads an image's configuration.
+     *
+     * @throws IOException if it is none, or for another kind of machine
+     */
+    public static ImageConfig parse(byte[] document) throws IOException {
+        JsonDocument all = JsonDocument.parse(document);
+        String system = all.get("os").text();
+        String machine = all.get("architecture").text();
+        // Tools that leave both out mean their own machine.
+        if (!system.matches("linux|") || !machine.matches("amd64|")) {
+            throw new IOException(
+                    "it is for %s on %s, not for linux on amd64"
+                            .formatted(FileTree.shown(system), FileTree.shown(machine)));
+        }
+        JsonDocument config = all.get("config");
+        Map<String, String> environment = new LinkedHashMap<>();
+        environment.put("PATH", PATH);
+        for (String each : config.get("Env").texts()) {
+            int equals = each.indexOf('=');
+            if (equals > 0) {
+                environment.put(each.substring(0, equals), each.substring(equals + 1));
+            }
+        }
+        String folder = config.get("WorkingDir").text();
+        ImageConfig result =
+                new ImageConfig(
+                        config.get("Entrypoint").texts(),
+                        config.get("Cmd").texts(),
+                        environment,
+                        folder.startsWith("/") ? folder : "/" + folder,
+                        config.get("User").text(),
+                        config.get("Volumes").names(),
+                        config.get("ExposedPorts").names(),
+                        all.get("rootfs").get("diff_ids").texts(),
+                        HealthCheckSpec.of(config),
+                        config.get("StopSignal").text());
+        List<String> texts = new ArrayList<>(result.entrypoint);
+        texts.addAll(result.command);
+        texts.addAll(environment.values());
+        texts.add(folder);
+        if (texts.stream().anyMatch(text -> text.indexOf('\0') >= 0)) {
+            throw new IOException("its configuration has a NUL character");
+        }
+        return result;
+    }
+
+    /** What to run when the user gives these words, or none. */
+    public List<String> words(List<String> given) {
+        List<String> words = new ArrayList<>(entrypoint);
+        words.addAll(given.isEmpty() ? command : given);
+        return words;
+    }
+}

@@ -1,0 +1,298 @@
+package io.queztl.api.spec;
+
+import static io.queztl.base.CommandException.usage;
+
+import io.queztl.devices.net.user.UserNetworkOptions;
+import io.queztl.vmm.config.BalloonConfig;
+import io.queztl.vmm.config.DeviceConfig;
+import io.queztl.vmm.config.Limits;
+import io.queztl.vmm.config.NetConfig;
+import io.queztl.vmm.config.ShareConfig;
+import io.queztl.vmm.config.VmConfig;
+import java.util.ArrayList;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * All that is wanted of a VM, in plain components. {@code VmRunner} runs it.
+ *
+ * @param name what other commands call it; null for a name that is free
+ * @param guest what it boots
+ * @param cpus number of vCPUs
+ * @param memoryBytes RAM
+ * @param cpuModel name of a CPU model
+ * @param accelerator what runs the vCPUs
+ * @param devices disks and the like; those of a kind in the order of the guest's names for them
+ * @param mounts where guests that Queztl starts up have shared folders: paths by tag; a folder that
+ *     is not here is at {@code /mnt/TAG}
+ * @param patience how many seconds a disk waits for room on the host: 0 to give the guest an error,
+ *     {@link Long#MAX_VALUE} for ever; null for ever if somebody is there, else 300
+ * @param tty give the guest's command a terminal, if standard input is none, too
+ * @param interactive give it standard input, if that is no terminal
+ * @param restarts a guest that resets the machine starts again, instead of ending the VM
+ * @param inspection what is to be seen of its insides
+ * @param limits the most that it takes of the host
+ * @param maximum what the guest may be given while it runs
+ */
+public record VmSpec(
+        @Nullable String name,
+        Guest guest,
+        int cpus,
+        long memoryBytes,
+        String cpuModel,
+        AcceleratorChoice accelerator,
+        List<DeviceConfig> devices,
+        Map<String, String> mounts,
+        @Nullable Long patience,
+        boolean tty,
+        boolean interactive,
+        boolean restarts,
+        DebugOptions inspection,
+        Limits limits,
+        Maximum maximum) {
+    /**
+     * The most CPUs and memory that a guest can be given while it runs, of which it begins with
+     * less.
+     *
+     * @param cpus number of vCPUs; 0 for no more than at the start
+     * @param memoryBytes RAM; 0 for no more than at the start
+     */
+    public record Maximum(int cpus, long memoryBytes) {
+        /** What it begins with stays. */
+        public static final Maximum NONE = new Maximum(0, 0);
+    }
+
+    /** One without limits. */
+    public VmSpec(
+            @Nullable String name,
+            Guest guest,
+            int cpus,
+            long memoryBytes,
+            String cpuModel,
+            AcceleratorChoice accelerator,
+            List<DeviceConfig> devices,
+            Map<String, String> mounts,
+            @Nullable Long patience,
+            boolean tty,
+            boolean interactive,
+            boolean restarts,
+            DebugOptions inspection) {
+        this(
+                name,
+                guest,
+                cpus,
+                memoryBytes,
+                cpuModel,
+                accelerator,
+                devices,
+                mounts,
+                patience,
+                tty,
+                interactive,
+                restarts,
+                inspection,
+                Limits.NONE,
+                Maximum.NONE);
+    }
+
+    /**
+     * What {@code queztl run IMAGE} makes unless it is told more: a VM with a network in user mode.
+     *
+     * @param tty as in all
+     * @param interactive the same
+     */
+    public static VmSpec of(
+            Guest.Image image, int cpus, long memoryBytes, boolean tty, boolean interactive) {
+        NetConfig network =
+                new NetConfig(new NetConfig.UserLink(UserNetworkOptions.DEFAULT), null, 0, null);
+        return new VmSpec(
+                null,
+                image,
+                cpus,
+                memoryBytes,
+                VmConfig.DEFAULT_CPU_MODEL,
+                AcceleratorChoice.SOFTWARE,
+                List.of(network),
+                Map.of(),
+                null,
+                tty,
+                interactive,
+                false,
+                DebugOptions.NONE);
+    }
+
+    /** Checks what concerns several components; the others check themselves. */
+    public VmSpec {
+        devices = List.copyOf(DnsSettings.forwarded(guest, HostGateway.open(guest, devices)));
+        mounts = Map.copyOf(mounts);
+        if (inspection.check() != DebugOptions.Check.NONE && cpus != 1) {
+            throw usage("--check needs a VM with one vCPU; leave -c out.");
+        }
+        checkMounts(guest, devices, mounts);
+        checkMaximum(guest, cpus, memoryBytes, devices, maximum);
+    }
+
+    private static void checkMaximum(
+            Guest guest, int cpus, long memoryBytes, List<DeviceConfig> devices, Maximum maximum) {
+        if (maximum.cpus != 0 && maximum.cpus < cpus
+                || maximum.memoryBytes != 0 && maximum.memoryBytes < memoryBytes) {
+            throw usage("--max-cpus and --max-memory are not less than --cpus and --memory.");
+        }
+        if (maximum.cpus > cpus && guest instanceof Guest.Firmware) {
+            throw usage(
+                    "--max-cpus is for guests whose kernel Queztl starts; with --firmware say all"
+                            + " CPUs with --cpus.");
+        }
+        if (maximum.memoryBytes > memoryBytes
+                && devices.stream().anyMatch(BalloonConfig.class::isInstance)) {
+            throw usage("--max-memory has a balloon of its own; leave --balloon out.");
+        }
+    }
+
+    /** How many vCPUs the machine has; the guest begins with {@link #cpus}. */
+    public int mostCpus() {
+        return maximum.cpus == 0 ? cpus : Math.max(cpus, maximum.cpus);
+    }
+
+    /** How much RAM the machine has; the guest begins with {@link #memoryBytes}. */
+    public long mostMemory() {
+        return Math.max(memoryBytes, maximum.memoryBytes);
+    }
+
+    private static void checkMounts(
+            Guest guest, List<DeviceConfig> devices, Map<String, String> mounts) {
+        Set<String> tags = new HashSet<>();
+        for (DeviceConfig device : devices) {
+            if (device instanceof ShareConfig share && !tags.add(share.tag())) {
+                throw usage(
+                        "two shared folders have the tag '%s'; choose another for one of them."
+                                .formatted(share.tag()));
+            }
+        }
+        if (!mounts.isEmpty() && !guest.ours()) {
+            throw usage(
+                    "'mounts' are for guests that Queztl starts up; mount shared folders in the"
+                            + " guest.");
+        }
+        mounts.forEach((tag, path) -> {
+            if (!tags.contains(tag)) {
+                throw usage("'mounts' names '%s', which no shared folder is.".formatted(tag));
+            }
+            if (!path.startsWith("/") || path.matches("[/.]*")) {
+                throw usage(
+                        "'mounts.%s' must be a path below the guest's root, not '%s'."
+                                .formatted(tag, path));
+            }
+        });
+    }
+
+    /** The same VM under another name, with another guest and other devices. */
+    public VmSpec with(
+            @Nullable String otherName, Guest otherGuest, List<DeviceConfig> otherDevices) {
+        return change(otherName, otherGuest, cpus, memoryBytes, otherDevices, inspection, limits);
+    }
+
+    /** The same VM under another name; null for any that is free. */
+    public VmSpec named(@Nullable String otherName) {
+        return with(otherName, guest, devices);
+    }
+
+    /** The same VM with more folders of the host, at these paths of its guest by their tags. */
+    public VmSpec sharing(List<ShareConfig> shares, Map<String, String> paths) {
+        List<DeviceConfig> all = new ArrayList<>(devices);
+        all.addAll(shares);
+        return new VmSpec(
+                name,
+                guest,
+                cpus,
+                memoryBytes,
+                cpuModel,
+                accelerator,
+                all,
+                paths,
+                patience,
+                tty,
+                interactive,
+                restarts,
+                inspection,
+                limits,
+                maximum);
+    }
+
+    /** The same VM with another guest. */
+    public VmSpec booting(Guest other) {
+        return with(name, other, devices);
+    }
+
+    /**
+     * The same VM, saved before, its vCPUs run by something else. They stay what the guest has
+     * seen, so it is no matter which models there are.
+     */
+    public VmSpec restoredUnder(AcceleratorChoice other) {
+        return new VmSpec(
+                name,
+                guest,
+                cpus,
+                memoryBytes,
+                VmConfig.DEFAULT_CPU_MODEL,
+                other,
+                devices,
+                mounts,
+                patience,
+                tty,
+                interactive,
+                restarts,
+                inspection,
+                limits,
+                maximum);
+    }
+
+    /** The same VM, of whose insides something else is to be seen. */
+    public VmSpec with(DebugOptions other) {
+        return change(name, guest, cpus, memoryBytes, devices, other, limits);
+    }
+
+    /** The same VM with other limits. */
+    public VmSpec with(Limits other) {
+        return change(name, guest, cpus, memoryBytes, devices, inspection, other);
+    }
+
+    /** The same VM, which begins with other CPUs and memory. */
+    public VmSpec with(int otherCpus, long otherMemory) {
+        return change(name, guest, otherCpus, otherMemory, devices, inspection, limits);
+    }
+
+    private VmSpec change(
+            @Nullable String otherName,
+            Guest otherGuest,
+            int otherCpus,
+            long otherMemory,
+            List<DeviceConfig> otherDevices,
+            DebugOptions otherInspection,
+            Limits otherLimits) {
+        return new VmSpec(
+                otherName,
+                otherGuest,
+                otherCpus,
+                otherMemory,
+                cpuModel,
+                accelerator,
+                otherDevices,
+                mounts,
+                patience,
+                tty,
+                interactive,
+                restarts,
+                otherInspection,
+                otherLimits,
+                maximum);
+    }
+
+    /** The devices of one kind, in order. */
+    public <T extends DeviceConfig> List<T> devices(Class<T> kind) {
+        return devices.stream().filter(kind::isInstance).map(kind::cast).toList();
+    }
+}

@@ -1,0 +1,195 @@
+package io.queztl.api.spec;
+
+import io.queztl.base.CommandException;
+import io.queztl.base.ErrorCode;
+import io.queztl.base.json.Json;
+import io.queztl.base.json.RecordJson;
+import io.queztl.devices.net.MacAddress;
+import io.queztl.devices.net.user.UserNetworkOptions;
+import io.queztl.store.volume.VolumeNames;
+import io.queztl.vmm.config.FileFailure;
+import io.queztl.vmm.config.Limits;
+import io.queztl.vmm.config.VmConfig;
+import io.queztl.vmm.config.VmException;
+import java.io.IOException;
+import java.io.InputStream;
+import java.net.InetAddress;
+import java.net.InetSocketAddress;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.LinkedHashMap;
+import java.util.Map;
+import java.util.Objects;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * A {@link VmSpec} as JSON: its components as {@link RecordJson} has them, and the {@code version}
+ * of all that. Texts of this version stay readable; whoever changes what one of them means, or what
+ * a component may be, gives the next version a reader of its own. What is not known is refused: a
+ * VM without what was asked for is worse than none.
+ */
+public final class VmSpecJson {
+    private static final long VERSION = 1;
+
+    private static final String VERSION_NAME = "version";
+
+    private static final String DEVICES = "devices";
+    private static final int MAX_BYTES = 16 << 20;
+
+    private static final Map<Class<?>, RecordJson.Text<?>> TEXTS =
+            Map.of(
+                    Path.class,
+                    new RecordJson.Text<>(Path::toString, Path::of),
+                    MacAddress.class,
+                    new RecordJson.Text<>(MacAddress::toString, MacAddress::parse),
+                    InetSocketAddress.class,
+                    new RecordJson.Text<>(VmSpecJson::written, VmSpecJson::address));
+
+    private static final UserNetworkOptions NETWORK = UserNetworkOptions.DEFAULT;
+
+    /** What is so if it is left out, where that is not nothing. */
+    private static final Map<String, Object> DEFAULTS =
+            Map.ofEntries(
+                    Map.entry(
+                            "VmSpec.guest",
+                            new Guest.Stock(null, new Guest.Linux(null, false, false, false))),
+                    Map.entry("VmSpec.cpus", 1),
+                    Map.entry("VmSpec.memoryBytes", VmConfig.DEFAULT_MEMORY),
+                    Map.entry("VmSpec.cpuModel", VmConfig.DEFAULT_CPU_MODEL),
+                    Map.entry("VmSpec.accelerator", AcceleratorChoice.SOFTWARE),
+                    Map.entry("DebugOptions.check", DebugOptions.Check.NONE),
+                    Map.entry("Counters.dumpFolder", Path.of("queztl-regions")),
+                    Map.entry("Image.pull", Guest.Pull.MISSING),
+                    Map.entry("VmSpec.limits", Limits.NONE),
+                    Map.entry("VmSpec.maximum", VmSpec.Maximum.NONE),
+                    Map.entry("Maximum.cpus", 0),
+                    Map.entry("Maximum.memoryBytes", 0L),
+                    Map.entry("Limits.cpuPercent", 0L),
+                    Map.entry("Limits.diskBytes", 0L),
+                    Map.entry("Limits.diskOperations", 0L),
+                    Map.entry("Limits.netBytes", 0L),
+                    Map.entry("Limits.cpuShares", 0L),
+                    Map.entry("DiskConfig.serial", ""),
+                    Map.entry("ShareConfig.user", 0),
+                    Map.entry("ShareConfig.group", 0),
+                    Map.entry("NetConfig.mtu", 0),
+                    Map.entry("TapLink.name", ""),
+                    Map.entry("TapLink.queues", 1),
+                    Map.entry("UserNetworkOptions.subnet", NETWORK.subnet()),
+                    Map.entry("UserNetworkOptions.hostname", NETWORK.hostname()),
+                    Map.entry("UserNetworkOptions.mtu", NETWORK.mtu()),
+                    Map.entry("UserNetworkOptions.ipv6", NETWORK.ipv6()));
+
+    private static final RecordJson JSON = new RecordJson(TEXTS, DEFAULTS, true);
+
+    private VmSpecJson() {}
+
+    /** The text, on one line. It is ASCII, so that bytes of the host that are no UTF-8 survive. */
+    public static String write(VmSpec spec) {
+        StringBuilder text = new StringBuilder();
+        for (char c : Json.write(members(spec)).toCharArray()) {
+            text.append(c < 0x7f ? String.valueOf(c) : "\\u%04x".formatted((int) c));
+        }
+        return text.toString();
+    }
+
+    /** The members of the object. */
+    public static Map<String, @Nullable Object> members(VmSpec spec) {
+        Map<String, @Nullable Object> members = new LinkedHashMap<>();
+        members.put(VERSION_NAME, VERSION);
+        members.putAll(JSON.write(spec));
+        members.computeIfPresent(DEVICES, (name, devices) -> VolumeNames.added(devices));
+        return members;
+    }
+
+    /**
+     * Reads a file of it.
+     *
+     * @throws CommandException if it is none, or asks for what no VM can have
+     */
+    public static VmSpec read(Path file) {
+        try (InputStream in = Files.newInputStream(file)) {
+            byte[] bytes = in.readNBytes(MAX_BYTES + 1);
+            if (bytes.length > MAX_BYTES) {
+                throw new CommandException(
+                        ErrorCode.INVALID_ARGUMENT,
+                        "%s has more than 16 MiB, and describes no VM.".formatted(file));
+            }
+            return read(UserText.decode(bytes), file.toString());
+        } catch (UserText.EncodingException e) {
+            throw wrong(file.toString(), "it is " + e.getMessage());
+        } catch (IOException e) {
+            throw new CommandException(
+                    ErrorCode.INVALID_ARGUMENT,
+                    FileFailure.sentence("%s cannot be read".formatted(file), e),
+                    e);
+        }
+    }
+
+    /**
+     * Reads a text of it.
+     *
+     * @param source what the text is called in messages
+     * @throws CommandException if it is none, or asks for what no VM can have
+     */
+    public static VmSpec read(String text, String source) {
+        Object json;
+        try {
+            json = Json.parse(text);
+        } catch (Json.SyntaxException e) {
+            throw wrong(source, "it is no JSON: " + e.getMessage());
+        }
+        if (!(json instanceof Map<?, ?> members)) {
+            throw wrong(source, "it must be a JSON object");
+        }
+        Map<?, ?> components = components(members, source);
+        try {
+            return JSON.read(VmSpec.class, components);
+        } catch (RecordJson.ShapeException
+                | IllegalArgumentException
+                | VmException
+                | CommandException e) {
+            throw wrong(source, String.valueOf(e.getMessage()));
+        }
+    }
+
+    /** All members but the version, which comes first: of another one nothing else can be said. */
+    private static Map<?, ?> components(Map<?, ?> members, String source) {
+        Object version = members.get(VERSION_NAME);
+        if (version instanceof Long number && number > VERSION) {
+            throw wrong(
+                    source,
+                    "it has version %d, and this Queztl reads version %d; use a newer one"
+                            .formatted(number, VERSION));
+        }
+        if (!Objects.equals(version, VERSION)) {
+            throw wrong(source, "'%s' must be %d".formatted(VERSION_NAME, VERSION));
+        }
+        Map<Object, Object> components = new LinkedHashMap<>(members);
+        components.remove(VERSION_NAME);
+        components.computeIfPresent(DEVICES, (name, devices) -> VolumeNames.resolved(devices));
+        return components;
+    }
+
+    private static CommandException wrong(String source, String reason) {
+        return new CommandException(
+                ErrorCode.INVALID_ARGUMENT,
+                "%s describes no VM: %s%s"
+                        .formatted(source, reason, reason.endsWith(".") ? "" : "."));
+    }
+
+    private static String written(InetSocketAddress address) {
+        String host = address.getAddress().getHostAddress();
+        return (host.indexOf(':') < 0 ? host : "[" + host + "]") + ":" + address.getPort();
+    }
+
+    private static InetSocketAddress address(String text) {
+        int colon = text.lastIndexOf(':');
+        if (colon < 1) {
+            throw new IllegalArgumentException(text);
+        }
+        String host = text.substring(0, colon).replaceFirst("^\\[(.*)]$", "$1");
+        return new InetSocketAddress(
+                InetAddress.ofLiteral(host), Integer.parseInt(text.substring(colon + 1)));
+    }
+}

@@ -1,0 +1,219 @@
+package io.queztl.api.spec;
+
+import static io.queztl.base.CommandException.usage;
+
+import io.queztl.base.CommandException;
+import io.queztl.base.ErrorCode;
+import io.queztl.base.files.Home;
+import io.queztl.base.process.ByteText;
+import io.queztl.linux.HostFolder;
+import io.queztl.linux.LinuxException;
+import io.queztl.store.volume.VolumeStore;
+import io.queztl.vmm.config.ShareConfig;
+import java.nio.file.Files;
+import java.nio.file.InvalidPathException;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * A folder or file of the host, or a volume with a name, at a path of the guest, as {@code docker
+ * run -v} says it.
+ *
+ * @param folder of the host, or the file
+ * @param path in the guest, absolute; {@link ByteText}
+ * @param writable whether the guest may change it
+ * @param copy whether an empty volume is filled with what the guest has at the path
+ * @param subpath what the guest gets of the folder; null for all
+ */
+public record Volume(
+        Path folder, String path, boolean writable, boolean copy, @Nullable String subpath) {
+    /** What other programs' options ask for here comes by itself or means nothing to a VM. */
+    private static final Set<String> IGNORED =
+            Set.of("", "z", "Z", "cached", "consistent", "delegated", "nocopy", "U");
+
+    private static final String SUBPATH = "subpath=";
+
+    /** No tag of a user's is likely to start so. */
+    private static final String TAG = "queztl-volume-";
+
+    /** The same with only a folder or file beneath it, as Docker's {@code volume-subpath}. */
+    public Volume beneath(String newSubpath) {
+        return new Volume(folder, path, writable, copy, newSubpath.isEmpty() ? null : newSubpath);
+    }
+
+    /**
+     * Reads several.
+     *
+     * @throws CommandException if one is something else, or two have the same path
+     */
+    public static List<Volume> parse(List<String> texts) {
+        List<Volume> volumes = new ArrayList<>();
+        Set<String> paths = new HashSet<>();
+        for (String text : texts) {
+            Volume volume = parse(text);
+            if (!paths.add(volume.path.replaceAll("/+", "/").replaceAll("(.)/$", "$1"))) {
+                throw usage(
+                        "--volume: two folders are to be at %s; choose another path for one."
+                                .formatted(volume.path));
+            }
+            volumes.add(volume);
+        }
+        return volumes;
+    }
+
+    /**
+     * Reads {@code FOLDER:/PATH[:OPTION,...]}, where FOLDER may be a file, or the name of a volume.
+     * The options are {@code ro}, {@code rw}, {@code nocopy} and {@code subpath=PATH}.
+     *
+     * @throws CommandException if it is something else, or there is no such folder or file
+     */
+    public static Volume parse(String text) {
+        int colon = text.lastIndexOf(":/");
+        if (colon < 1) {
+            throw usage(
+                    "--volume takes FOLDER:/PATH or FOLDER:/PATH:ro, not '%s'.".formatted(text));
+        }
+        String path = text.substring(colon + 1);
+        boolean writable = true;
+        boolean copy = true;
+        String subpath = "";
+        int options = path.indexOf(':');
+        if (options >= 0) {
+            for (String option : path.substring(options + 1).split(",", -1)) {
+                if (option.startsWith(SUBPATH)) {
+                    subpath = option.substring(SUBPATH.length());
+                } else if (!option.equals("ro")
+                        && !option.equals("rw")
+                        && !IGNORED.contains(option)) {
+                    throw usage(
+                            "--volume: '%s' knows 'ro' and 'rw' behind the path, not '%s'."
+                                    .formatted(text, option));
+                }
+                writable &= !option.equals("ro");
+                copy &= !option.equals("nocopy");
+            }
+            path = path.substring(0, options);
+        }
+        if (Path.of("/", path.replaceAll("[^/.]", "x")).normalize().getNameCount() == 0) {
+            throw usage("--volume: the guest's root is its disk; name a path below it.");
+        }
+        String name = text.substring(0, colon);
+        VolumeStore.Kept kept = VolumeStore.of(Home.current()).find(name);
+        return new Volume(kept == null ? folder(name) : kept.folder(), path, writable, copy, null)
+                .beneath(subpath);
+    }
+
+    /**
+     * What {@code --mount type=bind,source=FOLDER,target=/PATH[,readonly]} says, as {@link #parse}
+     * reads it; {@code type=volume} is for one with a name.
+     *
+     * @throws CommandException if it is something else
+     */
+    public static String ofMount(String text) {
+        Map<String, String> values = new HashMap<>();
+        for (String part : text.split(",", -1)) {
+            String[] words = part.split("=", 2);
+            String name =
+                    switch (words[0]) {
+                        case "src" -> "source";
+                        case "dst", "destination" -> "target";
+                        case "ro" -> "readonly";
+                        default -> words[0];
+                    };
+            values.put(name, words.length > 1 ? words[1] : "true");
+        }
+        String type = values.getOrDefault("type", "volume");
+        String source = values.get("source");
+        String target = values.get("target");
+        if (type.equals("tmpfs") && target != null) {
+            throw usage("--mount: '--tmpfs %s' gives the guest such a folder.".formatted(target));
+        }
+        if (!type.matches("bind|volume")
+                || source == null
+                || target == null
+                || !target.startsWith("/")) {
+            throw usage(
+                    "--mount takes type=bind,source=FOLDER,target=/PATH[,readonly], or type=volume and the name of one, not '%s'."
+                            .formatted(text));
+        }
+        if (type.equals("volume") && VolumeStore.of(Home.current()).find(source) == null) {
+            throw usage(
+                    "--mount: there is no volume '%s'; make it with 'queztl volume create', or name a folder by type=bind,source=FOLDER."
+                            .formatted(source));
+        }
+        boolean readOnly = !values.getOrDefault("readonly", "false").matches("false|0");
+        List<String> options = new ArrayList<>();
+        if (readOnly) {
+            options.add("ro");
+        }
+        if (!values.getOrDefault("volume-nocopy", "false").matches("false|0")) {
+            options.add("nocopy");
+        }
+        if (values.containsKey("volume-subpath")) {
+            options.add(SUBPATH + values.get("volume-subpath"));
+        }
+        return source + ":" + target + (options.isEmpty() ? "" : ":" + String.join(",", options));
+    }
+
+    private static Path folder(String name) {
+        if (ByteText.hasBytes(name)) {
+            try {
+                return HostFolder.pathOf(ByteText.bytes(name));
+            } catch (LinuxException e) {
+                throw new CommandException(
+                        ErrorCode.HOST_FAILURE,
+                        "--volume: the folder cannot be opened: %s.".formatted(e.getMessage()),
+                        e);
+            }
+        }
+        try {
+            Path folder = Path.of(name);
+            if (Files.isDirectory(folder) || Files.isRegularFile(folder)) {
+                return folder;
+            }
+            throw new CommandException(
+                    ErrorCode.HOST_FAILURE,
+                    Files.exists(folder)
+                            ? "--volume: %s is neither folder nor file; only those can be shared."
+                                    .formatted(name)
+                            : "--volume: there is no folder or file %s; make it first, or a volume with 'queztl volume create'."
+                                    .formatted(name));
+        } catch (InvalidPathException e) {
+            throw usage("--volume: '%s' is no path; name a folder.".formatted(name));
+        }
+    }
+
+    /** The devices that bring them to the guest, in the order of the list. */
+    public static List<ShareConfig> shares(List<Volume> volumes) {
+        List<ShareConfig> shares = new ArrayList<>();
+        for (Volume volume : volumes) {
+            shares.add(
+                    new ShareConfig(
+                            volume.folder,
+                            TAG + shares.size(),
+                            volume.writable,
+                            0,
+                            0,
+                            volume.subpath,
+                            volume.copy ? null : ShareConfig.Fill.NEVER,
+                            null));
+        }
+        return shares;
+    }
+
+    /** Where the guest has them: paths by the tags of {@link #shares}. */
+    public static Map<String, String> paths(List<Volume> volumes) {
+        Map<String, String> paths = new HashMap<>();
+        List<ShareConfig> shares = shares(volumes);
+        for (int i = 0; i < shares.size(); i++) {
+            paths.put(shares.get(i).tag(), volumes.get(i).path);
+        }
+        return paths;
+    }
+}

@@ -1,0 +1,9 @@
+package io.queztl.base;
+
+/** Which Queztl this is. */
+public final class QueztlVersion {
+    /** As {@code queztl --version} prints it. */
+    public static final String TEXT = "0.1.0-SNAPSHOT";
+
+    private QueztlVersion() {}
+}

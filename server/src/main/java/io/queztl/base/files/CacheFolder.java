@@ -1,0 +1,172 @@
+package io.queztl.base.files;
+
+import io.queztl.base.CommandException;
+import io.queztl.base.ErrorCode;
+import io.queztl.linux.DurableFiles;
+import java.io.IOException;
+import java.nio.channels.FileChannel;
+import java.nio.channels.FileLock;
+import java.nio.file.AccessDeniedException;
+import java.nio.file.FileSystemException;
+import java.nio.file.FileVisitResult;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.SimpleFileVisitor;
+import java.nio.file.StandardOpenOption;
+import java.nio.file.attribute.BasicFileAttributes;
+import java.util.Map;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.locks.ReentrantLock;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+
+/** The user's cache folder: {@code $XDG_CACHE_HOME/queztl}, or {@code ~/.cache/queztl}. */
+public final class CacheFolder {
+    /** A file's lock is a whole process's: its threads keep each other out by these. */
+    private static final Map<Path, ReentrantLock> THREADS = new ConcurrentHashMap<>();
+
+    private static final String WAITING = "waiting for another queztl, which is making the same";
+
+    private final Path root;
+
+    /** The folder at {@code root}; it need not exist yet. */
+    public CacheFolder(Path root) {
+        this.root = root;
+    }
+
+    /**
+     * The folder that the environment names.
+     *
+     * @param home of the node
+     */
+    public static CacheFolder of(Home home) {
+        String xdg = home.environment().getOrDefault("XDG_CACHE_HOME", "");
+        // The specification says that a relative path is to be ignored.
+        if (xdg.startsWith("/")) {
+            return new CacheFolder(Path.of(xdg, "queztl"));
+        }
+        return new CacheFolder(home(home).resolve(".cache/queztl"));
+    }
+
+    /**
+     * The user's home folder: the environment's, or else the one that the system's list of users
+     * has.
+     *
+     * @throws CommandException if there is none
+     */
+    public static Path home(Home home) {
+        for (String folder :
+                new String[] {
+                    home.environment().getOrDefault("HOME", ""), System.getProperty("user.home", "")
+                }) {
+            if (folder.startsWith("/")) {
+                return Path.of(folder);
+            }
+        }
+        throw new CommandException(
+                ErrorCode.HOST_FAILURE,
+                "there is no home folder to keep files in; set HOME, or XDG_CACHE_HOME and"
+                        + " XDG_DATA_HOME.");
+    }
+
+    /** Where it is. */
+    public Path root() {
+        return root;
+    }
+
+    /**
+     * A folder in the cache, made if need be.
+     *
+     * @throws CommandException if it cannot be made
+     */
+    public Path folder(String name) {
+        Path folder = root.resolve(name);
+        try {
+            return Files.isDirectory(folder) ? folder : DurableFiles.createFolders(folder);
+        } catch (IOException e) {
+            throw new CommandException(
+                    ErrorCode.HOST_FAILURE,
+                    "the cache folder %s cannot be made (%s); set XDG_CACHE_HOME to one that can."
+                            .formatted(folder, reason(e)),
+                    e);
+        }
+    }
+
+    /** Work with files. */
+    @FunctionalInterface
+    public interface Work<T> {
+        /** What {@link #locked} returns. */
+        T run() throws IOException;
+    }
+
+    /** Does {@code work} while other processes of the same user are kept out by the same name. */
+    public <T> T locked(String name, Work<T> work) throws IOException {
+        return locked(name, line -> {}, work);
+    }
+
+    /**
+     * The same.
+     *
+     * @param progress told if it has to wait
+     */
+    public <T> T locked(String name, Consumer<String> progress, Work<T> work) throws IOException {
+        Path file = folder("").resolve(name + ".lock");
+        ReentrantLock threads = THREADS.computeIfAbsent(file, _ -> new ReentrantLock());
+        if (!threads.tryLock()) {
+            progress.accept(WAITING);
+            threads.lock();
+        }
+        try (FileChannel channel =
+                FileChannel.open(file, StandardOpenOption.CREATE, StandardOpenOption.WRITE)) {
+            // Given back when the channel closes.
+            FileLock lock = channel.tryLock();
+            if (lock == null) {
+                progress.accept(WAITING);
+                lock = channel.lock();
+            }
+            try {
+                return work.run();
+            } finally {
+                lock.release();
+            }
+        } finally {
+            threads.unlock();
+        }
+    }
+
+    /** Deletes a folder and all that is in it; what cannot be deleted stays. */
+    public static void delete(Path folder) {
+        try {
+            Files.walkFileTree(
+                    folder,
+                    new SimpleFileVisitor<>() {
+                        @Override
+                        public FileVisitResult visitFile(Path file, BasicFileAttributes a)
+                                throws IOException {
+                            Files.delete(file);
+                            return FileVisitResult.CONTINUE;
+                        }
+
+                        @Override
+                        public FileVisitResult postVisitDirectory(
+                                Path directory, @Nullable IOException e) throws IOException {
+                            Files.delete(directory);
+                            return FileVisitResult.CONTINUE;
+                        }
+                    });
+        } catch (IOException e) {
+            // Left in the cache; the next run tries again.
+        }
+        WorkFolder.ended(folder);
+    }
+
+    /** The system's own words, without the file name that Java puts before them. */
+    public static String reason(IOException e) {
+        if (e instanceof FileSystemException f && f.getReason() != null) {
+            return f.getReason();
+        }
+        return e instanceof AccessDeniedException
+                ? "permission denied"
+                : String.valueOf(e.getMessage());
+    }
+}

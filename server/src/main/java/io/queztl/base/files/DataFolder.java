@@ -1,0 +1,47 @@
+package io.queztl.base.files;
+
+import io.queztl.base.CommandException;
+import io.queztl.base.ErrorCode;
+import io.queztl.linux.DurableFiles;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.nio.file.attribute.PosixFilePermissions;
+
+/**
+ * The folder of what the user wants to keep: {@code $XDG_DATA_HOME/queztl}, or {@code
+ * ~/.local/share/queztl}.
+ */
+public final class DataFolder {
+    private DataFolder() {}
+
+    /**
+     * The one that the environment names; it need not exist yet.
+     *
+     * @param home of the node
+     */
+    public static Path of(Home home) {
+        String data = home.environment().getOrDefault("XDG_DATA_HOME", "");
+        // The specification says that a relative path is to be ignored.
+        Path base =
+                data.startsWith("/")
+                        ? Path.of(data)
+                        : CacheFolder.home(home).resolve(".local/share");
+        return base.resolve("queztl");
+    }
+
+    /** Creates the folder of a store, and its missing parents, for this user only. */
+    public static Path createPrivate(Path folder) throws IOException {
+        return DurableFiles.createFolders(
+                folder,
+                PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rwx------")));
+    }
+
+    /** What is said if a folder in it cannot be used. */
+    public static CommandException refused(Path folder, String what, IOException e) {
+        return new CommandException(
+                ErrorCode.HOST_FAILURE,
+                "%s: %s (%s); set XDG_DATA_HOME to a folder that can have it."
+                        .formatted(what, folder, CacheFolder.reason(e)),
+                e);
+    }
+}

@@ -1,0 +1,368 @@
+package io.queztl.base.json;
+
+import java.lang.reflect.AnnotatedType;
+import java.lang.reflect.InvocationTargetException;
+import java.lang.reflect.ParameterizedType;
+import java.lang.reflect.RecordComponent;
+import java.lang.reflect.Type;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.Optional;
+import java.util.function.Function;
+import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Records as JSON objects whose members are their components, and back. What is read may come from
+ * anybody: every value is checked, and a record checks itself when it is made.
+ *
+ * <table>
+ * <caption>What a component is in JSON</caption>
+ * <tr><td>{@code boolean}, {@code int}, {@code long}, {@code String}</td><td>the same</td></tr>
+ * <tr><td>an enum</td><td>its name in small letters</td></tr>
+ * <tr><td>{@code List}, {@code Map} by strings</td><td>an array, an object</td></tr>
+ * <tr><td>a record</td><td>an object; one of a single map is that map</td></tr>
+ * <tr><td>a sealed interface of records</td><td>an object with the record's name as {@code kind},
+ *     without the {@code Config} or {@code Link} at its end</td></tr>
+ * <tr><td>any other type</td><td>a string, if the constructor is told how it is written</td></tr>
+ * </table>
+ *
+ * <p>What may be null may be left out, as may be {@code false}, an empty list or map, and what has
+ * a default.
+ */
+public final class RecordJson {
+    /** For records of plain values only; members that are no components are left aside. */
+    public static final RecordJson PLAIN = new RecordJson(Map.of(), Map.of(), false);
+
+    private static final String KIND = "kind";
+
+    private final Map<Class<?>, Text<?>> texts;
+    private final Map<String, ?> defaults;
+    private final boolean strict;
+
+    /**
+     * How values of a type are strings.
+     *
+     * @param write makes the string
+     * @param read makes the value; throws {@link IllegalArgumentException} if there is none
+     */
+    public record Text<T>(Function<T, String> write, Function<String, T> read) {}
+
+    /** A value is not what it should be; the message is the start of a sentence. */
+    public static final class ShapeException extends Exception {
+        private static final long serialVersionUID = 1L;
+
+        ShapeException(String message) {
+            super(message);
+        }
+    }
+
+    /**
+     * @param texts types that are strings in JSON
+     * @param defaults what is left out, by {@code Type.component}
+     * @param strict whether members that are no components are refused
+     */
+    public RecordJson(Map<Class<?>, Text<?>> texts, Map<String, ?> defaults, boolean strict) {
+        this.texts = texts;
+        this.defaults = defaults;
+        this.strict = strict;
+    }
+
+    // ---- writing
+
+    /** The members of an object, in order; without those that are null. */
+    public Map<String, @Nullable Object> write(Record record) {
+        Map<String, @Nullable Object> members = new LinkedHashMap<>();
+        RecordComponent[] components = record.getClass().getRecordComponents();
+        if (isMap(components) && value(components[0], record) instanceof Map<?, ?> map) {
+            map.forEach((name, each) ->
+                    members.put(
+                            String.valueOf(name),
+                            json(each, argument(components[0].getGenericType(), 1))));
+            return members;
+        }
+        for (RecordComponent component : components) {
+            Object value = value(component, record);
+            if (value != null) {
+                members.put(component.getName(), json(value, component.getGenericType()));
+            }
+        }
+        return members;
+    }
+
+    private static boolean isMap(RecordComponent... components) {
+        return components.length == 1 && components[0].getType() == Map.class;
+    }
+
+    private static @Nullable Object value(RecordComponent component, Record record) {
+        try {
+            return component.getAccessor().invoke(record);
+        } catch (ReflectiveOperationException e) {
+            throw new IllegalStateException(e);
+        }
+    }
+
+    private @Nullable Object json(@Nullable Object value, Type type) {
+        if (value != null && texts.get(type) instanceof Text<?> text) {
+            return written(text, value);
+        }
+        return switch (value) {
+            case null -> null;
+            case Optional<?> optional -> json(optional.orElse(null), argument(type, 0));
+            case List<?> list -> list.stream().map(each -> json(each, argument(type, 0))).toList();
+            case Map<?, ?> map -> {
+                Map<String, @Nullable Object> members = new LinkedHashMap<>();
+                map.forEach((name, each) ->
+                        members.put(String.valueOf(name), json(each, argument(type, 1))));
+                yield members;
+            }
+            case Record record -> {
+                Map<String, @Nullable Object> members = new LinkedHashMap<>();
+                if (type instanceof Class<?> declared && declared.isSealed()) {
+                    members.put(KIND, kind(record.getClass()));
+                }
+                members.putAll(write(record));
+                yield members;
+            }
+            case Enum<?> constant -> constant.name().toLowerCase(Locale.ROOT);
+            case Number number -> number;
+            case Boolean flag -> flag;
+            case String text -> text;
+            default -> throw new IllegalStateException("nobody knows how to write a " + type);
+        };
+    }
+
+    @SuppressWarnings("unchecked") // the map has it by its type
+    private static <T> String written(Text<T> text, Object value) {
+        return text.write().apply((T) value);
+    }
+
+    private static String kind(Class<?> type) {
+        String name = type.getSimpleName().replaceFirst("(?<=.)(Config|Link)$", "");
+        return name.substring(0, 1).toLowerCase(Locale.ROOT) + name.substring(1);
+    }
+
+    // ---- reading
+
+    /**
+     * Makes a record of what a JSON parser has made of an object.
+     *
+     * @throws ShapeException if a member is missing or something else
+     * @throws RuntimeException what the record's constructor throws if it does not like a value
+     */
+    public <T> T read(Class<T> type, Map<?, ?> members) throws ShapeException {
+        return type.cast(record(type, members, ""));
+    }
+
+    private Object record(Class<?> type, Map<?, ?> members, String at) throws ShapeException {
+        RecordComponent[] components = type.getRecordComponents();
+        if (isMap(components)) {
+            return make(
+                    type,
+                    new Class<?>[] {Map.class},
+                    value(members, components[0].getGenericType(), at));
+        }
+        if (strict) {
+            List<String> names = Arrays.stream(components).map(RecordComponent::getName).toList();
+            for (Object name : members.keySet()) {
+                if (!names.contains(name)) {
+                    throw new ShapeException(
+                            "'%s' means nothing here, where there may be %s"
+                                    .formatted(
+                                            at + name,
+                                            names.isEmpty()
+                                                    ? "nothing"
+                                                    : String.join(", ", names)));
+                }
+            }
+        }
+        @Nullable Object[] values = new @Nullable Object[components.length];
+        Class<?>[] types = new Class<?>[components.length];
+        for (int i = 0; i < components.length; i++) {
+            String name = components[i].getName();
+            types[i] = components[i].getType();
+            Object member = members.get(name);
+            values[i] =
+                    member == null
+                            ? leftOut(type, components[i], at)
+                            : value(member, components[i].getGenericType(), at + name);
+        }
+        return make(type, types, values);
+    }
+
+    private static Object make(Class<?> type, Class<?>[] types, @Nullable Object... values) {
+        try {
+            return type.getDeclaredConstructor(types).newInstance(values);
+        } catch (InvocationTargetException e) {
+            if (e.getCause() instanceof RuntimeException reason) {
+                throw reason;
+            }
+            throw new IllegalStateException(e);
+        } catch (ReflectiveOperationException e) {
+            throw new IllegalStateException(e);
+        }
+    }
+
+    private @Nullable Object leftOut(Class<?> owner, RecordComponent component, String at)
+            throws ShapeException {
+        Object usual = defaults.get(owner.getSimpleName() + "." + component.getName());
+        AnnotatedType type = component.getAnnotatedType();
+        if (usual != null || type.isAnnotationPresent(Nullable.class)) {
+            return usual;
+        }
+        Class<?> raw = component.getType();
+        if (raw == boolean.class) {
+            return false;
+        }
+        if (raw == List.class) {
+            return List.of();
+        }
+        if (raw == Map.class || raw.isRecord()) {
+            return value(Map.of(), component.getGenericType(), at + component.getName());
+        }
+        return value(null, component.getGenericType(), at + component.getName());
+    }
+
+    private @Nullable Object value(@Nullable Object json, Type type, String at)
+            throws ShapeException {
+        if (type instanceof ParameterizedType generic) {
+            Type raw = generic.getRawType();
+            if (raw == Optional.class) {
+                return json == null
+                        ? Optional.empty()
+                        : Optional.of(wanted(json, argument(type, 0), at));
+            }
+            if (raw == List.class) {
+                return list(json, argument(type, 0), at);
+            }
+            return map(json, argument(type, 1), at);
+        }
+        Class<?> plain = (Class<?>) type;
+        if (plain == Number.class) {
+            return check(json instanceof Number, json, at, "a number");
+        }
+        if (plain == boolean.class) {
+            return check(json instanceof Boolean, json, at, "true or false");
+        }
+        if (plain == long.class || plain == Long.class) {
+            return check(json instanceof Long, json, at, "a whole number");
+        }
+        if (plain == int.class || plain == Integer.class) {
+            if (json instanceof Long n && n == n.intValue()) {
+                return n.intValue();
+            }
+            return check(false, json, at, "a whole number of at most 32 bits");
+        }
+        if (plain.isEnum()) {
+            return constant(json, plain, at);
+        }
+        if (plain.isSealed() || plain.isRecord() && !texts.containsKey(plain)) {
+            if (json instanceof Map<?, ?> members) {
+                String within = at + ".";
+                if (plain.isRecord()) {
+                    return record(plain, members, within);
+                }
+                Map<?, ?> others = new LinkedHashMap<>(members);
+                others.remove(KIND);
+                return record(kind(plain, members, at), others, within);
+            }
+            return check(false, json, at, "an object");
+        }
+        Object text = check(json instanceof String, json, at, "a string");
+        return plain == String.class ? text : text(String.valueOf(text), plain, at);
+    }
+
+    private Object wanted(@Nullable Object json, Type type, String at) throws ShapeException {
+        Object value = value(json, type, at);
+        if (value == null) {
+            throw new ShapeException("'%s' is null".formatted(at));
+        }
+        return value;
+    }
+
+    private static @Nullable Object check(
+            boolean right, @Nullable Object json, String at, String what) throws ShapeException {
+        if (!right) {
+            throw new ShapeException("'%s' must be %s".formatted(at, what));
+        }
+        return json;
+    }
+
+    private List<Object> list(@Nullable Object json, Type type, String at) throws ShapeException {
+        boolean strings = type == String.class;
+        if (!(json instanceof List<?> list)
+                || strings && !list.stream().allMatch(String.class::isInstance)) {
+            throw new ShapeException(
+                    "'%s' must be an array%s".formatted(at, strings ? " of strings" : ""));
+        }
+        List<Object> values = new ArrayList<>();
+        for (Object each : list) {
+            values.add(wanted(each, type, "%s[%d]".formatted(at, values.size())));
+        }
+        return values;
+    }
+
+    private Map<String, Object> map(@Nullable Object json, Type type, String at)
+            throws ShapeException {
+        if (!(json instanceof Map<?, ?> members)) {
+            throw new ShapeException("'%s' must be an object".formatted(at));
+        }
+        Map<String, Object> values = new LinkedHashMap<>();
+        for (Map.Entry<?, ?> each : members.entrySet()) {
+            String name = String.valueOf(each.getKey());
+            values.put(name, wanted(each.getValue(), type, at + "." + name));
+        }
+        return values;
+    }
+
+    private static Class<?> kind(Class<?> type, Map<?, ?> members, String at)
+            throws ShapeException {
+        Class<?>[] kinds = type.getPermittedSubclasses();
+        for (Class<?> each : kinds) {
+            if (kind(each).equals(members.get(KIND))) {
+                return each;
+            }
+        }
+        throw new ShapeException(
+                "'%s.kind' must be %s"
+                        .formatted(
+                                at, choice(Arrays.stream(kinds).map(RecordJson::kind).toList())));
+    }
+
+    private static Object constant(@Nullable Object json, Class<?> type, String at)
+            throws ShapeException {
+        List<String> names = new ArrayList<>();
+        for (Object constant : type.getEnumConstants()) {
+            String name = ((Enum<?>) constant).name().toLowerCase(Locale.ROOT);
+            if (name.equals(json)) {
+                return constant;
+            }
+            names.add(name);
+        }
+        throw new ShapeException("'%s' must be %s".formatted(at, choice(names)));
+    }
+
+    private static String choice(List<String> names) {
+        return names.stream().collect(Collectors.joining("', '", "one of '", "'"));
+    }
+
+    private Object text(String text, Class<?> type, String at) throws ShapeException {
+        Text<?> known = texts.get(type);
+        if (known == null) {
+            throw new IllegalStateException("nobody knows how to read a " + type);
+        }
+        try {
+            return known.read().apply(text);
+        } catch (IllegalArgumentException e) {
+            throw new ShapeException("'%s' cannot be '%s'".formatted(at, text));
+        }
+    }
+
+    private static Type argument(Type type, int index) {
+        return ((ParameterizedType) type).getActualTypeArguments()[index];
+    }
+}

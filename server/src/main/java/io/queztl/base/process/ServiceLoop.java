@@ -1,0 +1,61 @@
+package io.queztl.base.process;
+
+import java.io.IOException;
+import java.time.Duration;
+import java.util.function.Consumer;
+
+/**
+ * A background loop of a long-lived process. A step that fails is reported and tried again, so one
+ * damaged file or a shortage of descriptors never ends a service for good.
+ */
+public final class ServiceLoop {
+    private static final Duration AFTER_FAILURE = Duration.ofMillis(200);
+
+    /** One pass of a loop. It blocks or sleeps by itself. */
+    @FunctionalInterface
+    public interface Step {
+        /** Returns false to end the loop, for example because its socket is closed. */
+        boolean run() throws IOException, InterruptedException;
+    }
+
+    private ServiceLoop() {}
+
+    /**
+     * Repeats a step in this thread, until it returns false or the thread is interrupted.
+     *
+     * @param what the subject of a message, such as "restarting VMs"
+     * @param log receives a sentence for each failure, unless it repeats the previous one
+     */
+    public static void run(String what, Consumer<String> log, Step step) {
+        String reported = "";
+        try {
+            while (!Thread.currentThread().isInterrupted()) {
+                try {
+                    if (!step.run()) {
+                        return;
+                    }
+                    reported = "";
+                } catch (IOException | RuntimeException | VirtualMachineError | LinkageError e) {
+                    String failure = e.toString();
+                    if (!failure.equals(reported) && !Thread.currentThread().isInterrupted()) {
+                        log.accept("%s failed and is tried again: %s".formatted(what, failure));
+                    }
+                    reported = failure;
+                    Thread.sleep(AFTER_FAILURE);
+                }
+            }
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+        }
+    }
+
+    /** The same with failures in the log of {@link System#getLogger}. */
+    public static void run(String what, Step step) {
+        run(
+                what,
+                line ->
+                        System.getLogger(ServiceLoop.class.getName())
+                                .log(System.Logger.Level.WARNING, line),
+                step);
+    }
+}

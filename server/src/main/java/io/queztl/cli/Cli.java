@@ -1,0 +1,287 @@
+package io.queztl.cli;
+
+import io.queztl.api.spec.VmSpec;
+import io.queztl.base.CommandException;
+import io.queztl.base.ErrorCode;
+import io.queztl.base.QueztlVersion;
+import io.queztl.base.process.HostIo;
+import io.queztl.base.process.Progress;
+import io.queztl.cli.common.CommandGroup;
+import io.queztl.cli.common.Suggestion;
+import io.queztl.cli.help.CommandList;
+import io.queztl.cli.image.ImageCommand;
+import io.queztl.cli.image.ImageStoreCommands;
+import io.queztl.cli.resource.KernelCommands;
+import io.queztl.cli.resource.NetworkCommands;
+import io.queztl.cli.resource.VolumeCommands;
+import io.queztl.cli.run.PoolCommand;
+import io.queztl.cli.run.QuickRun;
+import io.queztl.cli.run.RunArguments;
+import io.queztl.cli.run.RunCommand;
+import io.queztl.cli.run.RunHelp;
+import io.queztl.cli.snapshot.ForkCommand;
+import io.queztl.cli.snapshot.RestoreCommand;
+import io.queztl.cli.vm.VmCommands;
+import io.queztl.runner.ExitStatus;
+import io.queztl.runner.KeptRun;
+import io.queztl.runner.VmRunner;
+import io.queztl.vmm.boot.BootException;
+import io.queztl.vmm.config.VmException;
+import java.io.InputStream;
+import java.io.OutputStream;
+import java.io.PrintStream;
+import java.io.PrintWriter;
+import java.nio.charset.StandardCharsets;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.Callable;
+import org.jspecify.annotations.Nullable;
+import picocli.CommandLine;
+import picocli.CommandLine.Command;
+
+/** The command line: takes arguments and streams, gives an exit status, ends nothing. */
+@Command(
+        name = "queztl",
+        description = "Runs virtual machines.",
+        mixinStandardHelpOptions = true,
+        versionProvider = Cli.Version.class,
+        footer = {
+            "%n'queztl help COMMAND' says more of a command, 'queztl help run' of what a VM can have.",
+            "%nTo start with:",
+            "  queztl run                      a shell on a Linux kernel",
+            "  queztl run -it alpine:3.20      an OCI image as a VM",
+            "  queztl run debian               Debian 12 as a whole",
+        },
+        synopsisSubcommandLabel = "COMMAND")
+public final class Cli extends CommandGroup {
+    private static final String RUN = "run";
+
+    private Cli() {}
+
+    /** Runs one command with the streams of this process. */
+    public static int run(String... arguments) {
+        HostIo io = HostIo.ofProcess();
+        return io.checked(run(io, arguments));
+    }
+
+    /** Runs one command with streams that are no terminal. */
+    public static int run(InputStream in, OutputStream out, OutputStream err, String... arguments) {
+        PrintStream lines = new PrintStream(err, true, StandardCharsets.UTF_8);
+        return run(new HostIo(in, out, lines, null), arguments);
+    }
+
+    static int run(HostIo io, String... arguments) {
+        // The first run after a build, which is recorded for the next ones, knows all classes.
+        Callable<Integer> quick = VmRunner.isRecorded() ? null : quick(io, arguments);
+        if (quick == null) {
+            return execute(io, arguments);
+        }
+        return guarded(io, quick);
+    }
+
+    /** Its status, or that of what it throws. */
+    public static int guarded(HostIo io, Callable<Integer> work) {
+        try {
+            return work.call();
+        } catch (Exception e) {
+            return report(io, e);
+        }
+    }
+
+    /** What needs no library to be understood; null for all else. */
+    private static @Nullable Callable<Integer> quick(HostIo io, String... arguments) {
+        if (ForkCommand.isCopy()) {
+            return new ForkCommand(io);
+        }
+        Callable<Integer> waiting = PoolCommand.waiting();
+        if (waiting != null) {
+            return waiting;
+        }
+        Callable<Integer> again = KeptRun.again(io, arguments);
+        if (again != null) {
+            return again;
+        }
+        RestoreCommand restore = RestoreCommand.read(io, arguments);
+        if (restore != null) {
+            return restore;
+        }
+        VmSpec run = QuickRun.read(arguments);
+        return run == null ? null : () -> RunCommand.run(run, io, new Progress(io));
+    }
+
+    /** The command line with all commands. */
+    static CommandLine line(HostIo io) {
+        CommandLine line = withRun(io);
+        addOthers(line, io);
+        return line;
+    }
+
+    private static CommandLine withRun(HostIo io) {
+        CommandLine run = new CommandLine(new RunCommand(io));
+        RunHelp.install(run);
+        return new CommandLine(new Cli()).addSubcommand(run);
+    }
+
+    private static void addOthers(CommandLine line, HostIo io) {
+        CommandLine images = new CommandLine(new ImageCommand(io));
+        line.addSubcommand(ImageStoreCommands.addTo(images, io));
+        line.addSubcommand(KernelCommands.line(io));
+        line.addSubcommand(NetworkCommands.line(io));
+        line.addSubcommand(VolumeCommands.line(io));
+        VmCommands.addTo(line, io);
+        CommandList.install(line);
+    }
+
+    private static int execute(HostIo io, String... arguments) {
+        CommandLine line = withRun(io);
+        if (arguments.length == 0 || !arguments[0].equals(RUN)) {
+            // To know the options of all commands takes a quarter of a second.
+            addOthers(line, io);
+        }
+        line.setOut(new PrintWriter(io.out(), true, StandardCharsets.UTF_8));
+        line.setErr(new PrintWriter(io.err(), true));
+        line.setCaseInsensitiveEnumValuesAllowed(true);
+        line.setParameterExceptionHandler((e, args) -> {
+            if (e instanceof DockerAliases.Answer) {
+                return io.fail(ErrorCode.INVALID_ARGUMENT, e.getMessage());
+            }
+            String command = e.getCommandLine().getCommandSpec().qualifiedName(" ");
+            String meant = suggestion(e, args);
+            return io.fail(
+                    ErrorCode.INVALID_ARGUMENT,
+                    "%s%s '%s --help' lists what there is."
+                            .formatted(
+                                    sentence(e.getMessage()),
+                                    meant == null ? ";" : "; " + meant,
+                                    command));
+        });
+        line.setExecutionExceptionHandler((e, command, result) -> report(io, e));
+        // A word of the user's that starts with @ is no file of further words.
+        line.setExpandAtFiles(false);
+        String[] words = plain(line, DockerAliases.translated(arguments));
+        DockerAliases.addOptions(line, words);
+        return line.execute(arranged(line, words));
+    }
+
+    /** {@code help} and {@code version} are what people type; the options say the same. */
+    private static String[] plain(CommandLine line, String... typed) {
+        if (typed.length == 1 && typed[0].equals("version")) {
+            return new String[] {"--version"};
+        }
+        if (typed.length == 0 || !typed[0].equals("help")) {
+            return typed;
+        }
+        List<String> words = new ArrayList<>();
+        CommandLine command = line;
+        for (String word : List.of(typed).subList(1, typed.length)) {
+            if (command.getSubcommands().isEmpty()) {
+                break;
+            }
+            words.add(word);
+            CommandLine next = command.getSubcommands().get(word);
+            if (next == null) {
+                return words.toArray(String[]::new); // which is told what there is
+            }
+            command = next;
+        }
+        words.add("--help");
+        return words.toArray(String[]::new);
+    }
+
+    /** What may have been meant by a word that there is not, as a part of a sentence. */
+    private static @Nullable String suggestion(
+            CommandLine.ParameterException e, String... arguments) {
+        if (!(e instanceof CommandLine.UnmatchedArgumentException unmatched)) {
+            return null;
+        }
+        CommandLine at = e.getCommandLine();
+        String word = unmatched.getUnmatched().getFirst();
+        boolean option = word.startsWith("-");
+        if (at.getParent() == null && DockerAliases.isOfClient(word)) {
+            return "'docker %s' does it, after 'export DOCKER_HOST=$(queztl docker)';"
+                    .formatted(word);
+        }
+        String meant =
+                Suggestion.of(
+                        word,
+                        option
+                                ? at.getCommandSpec().optionsMap().keySet()
+                                : at.getSubcommands().keySet());
+        if (meant != null) {
+            return "did you mean '%s'?".formatted(meant);
+        }
+        return option
+                        && at.getCommandName().equals(RUN)
+                        && RunArguments.isBehindImage(at.getCommandSpec(), List.of(arguments), word)
+                ? "an option for the image's own program goes behind --;"
+                : null;
+    }
+
+    private static String[] arranged(CommandLine line, String... arguments) {
+        CommandLine run = line.getSubcommands().get(RUN);
+        if (run == null || arguments.length == 0 || !arguments[0].equals(RUN)) {
+            return arguments;
+        }
+        List<String> words = new ArrayList<>(List.of(RUN));
+        words.addAll(
+                RunArguments.arrange(
+                        run.getCommandSpec(), List.of(arguments).subList(1, arguments.length)));
+        return words.toArray(String[]::new);
+    }
+
+    /** The one place where an exception becomes a message and an exit status. */
+    private static int report(HostIo io, Exception e) {
+        return switch (e) {
+            case CommandException c -> io.fail(c.code(), c.getMessage());
+            case BootException b -> io.fail(status(b.code()), b.getMessage());
+            case VmException v ->
+                    io.fail(
+                            switch (v.code()) {
+                                case CONFIGURATION -> ExitStatus.USAGE;
+                                case HOST -> ExitStatus.HOST;
+                            },
+                            v.getMessage());
+            default -> {
+                StackTraceElement[] trace = e.getStackTrace();
+                yield io.fail(
+                        ErrorCode.INTERNAL,
+                        "an error in Queztl, please report it: %s at %s."
+                                .formatted(e, trace.length == 0 ? "?" : trace[0]));
+            }
+        };
+    }
+
+    private static int status(BootException.Code code) {
+        return switch (code) {
+            case UNREADABLE,
+                    KERNEL_FORMAT,
+                    KERNEL_DAMAGED,
+                    INITRD_DAMAGED,
+                    MEMORY_TOO_SMALL,
+                    TOO_MANY ->
+                    ExitStatus.BOOT;
+            case COMMAND_LINE -> ExitStatus.USAGE;
+        };
+    }
+
+    /** The library's message as the start of a sentence of ours. */
+    private static String sentence(@Nullable String message) {
+        String m = message == null || message.isEmpty() ? "wrong arguments" : message;
+        m = m.lines().findFirst().orElse(m).strip();
+        if (m.endsWith(".")) {
+            m = m.substring(0, m.length() - 1);
+        }
+        boolean lower = m.length() > 1 && Character.isLowerCase(m.charAt(1));
+        return lower ? Character.toLowerCase(m.charAt(0)) + m.substring(1) : m;
+    }
+
+    /** What {@code --version} prints. */
+    public static final class Version implements CommandLine.IVersionProvider {
+        @Override
+        public String[] getVersion() {
+            return new String[] {
+                "queztl " + QueztlVersion.TEXT, "Java " + Runtime.version(),
+            };
+        }
+    }
+}

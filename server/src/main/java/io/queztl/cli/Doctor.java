@@ -1,0 +1,132 @@
+package io.queztl.cli;
+
+import io.queztl.base.CommandException;
+import io.queztl.base.files.CacheFolder;
+import io.queztl.base.files.DataFolder;
+import io.queztl.base.files.Home;
+import io.queztl.base.files.RuntimeFolder;
+import io.queztl.base.process.HostProgram;
+import io.queztl.base.process.HostSupport;
+import io.queztl.runner.cpu.HostKvm;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Locale;
+
+/** Looks at what VMs need of this host, and says in plain words what there is. */
+public final class Doctor {
+    private static final long LITTLE_ROOM = 2L << 30;
+
+    private final Home home;
+    private final List<Finding> findings = new ArrayList<>();
+
+    /** How it is about something. */
+    public enum State {
+        /** As it should be. */
+        GOOD,
+        /** VMs run, but not all of them, or slower. */
+        LACKING,
+        /** No VM runs. */
+        BAD
+    }
+
+    /**
+     * One thing that was looked at.
+     *
+     * @param what in a word or two
+     * @param words how it is, and what can be done
+     */
+    public record Finding(State state, String what, String words) {}
+
+    private Doctor(Home home) {
+        this.home = home;
+    }
+
+    /** Looks at everything. */
+    public static List<Finding> look(Home home) {
+        Doctor doctor = new Doctor(home);
+        String problem = HostSupport.problem();
+        if (problem != null) {
+            return List.of(new Finding(State.BAD, "host", problem));
+        }
+        doctor.java();
+        doctor.folders();
+        doctor.kvm();
+        doctor.apt();
+        doctor.debian();
+        return List.copyOf(doctor.findings);
+    }
+
+    private void add(State state, String what, String words) {
+        findings.add(new Finding(state, what, words));
+    }
+
+    private void java() {
+        String processor = System.getProperty("os.arch", "").toLowerCase(Locale.ROOT);
+        boolean fast = processor.equals("amd64") || processor.equals("x86_64");
+        add(State.GOOD, "Java", Runtime.version() + " in " + System.getProperty("java.home"));
+        add(
+                fast ? State.GOOD : State.LACKING,
+                "software CPU",
+                fast
+                        ? "hot code becomes machine code"
+                        : "hot code becomes bytecode, which is slower, since this host is "
+                                + processor);
+    }
+
+    private void folders() {
+        try {
+            Path cache = CacheFolder.of(home).folder("");
+            long free = cache.toFile().getUsableSpace();
+            add(
+                    free < LITTLE_ROOM ? State.LACKING : State.GOOD,
+                    "room",
+                    "%d MiB are free for images in %s".formatted(free >> 20, cache));
+            Path data = Files.createDirectories(DataFolder.of(home));
+            add(
+                    Files.isWritable(data) ? State.GOOD : State.LACKING,
+                    "kept VMs",
+                    (Files.isWritable(data) ? "they are in " : "nobody may write to ") + data);
+            add(State.GOOD, "sockets", "they are in " + RuntimeFolder.of(home).path());
+        } catch (IOException | CommandException e) {
+            add(State.BAD, "folders", String.valueOf(e.getMessage()).replaceFirst("[.]$", ""));
+        }
+    }
+
+    private void kvm() {
+        String trouble = HostKvm.trouble(CacheFolder.of(home));
+        add(
+                trouble.isEmpty() ? State.GOOD : State.LACKING,
+                "KVM",
+                trouble.isEmpty() ? "guests run on it with --accel kvm or auto" : trouble);
+    }
+
+    private void apt() {
+        boolean there = isThere("apt-get");
+        add(
+                there ? State.GOOD : State.LACKING,
+                "stock kernel",
+                there
+                        ? "this host's apt has it"
+                        : "there is no apt-get to fetch it with; name a kernel with --kernel");
+    }
+
+    private void debian() {
+        if (!isThere("apt-get")) {
+            add(State.LACKING, "run debian", "there is no apt-get to build it with");
+            return;
+        }
+        boolean root = "root".equals(System.getProperty("user.name"));
+        boolean maps = root || isThere("newuidmap");
+        add(
+                maps ? State.GOOD : State.LACKING,
+                "run debian",
+                maps ? "it can be built here" : "it needs the package uidmap, or root");
+    }
+
+    private boolean isThere(String program) {
+        return HostProgram.find(program, home) != null;
+    }
+}

@@ -1,0 +1,43 @@
+package io.queztl.cli;
+
+import io.queztl.base.files.Home;
+import io.queztl.base.process.HostIo;
+import io.queztl.runner.ExitStatus;
+import java.io.PrintStream;
+import java.util.List;
+import java.util.concurrent.Callable;
+import picocli.CommandLine.Command;
+
+/** {@code queztl doctor}: what this host has for VMs. */
+@Command(
+        name = "doctor",
+        description = {
+            "Looks at what VMs need of this host: KVM, folders, packages. The status is 4 if no VM can"
+                    + " run here."
+        },
+        mixinStandardHelpOptions = true)
+public final class DoctorCommand implements Callable<Integer> {
+    private final HostIo io;
+
+    public DoctorCommand(HostIo io) {
+        this.io = io;
+    }
+
+    @Override
+    public Integer call() {
+        PrintStream out = io.lines();
+        List<Doctor.Finding> findings = Doctor.look(Home.current());
+        for (Doctor.Finding each : findings) {
+            String sign =
+                    switch (each.state()) {
+                        case GOOD -> "ok";
+                        case LACKING -> "--";
+                        case BAD -> "!!";
+                    };
+            out.printf("%s  %-13s %s.%n", sign, each.what(), each.words());
+        }
+        return findings.stream().anyMatch(each -> each.state() == Doctor.State.BAD)
+                ? ExitStatus.HOST
+                : ExitStatus.OK;
+    }
+}

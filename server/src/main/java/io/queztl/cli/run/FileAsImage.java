@@ -1,0 +1,57 @@
+package io.queztl.cli.run;
+
+import io.queztl.base.CommandException;
+import io.queztl.base.ErrorCode;
+import java.io.IOException;
+import java.io.InputStream;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.InvalidPathException;
+import java.nio.file.Path;
+import java.util.regex.Pattern;
+
+/** A file of this host where {@code queztl run} takes the name of an OCI image. */
+final class FileAsImage {
+    private static final Pattern DISK =
+            Pattern.compile(".*\\.(raw|img|qcow2|qcow|iso|vmdk|vdi|vhdx?|bin|dd)");
+    private static final Pattern KERNEL = Pattern.compile("(.*/)?(vmlinu[xz]|bzImage).*");
+    private static final String QCOW = "QFI\u00fb";
+
+    private FileAsImage() {}
+
+    /**
+     * Says what to type instead.
+     *
+     * @throws CommandException if the name is that of a file, and of a disk or a kernel or a path
+     */
+    static void refuse(String name) {
+        boolean kernel = KERNEL.matcher(name).matches();
+        boolean path = name.startsWith("/") || name.startsWith("./") || name.startsWith("../");
+        if (!kernel && !path && !DISK.matcher(name).matches()) {
+            return;
+        }
+        try {
+            Path file = Path.of(name);
+            if (!Files.isRegularFile(file)) {
+                return;
+            }
+            String advice =
+                    kernel
+                            ? "boot it with 'queztl run --kernel %s'".formatted(name)
+                            : ("boot it with 'queztl run --boot disk --disk %s,format=%s', or with"
+                                            + " --firmware seabios or ovmf in place of --boot disk")
+                                    .formatted(name, isQcow(file) ? "qcow2" : "raw");
+            throw new CommandException(
+                    ErrorCode.INVALID_ARGUMENT,
+                    "%s is a file, not the name of an OCI image; %s.".formatted(name, advice));
+        } catch (IOException | InvalidPathException e) {
+            // Then it is what is said of names of images.
+        }
+    }
+
+    private static boolean isQcow(Path file) throws IOException {
+        try (InputStream in = Files.newInputStream(file)) {
+            return new String(in.readNBytes(4), StandardCharsets.ISO_8859_1).equals(QCOW);
+        }
+    }
+}

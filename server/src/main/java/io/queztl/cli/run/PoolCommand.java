@@ -1,0 +1,257 @@
+package io.queztl.cli.run;
+
+import io.queztl.api.spec.VmSpec;
+import io.queztl.api.spec.Volume;
+import io.queztl.base.CommandException;
+import io.queztl.base.ErrorCode;
+import io.queztl.base.json.Json;
+import io.queztl.base.process.HostIo;
+import io.queztl.base.process.Progress;
+import io.queztl.cli.Cli;
+import io.queztl.cli.snapshot.RestoreCommand;
+import io.queztl.runner.ExitStatus;
+import io.queztl.runner.KeptRun;
+import io.queztl.runner.RunEnd;
+import io.queztl.runner.VmRunner;
+import io.queztl.runner.pool.PoolWorker;
+import io.queztl.store.pool.Pool;
+import io.queztl.store.pool.PoolKey;
+import io.queztl.store.vm.StoredVm;
+import io.queztl.store.vm.VmLock;
+import io.queztl.vmm.config.MemorySize;
+import io.queztl.vmm.config.VmConfig;
+import java.io.IOException;
+import java.io.PrintStream;
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.Callable;
+import java.util.function.BiFunction;
+import org.jspecify.annotations.Nullable;
+import picocli.CommandLine;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+
+/**
+ * {@code queztl pool}: VMs of an image that wait for who runs it; below it, what is done with them.
+ */
+@Command(
+        name = "pool",
+        description = {
+            "Has VMs of an image wait in the background, booted, each in a process of its own. A later"
+                    + " 'queztl run IMAGE' takes one, and another one comes in its place.",
+            "With --any there are only the processes, and any VM starts in them sooner.",
+            "'queztl pool rm IMAGE' ends them."
+        },
+        mixinStandardHelpOptions = true)
+public final class PoolCommand implements Callable<Integer> {
+    private final HostIo io;
+
+    @Parameters(
+            index = "0",
+            arity = "0..1",
+            paramLabel = "IMAGE",
+            description = "an OCI image, such as alpine:3.20")
+    private @Nullable String image;
+
+    @Option(
+            names = "--any",
+            description =
+                    "processes without a VM, for whatever 'queztl run' or 'queztl restore' is to run")
+    private boolean any;
+
+    @Option(
+            names = "-n",
+            paramLabel = "N",
+            description = "how many are to wait (default: ${DEFAULT-VALUE})")
+    private int wanted = 1;
+
+    @Option(
+            names = {"-c", "--cpus"},
+            paramLabel = "N",
+            description = "for runs with so many vCPUs (default: ${DEFAULT-VALUE})")
+    private int cpus = 1;
+
+    @Option(
+            names = {"-m", "--memory"},
+            paramLabel = "SIZE",
+            description = "for runs with so much RAM (default: 512M)")
+    private String memory = MemorySize.format(VmConfig.DEFAULT_MEMORY);
+
+    @Option(
+            names = {"-v", "--volume"},
+            paramLabel = "FOLDER:/PATH[:ro]",
+            description = "for runs with this folder at that path; as often as they have it")
+    private List<String> folders = new ArrayList<>();
+
+    private PoolCommand(HostIo io) {
+        this.io = io;
+    }
+
+    /** With the commands below it. */
+    public static CommandLine line(HostIo io) {
+        return new CommandLine(new PoolCommand(io))
+                .addSubcommand(new Ls(io))
+                .addSubcommand(new Rm(io));
+    }
+
+    @Override
+    public Integer call() throws IOException, InterruptedException {
+        String usual = MemorySize.format(VmConfig.DEFAULT_MEMORY);
+        if (any && (image != null || cpus != 1 || !memory.equals(usual) || !folders.isEmpty())) {
+            throw new CommandException(
+                    ErrorCode.INVALID_ARGUMENT,
+                    "--any is for VMs of all kinds; leave IMAGE, -c, -m and -v out.");
+        }
+        if (image == null && !any) {
+            throw new CommandException(
+                    ErrorCode.INVALID_ARGUMENT,
+                    "no image is named: 'queztl pool IMAGE -n 3' has three VMs of it wait, 'queztl"
+                            + " pool ls' lists what waits.");
+        }
+        if (wanted < 1 || wanted > Pool.MOST) {
+            throw new CommandException(
+                    ErrorCode.INVALID_ARGUMENT,
+                    "-n takes 1 to %d; 'queztl pool rm %s' ends what waits."
+                            .formatted(Pool.MOST, any ? "--any" : image));
+        }
+        Progress progress = new Progress(io);
+        Pool.keep(image == null ? PoolKey.anyVm() : vm(image), wanted, progress);
+        Progress.end();
+        return ExitStatus.OK;
+    }
+
+    private VmSpec vm(String image) {
+        FileAsImage.refuse(image);
+        List<Volume> volumes = Volume.parse(folders);
+        return PoolKey.vm(
+                image,
+                cpus,
+                MemorySize.parse(memory),
+                Volume.shares(volumes),
+                Volume.paths(volumes));
+    }
+
+    /** What this process does if it is one of those that wait; null if not. */
+    public static @Nullable Callable<Integer> waiting() {
+        Pool pool = Pool.here();
+        return pool == null ? null : () -> PoolWorker.serve(pool, new Runner());
+    }
+
+    /** Runs what was taken. */
+    private static final class Runner implements PoolWorker.Runner {
+        @Override
+        public @Nullable VmSpec read(String... words) {
+            VmSpec run = QuickRun.read(words);
+            RestoreCommand restore = run == null ? RestoreCommand.read(HostIo.NONE, words) : null;
+            return restore == null || restore.isDetached() ? run : restore.spec();
+        }
+
+        @Override
+        public int run(Callable<VmRunner> session, HostIo streams) {
+            return guarded(streams, () -> session.call().run(end -> RunEnd.status(end, streams)));
+        }
+
+        @Override
+        public int keep(
+                StoredVm vm, HostIo streams, BiFunction<HostIo, VmLock, VmRunner> sessions) {
+            return guarded(streams, () -> KeptRun.run(vm, false, streams, sessions));
+        }
+
+        private static int guarded(HostIo streams, Callable<Integer> work) {
+            return streams.checked(Cli.guarded(streams, work));
+        }
+    }
+
+    /** Lists them. */
+    @Command(name = "ls", description = "Lists pools.", mixinStandardHelpOptions = true)
+    static final class Ls implements Callable<Integer> {
+        private static final String FORMAT = "%-32s %5s %5s %8s %6s %s%n";
+
+        private final HostIo io;
+
+        @Option(names = "--json", description = "one JSON array instead of a table")
+        private boolean json;
+
+        Ls(HostIo io) {
+            this.io = io;
+        }
+
+        @Override
+        public Integer call() {
+            PrintStream out = io.lines();
+            List<Pool.State> pools = Pool.list();
+            if (json) {
+                List<Map<String, @Nullable Object>> all = new ArrayList<>();
+                for (Pool.State each : pools) {
+                    Map<String, @Nullable Object> fields = new LinkedHashMap<>();
+                    fields.put("image", each.image());
+                    fields.put("ready", each.ready());
+                    fields.put("wanted", each.wanted());
+                    fields.put("memoryBytes", each.vm().memoryBytes());
+                    fields.put("cpus", each.vm().cpus());
+                    fields.put("volumes", each.volumes());
+                    all.add(fields);
+                }
+                out.println(Json.write(all));
+                return ExitStatus.OK;
+            }
+            out.printf(FORMAT, "IMAGE", "READY", "OF", "MEMORY", "CPUS", "VOLUMES");
+            for (Pool.State each : pools) {
+                out.printf(
+                        FORMAT,
+                        each.image() == null ? "--any" : each.image(),
+                        each.ready(),
+                        each.wanted(),
+                        MemorySize.format(each.vm().memoryBytes()),
+                        each.vm().cpus(),
+                        String.join(" ", each.volumes()));
+            }
+            return ExitStatus.OK;
+        }
+    }
+
+    /** Ends them. */
+    @Command(
+            name = "rm",
+            description = "Ends all VMs of an image that wait. Those that were taken go on.",
+            mixinStandardHelpOptions = true)
+    static final class Rm implements Callable<Integer> {
+        private final HostIo io;
+
+        @Parameters(paramLabel = "IMAGE", arity = "0..*")
+        private List<String> images = List.of();
+
+        @Option(names = "--any", description = "the processes without a VM")
+        private boolean any;
+
+        Rm(HostIo io) {
+            this.io = io;
+        }
+
+        @Override
+        public Integer call() {
+            int status = ExitStatus.OK;
+            if (any && !Pool.remove(null)) {
+                status = io.fail(ErrorCode.NOT_FOUND, "there is no pool '--any'.");
+            }
+            if (!any && images.isEmpty()) {
+                throw new CommandException(
+                        ErrorCode.INVALID_ARGUMENT,
+                        "no image is named; 'queztl pool ls' lists the pools.");
+            }
+            for (String image : images) {
+                if (!Pool.remove(image)) {
+                    status =
+                            io.fail(
+                                    ErrorCode.NOT_FOUND,
+                                    "there is no pool of '%s'; see 'queztl pool ls'."
+                                            .formatted(image));
+                }
+            }
+            return status;
+        }
+    }
+}

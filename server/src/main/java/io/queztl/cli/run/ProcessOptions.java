@@ -1,0 +1,87 @@
+package io.queztl.cli.run;
+
+import static io.queztl.base.CommandException.usage;
+
+import io.queztl.api.spec.ProcessSettings;
+import io.queztl.base.CommandException;
+import java.util.ArrayList;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+import picocli.CommandLine.Option;
+
+/** The limits, groups and privileges of a container's programs, as {@code docker run} has them. */
+final class ProcessOptions {
+    @Option(
+            names = "--ulimit",
+            paramLabel = "NAME=SOFT[:HARD]",
+            description = "a resource limit, such as nofile=65536; -1 for none")
+    private List<String> ulimits = new ArrayList<>();
+
+    @Option(
+            names = "--group-add",
+            paramLabel = "GROUP",
+            description = "a further group of the command, by name or number")
+    private List<String> groups = new ArrayList<>();
+
+    @Option(
+            names = "--cap-drop",
+            paramLabel = "CAPABILITY",
+            description = "take one away, such as NET_RAW, or ALL (default: root has all)")
+    private List<String> dropped = new ArrayList<>();
+
+    @Option(
+            names = "--cap-add",
+            paramLabel = "CAPABILITY",
+            description = "keep one in spite of --cap-drop")
+    private List<String> added = new ArrayList<>();
+
+    @Option(names = "--privileged", description = "keep all capabilities in spite of --cap-drop")
+    private boolean privileged;
+
+    @Option(
+            names = "--security-opt",
+            paramLabel = "OPTION",
+            description = "'no-new-privileges': set-user-ID programs grant nothing")
+    private List<String> security = new ArrayList<>();
+
+    @Option(
+            names = "--stop-signal",
+            paramLabel = "SIGNAL",
+            description =
+                    "what 'queztl stop' sends the command (default: as IMAGE says, or SIGTERM)")
+    private @Nullable String stopSignal;
+
+    /** For picocli. */
+    ProcessOptions() {}
+
+    /**
+     * What they ask for.
+     *
+     * @throws CommandException if one is written differently
+     */
+    ProcessSettings settings() {
+        // Without --cap-drop there is nothing to add.
+        boolean all = privileged || dropped.isEmpty();
+        return new ProcessSettings(
+                ulimits,
+                groups,
+                all ? List.of() : dropped,
+                all ? List.of() : added,
+                noNewPrivileges(),
+                stopSignal);
+    }
+
+    private boolean noNewPrivileges() {
+        boolean wanted = false;
+        for (String option : security) {
+            if (option.matches("no-new-privileges([=:](true|false))?")) {
+                wanted = !option.endsWith("false");
+            } else if (!option.matches(".*(=unconfined|[=:]disable)")) {
+                throw usage(
+                        "--security-opt takes no-new-privileges, not '%s': a guest has its own kernel, without seccomp profiles or security labels."
+                                .formatted(option));
+            }
+        }
+        return wanted;
+    }
+}

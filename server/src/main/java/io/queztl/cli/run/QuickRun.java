@@ -1,0 +1,178 @@
+package io.queztl.cli.run;
+
+import io.queztl.api.spec.AcceleratorChoice;
+import io.queztl.api.spec.DebugOptions;
+import io.queztl.api.spec.Guest;
+import io.queztl.api.spec.ImageOverrides;
+import io.queztl.api.spec.VmSpec;
+import io.queztl.base.CommandException;
+import io.queztl.guests.debian.DebianImage;
+import io.queztl.node.Launcher;
+import io.queztl.vmm.config.MemorySize;
+import io.queztl.vmm.config.VmConfig;
+import io.queztl.vmm.config.VmException;
+import java.util.HashMap;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Reads the commonest command lines of {@code queztl run}, a command for the stock guest or an
+ * image and little else. The library for command lines needs a quarter of a second to know all
+ * options, as long as such a guest needs to start. It reads all others, and whatever is wrong.
+ */
+public final class QuickRun {
+    private static final String COLD = "--cold";
+    private static final String EXEC = "--exec";
+    private static final String NAME = "--name";
+    private static final String MEMORY = "-m";
+    private static final String CPUS = "-c";
+    private static final String VARIABLE = "-e";
+    private static final String FOLDER = "-w";
+    private static final String USER = "-u";
+    private static final String TERMINAL = "-t";
+    private static final String INPUT = "-i";
+
+    private static final Map<String, String> OPTIONS =
+            Map.ofEntries(
+                    Map.entry(EXEC, EXEC),
+                    Map.entry(NAME, NAME),
+                    Map.entry(MEMORY, MEMORY),
+                    Map.entry("--memory", MEMORY),
+                    Map.entry(CPUS, CPUS),
+                    Map.entry("--cpus", CPUS),
+                    Map.entry(VARIABLE, VARIABLE),
+                    Map.entry("--env", VARIABLE),
+                    Map.entry(FOLDER, FOLDER),
+                    Map.entry("--workdir", FOLDER),
+                    Map.entry(USER, USER),
+                    Map.entry("--user", USER));
+
+    /** Those without a value, and what they are short for. */
+    private static final Map<String, Set<String>> FLAGS =
+            Map.of(
+                    COLD,
+                    Set.of(COLD),
+                    "--rm",
+                    Set.of(),
+                    TERMINAL,
+                    Set.of(TERMINAL),
+                    "--tty",
+                    Set.of(TERMINAL),
+                    INPUT,
+                    Set.of(INPUT),
+                    "--interactive",
+                    Set.of(INPUT),
+                    "-it",
+                    Set.of(INPUT, TERMINAL),
+                    "-ti",
+                    Set.of(INPUT, TERMINAL));
+
+    /** What only the command of an image can have; the library says so. */
+    private static final Set<String> OF_IMAGES = Set.of(VARIABLE, FOLDER, USER);
+
+    private final Map<String, String> values = new HashMap<>();
+    private final Map<String, Optional<String>> variables = new LinkedHashMap<>();
+
+    private QuickRun() {}
+
+    /** The VM that these words ask for; null if the library has to read them. */
+    public static @Nullable VmSpec read(String... words) {
+        if (words.length < 2 || !words[0].equals("run") || Launcher.isHere()) {
+            return null;
+        }
+        try {
+            return new QuickRun().spec(words);
+        } catch (CommandException | VmException e) {
+            return null;
+        }
+    }
+
+    private @Nullable VmSpec spec(String... words) {
+        int at = 1;
+        while (at < words.length && words[at].startsWith("-")) {
+            Set<String> flags = FLAGS.get(words[at]);
+            if (flags != null) {
+                flags.forEach(flag -> values.put(flag, ""));
+                at++;
+            } else if (at + 1 < words.length && take(OPTIONS.get(words[at]), words[at + 1])) {
+                at += 2;
+            } else {
+                return null;
+            }
+        }
+        String cpus = values.getOrDefault(CPUS, "1");
+        if (!cpus.matches("[1-9][0-9]?")) {
+            return null;
+        }
+        String size = values.get(MEMORY);
+        long memory = size == null ? VmConfig.DEFAULT_MEMORY : MemorySize.parse(size);
+        List<String> rest = List.of(words).subList(at, words.length);
+        return rest.isEmpty()
+                ? stock(Integer.parseInt(cpus), memory)
+                : image(rest, Integer.parseInt(cpus), memory);
+    }
+
+    private boolean take(@Nullable String option, String value) {
+        if (option == null || value.startsWith("-")) {
+            return false;
+        }
+        if (!option.equals(VARIABLE)) {
+            return values.put(option, value) == null;
+        }
+        values.put(VARIABLE, "");
+        int equals = value.indexOf('=');
+        if (equals > 0) {
+            variables.put(value.substring(0, equals), Optional.of(value.substring(equals + 1)));
+        }
+        return equals > 0;
+    }
+
+    private Guest.Linux linux() {
+        return new Guest.Linux(null, false, false, values.containsKey(COLD));
+    }
+
+    private @Nullable VmSpec stock(int cpus, long memory) {
+        if (OF_IMAGES.stream().anyMatch(values::containsKey)) {
+            return null;
+        }
+        return new VmSpec(
+                values.get(NAME),
+                new Guest.Stock(values.get(EXEC), linux()),
+                cpus,
+                memory,
+                VmConfig.DEFAULT_CPU_MODEL,
+                AcceleratorChoice.SOFTWARE,
+                List.of(),
+                Map.of(),
+                null,
+                values.containsKey(TERMINAL),
+                values.containsKey(INPUT),
+                false,
+                DebugOptions.NONE);
+    }
+
+    /**
+     * @param words the image's name, and its command
+     */
+    private @Nullable VmSpec image(List<String> words, int cpus, long memory) {
+        String name = words.getFirst();
+        boolean option = words.size() > 1 && words.get(1).startsWith("-");
+        if (option || values.containsKey(EXEC) || name.equals(DebianImage.NAME)) {
+            return null;
+        }
+        FileAsImage.refuse(name);
+        ImageOverrides changes =
+                new ImageOverrides(variables, values.get(FOLDER), values.get(USER), null);
+        return VmSpec.of(
+                        Guest.Image.of(name, words.subList(1, words.size()), changes, linux()),
+                        cpus,
+                        memory,
+                        values.containsKey(TERMINAL),
+                        values.containsKey(INPUT))
+                .named(values.get(NAME));
+    }
+}

@@ -1,0 +1,499 @@
+package io.queztl.cli.run;
+
+import io.queztl.api.spec.AcceleratorChoice;
+import io.queztl.api.spec.DebugOptions;
+import io.queztl.api.spec.Guest;
+import io.queztl.api.spec.HealthCheckSpec;
+import io.queztl.api.spec.Restart;
+import io.queztl.api.spec.VmSpec;
+import io.queztl.api.spec.VmSpecJson;
+import io.queztl.base.CommandException;
+import io.queztl.base.ErrorCode;
+import io.queztl.base.files.Home;
+import io.queztl.base.process.HostIo;
+import io.queztl.base.process.Progress;
+import io.queztl.cli.Cli;
+import io.queztl.cli.common.CpuAmount;
+import io.queztl.guests.kernel.KernelCommandLine;
+import io.queztl.guests.kernel.KernelStore;
+import io.queztl.node.DaemonClient;
+import io.queztl.node.Launcher;
+import io.queztl.node.PoolClient;
+import io.queztl.runner.ExitStatus;
+import io.queztl.runner.KeptRun;
+import io.queztl.runner.RunEnd;
+import io.queztl.runner.VmRunner;
+import io.queztl.store.pool.Pool;
+import io.queztl.store.vm.VmMetadata;
+import io.queztl.vmm.config.Limits;
+import io.queztl.vmm.config.MemorySize;
+import io.queztl.vmm.config.VmConfig;
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Objects;
+import java.util.OptionalInt;
+import java.util.concurrent.Callable;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Model.CommandSpec;
+import picocli.CommandLine.Model.OptionSpec;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.ParseResult;
+import picocli.CommandLine.Spec;
+
+/** {@code queztl run}: one VM in the foreground, its serial console on the standard streams. */
+@Command(
+        name = "run",
+        customSynopsis = "queztl run [OPTIONS] [IMAGE [OPTIONS] [COMMAND...]]",
+        description = {
+            "Runs a virtual machine in the foreground, with its console on this terminal: Ctrl-A x ends"
+                    + " it, Ctrl-A Ctrl-A sends a Ctrl-A.",
+            "%nIMAGE is the name of an OCI image: it becomes a disk, its command runs on it. 'debian' is"
+                    + " Debian 12 as a whole, built on this host once. Without IMAGE and --kernel,"
+                    + " Debian's stock kernel and busybox are fetched with this host's apt (once,"
+                    + " without root) and greet you, or run the command of --exec.%n",
+            "Examples:",
+            "  queztl run                                    a shell on Debian's kernel",
+            "  queztl run --exec 'uname -a; nproc' -c 2      a command, and its status",
+            "  queztl run -it alpine:3.20                    an image's own command",
+            "  queztl run -v .:/src -w /src gcc make -j2     another one, on your folder",
+            "  queztl run -p 2222:22 --ssh-key KEY.pub debian",
+            "  queztl run --boot disk --disk cloud.qcow2,format=qcow2%n",
+        },
+        mixinStandardHelpOptions = true,
+        versionProvider = Cli.Version.class,
+        sortOptions = false,
+        exitCodeListHeading = "%nExit statuses:%n",
+        exitCodeList = {
+            "0:the guest powered off",
+            "N:with --exec or IMAGE, the status of the command",
+            "2:wrong arguments",
+            "3:the kernel or initrd cannot be booted",
+            "4:the host lacks something (memory, a file, apt, network)",
+            "5:the guest crashed",
+            "6:the guest reset itself (reboot or kernel panic)",
+            "7:the guest ended without a status for --exec",
+            "8:with --check, translated code and the interpreter differ",
+            "9:the IMAGE cannot be used (missing, damaged, no access)",
+            "13:the guest's kernel panicked (with --pvpanic)",
+            "125:an error in Queztl",
+            "126:the program of an IMAGE cannot be run",
+            "127:there is no such program in the IMAGE",
+            "129, 130, 143:ended by SIGHUP, SIGINT or SIGTERM",
+        })
+public final class RunCommand implements Callable<Integer> {
+    /** What is no matter of the VM. */
+    private static final List<String> WITH_SPEC =
+            List.of("--spec", "--print-spec", "--detach", "--rm");
+
+    private final HostIo io;
+
+    @Option(
+            names = "--kernel",
+            paramLabel = "FILE|NAME",
+            description =
+                    "bzImage, ELF vmlinux or multiboot kernel; or one of 'queztl kernel ls', such as"
+                            + " 'stock' for Debian's; default: as 'queztl kernel use' has it")
+    private @Nullable Path kernel;
+
+    @Option(
+            names = "--initrd",
+            paramLabel = "FILE",
+            description = "initial RAM disk; default: the stock guest's, or none with --kernel")
+    private @Nullable Path initrd;
+
+    @Option(
+            names = "--append",
+            paramLabel = "TEXT",
+            description =
+                    "added to the kernel command line, which starts with '"
+                            + KernelCommandLine.DEFAULTS
+                            + "' for Linux")
+    private @Nullable String append;
+
+    @Option(
+            names = {"-c", "--cpus"},
+            paramLabel = "N",
+            converter = CpuAmount.Converter.class,
+            description =
+                    "number of vCPUs (default: ${DEFAULT-VALUE}); 0.5 is one that takes half a core"
+                            + " at most")
+    private CpuAmount cpus = new CpuAmount(1, 0);
+
+    @Option(
+            names = "--limit",
+            paramLabel = Limits.SYNTAX,
+            description =
+                    "the most that the VM takes of this host: CPU time of its process, bytes and"
+                            + " requests a second of its disks, bytes a second of its networks;"
+                            + " 'queztl update' changes it")
+    private @Nullable String limit;
+
+    @Option(
+            names = "--cpu-shares",
+            paramLabel = "N",
+            description =
+                    "the VM's weight where others want this host's CPU, too, as in Docker: 1024 is that"
+                            + " of other programs, 512 is half of it")
+    private long shares;
+
+    @Option(
+            names = {"-m", "--memory"},
+            paramLabel = "SIZE",
+            description = "RAM, such as 512M or 4G; a bare number is MiB (default: 512M)")
+    private String memory = MemorySize.format(VmConfig.DEFAULT_MEMORY);
+
+    @Option(
+            names = "--max-cpus",
+            paramLabel = "N",
+            description = "how many vCPUs 'queztl update --cpus' can give the guest while it runs")
+    private int maxCpus;
+
+    @Option(
+            names = "--max-memory",
+            paramLabel = "SIZE",
+            description = "how much RAM 'queztl update --memory' can give the guest while it runs")
+    private @Nullable String maxMemory;
+
+    @Option(
+            names = "--cpu",
+            paramLabel = "MODEL",
+            description =
+                    "CPU model (default: ${DEFAULT-VALUE}); with ',+svm' behind it KVM works in the"
+                            + " guest")
+    private String cpuModel = VmConfig.DEFAULT_CPU_MODEL;
+
+    @Option(
+            names = "--accel",
+            paramLabel = "auto|kvm|software",
+            description =
+                    "what runs the vCPUs: the host's CPU under KVM, the software CPU, or KVM where it"
+                            + " can (default: ${DEFAULT-VALUE})")
+    private String accelerator = "software";
+
+    @Option(
+            names = "--exec",
+            paramLabel = "COMMAND",
+            description = "run this in the guest's shell and end with its status")
+    private @Nullable String exec;
+
+    @Option(
+            names = "--on-reboot",
+            paramLabel = "restart|end",
+            description =
+                    "what a guest's reboot does: start it again, or end the run with status 6"
+                            + " (default: ${DEFAULT-VALUE})")
+    private String onReboot = "end";
+
+    @Option(
+            names = "--cold",
+            description =
+                    "boot the guest, even if an earlier run has kept one like it that has booted")
+    private boolean cold;
+
+    @Option(
+            names = "--unpack-initrd",
+            description = "decompress the initrd before the guest starts, rather than in it")
+    private boolean unpackInitrd;
+
+    @Option(
+            names = {"-v", "--verbose"},
+            description = "show the stock guest's kernel messages")
+    private boolean verbose;
+
+    @Option(
+            names = "--trace",
+            description = "print each instruction's address to standard error (very slow)")
+    private boolean trace;
+
+    @Option(
+            names = "--gdb",
+            paramLabel = "PORT",
+            description = "let GDB attach on this TCP port of 127.0.0.1; the guest waits for it")
+    private @Nullable Integer gdb;
+
+    @Option(
+            names = "--debug-exit",
+            description =
+                    "a write of N to port 0xf4 ends the VM with status 2N+1 (for test kernels)")
+    private boolean debugExit;
+
+    @Option(
+            names = "--debug-console",
+            description = "bytes written to port 0xe9 go to standard output (for test kernels)")
+    private boolean debugConsole;
+
+    @Option(
+            names = "--check",
+            arity = "0..1",
+            paramLabel = "WHICH",
+            fallbackValue = "samples",
+            description = {
+                "run translated code and the interpreter side by side, and stop where they differ:"
+                        + " 'samples' (if nothing is given) or 'all' (slow)"
+            })
+    private @Nullable String check;
+
+    @Option(
+            names = "--spec",
+            paramLabel = "FILE",
+            description = "run the VM that this file describes in JSON; without other options")
+    private @Nullable Path specFile;
+
+    @Option(
+            names = "--print-spec",
+            description = "run nothing, and print what --spec takes for a VM with these options")
+    private boolean printSpec;
+
+    @Spec private @Nullable CommandSpec command;
+
+    @Mixin private FirmwareOptions firmware = new FirmwareOptions();
+
+    @Mixin private DiskBootOptions diskBoot = new DiskBootOptions();
+
+    @Mixin private GuestOptions guestOptions = new GuestOptions();
+
+    @Mixin private ControlOptions control = new ControlOptions();
+
+    @Mixin private DeviceOptions devices = new DeviceOptions();
+
+    @Mixin private InstrumentationOptions sightOptions = new InstrumentationOptions();
+
+    public RunCommand(HostIo io) {
+        this.io = io;
+    }
+
+    @Override
+    public Integer call() throws IOException, InterruptedException {
+        VmMetadata facts = VmMetadata.now(guestOptions.restart());
+        HealthCheckSpec health = health();
+        if (guestOptions.detached() && !printSpec && !Launcher.isHere()) {
+            return startInBackground(facts, health);
+        }
+        VmSpec spec = wanted(this::warn);
+        if (printSpec) {
+            io.out().write((VmSpecJson.write(spec) + "\n").getBytes(StandardCharsets.UTF_8));
+            return ExitStatus.OK;
+        }
+        HostIo streams = Launcher.isHere() ? Launcher.streams(io, spec.interactive()) : io;
+        Consumer<String> progress = guestOptions.quiet() ? what -> {} : new Progress(streams);
+        if (Launcher.isHere() && !guestOptions.removes()) {
+            return KeptRun.run(spec, facts, health, streams, progress);
+        }
+        return run(spec, health, streams, progress);
+    }
+
+    private int startInBackground(VmMetadata facts, @Nullable HealthCheckSpec health)
+            throws IOException, InterruptedException {
+        OptionalInt pooled = Pool.any() ? fromPool(facts, health) : OptionalInt.empty();
+        if (guestOptions.removes()) {
+            return pooled.isPresent() ? pooled.getAsInt() : Launcher.start(io);
+        }
+        int status = pooled.isPresent() ? pooled.getAsInt() : Launcher.startKept(io);
+        if (status == ExitStatus.OK && !facts.restart().equals(Restart.NO)) {
+            DaemonClient.ensure();
+        }
+        return status;
+    }
+
+    private OptionalInt fromPool(VmMetadata facts, @Nullable HealthCheckSpec health)
+            throws IOException {
+        List<String> warnings = new ArrayList<>();
+        VmSpec spec = wanted(warnings::add);
+        OptionalInt status =
+                guestOptions.removes()
+                        ? Launcher.fromPool(io, spec, health)
+                        : KeptRun.fromPool(spec, facts, health, io);
+        // Else the process in the background warns.
+        status.ifPresent(_ -> warnings.forEach(this::warn));
+        return status;
+    }
+
+    /**
+     * Runs a VM.
+     *
+     * @param progress told what takes long, a line each
+     * @return the exit status
+     */
+    public static int run(VmSpec spec, HostIo streams, Consumer<String> progress)
+            throws IOException, InterruptedException {
+        return run(spec, null, streams, progress);
+    }
+
+    private static int run(
+            VmSpec spec,
+            @Nullable HealthCheckSpec health,
+            HostIo streams,
+            Consumer<String> progress)
+            throws IOException, InterruptedException {
+        if (Pool.any()) {
+            OptionalInt status = PoolClient.run(spec, health, streams);
+            if (status.isPresent()) {
+                return status.getAsInt();
+            }
+            VmRunner.prepare();
+        }
+        return new VmRunner(spec, streams, progress)
+                .asking(health)
+                .run(ending -> RunEnd.status(ending, streams));
+    }
+
+    private @Nullable HealthCheckSpec health() {
+        if (specFile == null) {
+            return guestOptions.health(
+                    devices.hasAgent(), !hasOwnSystem() && !hasOwnFiles(), diskBoot.user());
+        }
+        boolean asked = typed().stream().anyMatch(name -> name.startsWith("--health-"));
+        return asked ? guestOptions.health(described(specFile)) : null;
+    }
+
+    private void warn(String sentence) {
+        io.err().println("queztl: warning: " + sentence);
+    }
+
+    /** The longest names of the options that were typed. */
+    private List<String> typed() {
+        ParseResult typed = Objects.requireNonNull(command).commandLine().getParseResult();
+        return typed.matchedOptions().stream().map(OptionSpec::longestName).distinct().toList();
+    }
+
+    /** The VM of the options or of the file; {@code warn} takes what has no effect on it. */
+    private VmSpec wanted(Consumer<String> warn) {
+        VmSpec spec = specFile == null ? spec() : described(specFile);
+        OptionTable.Kind kind = OptionTable.Kind.of(spec.guest());
+        OptionTable.check(typed(), kind, warn);
+        if (specFile != null) {
+            OptionTable.check(VmSpecJson.members(spec), kind, warn);
+        }
+        if (exec != null && guestOptions.hasCommand()) {
+            warn.accept("--exec runs in place of the COMMAND behind IMAGE; give only one of them.");
+        }
+        return spec;
+    }
+
+    private VmSpec described(Path file) {
+        List<String> others =
+                typed().stream()
+                        .filter(name ->
+                                !WITH_SPEC.contains(name) && !OptionTable.isBesideDescription(name))
+                        .toList();
+        if (!others.isEmpty() || guestOptions.named()) {
+            throw new CommandException(
+                    ErrorCode.INVALID_ARGUMENT,
+                    "--spec says all of a VM; leave %s out."
+                            .formatted(others.isEmpty() ? "IMAGE" : String.join(", ", others)));
+        }
+        return VmSpecJson.read(file);
+    }
+
+    private boolean hasOwnSystem() {
+        return firmware.asked() || diskBoot.asked();
+    }
+
+    private boolean hasOwnFiles() {
+        return kernel != null && kernelName() == null || initrd != null;
+    }
+
+    /** What the options ask for. */
+    private VmSpec spec() {
+        boolean ownSystem = hasOwnSystem();
+        boolean files = hasOwnFiles();
+        diskBoot.check(
+                files || kernel != null || exec != null, firmware.asked(), guestOptions.named());
+        guestOptions.check(
+                files || ownSystem, ownSystem, exec, guestOptions.named() ? diskBoot.user() : null);
+        if (devices.hasVolumes() && (ownSystem || files)) {
+            throw new CommandException(
+                    ErrorCode.INVALID_ARGUMENT,
+                    "--volume is for guests that Queztl starts up; use --share FOLDER:TAG and mount"
+                            + " TAG in the guest.");
+        }
+        firmware.check(files || kernel != null || append != null || exec != null || unpackInitrd);
+        if (guestOptions.named()) {
+            devices.connectByDefault();
+        }
+        if (!ownSystem && !files && guestOptions.hasAgentIfDetached()) {
+            devices.bringAgent();
+        }
+        return new VmSpec(
+                control.name(),
+                guest(),
+                cpus.count(),
+                MemorySize.parse(memory),
+                cpuModel,
+                AcceleratorChoice.parse(accelerator),
+                devices.configs(),
+                devices.mounts(),
+                devices.patience(),
+                guestOptions.asksTerminal(),
+                guestOptions.interactive(),
+                restarts(),
+                new DebugOptions(
+                        trace, gdb, check(), debugExit, debugConsole, sightOptions.counters()),
+                limits(),
+                new VmSpec.Maximum(maxCpus, maxMemory == null ? 0 : MemorySize.parse(maxMemory)));
+    }
+
+    private Limits limits() {
+        Limits share = Limits.NONE.withCpu(cpus.percent()).withShares(shares);
+        return limit == null ? share : share.parse(limit);
+    }
+
+    private Guest guest() {
+        if (firmware.asked()) {
+            return firmware.guest(diskBoot.cloudInit(guestOptions.firstBoot()));
+        }
+        Guest.Linux linux = new Guest.Linux(append, unpackInitrd, verbose, cold, kernelName());
+        if (diskBoot.asked()) {
+            return new Guest.Disk(diskBoot.cloudInit(guestOptions.firstBoot()), linux);
+        }
+        if (guestOptions.named()) {
+            return guestOptions.guest(exec, diskBoot.user(), devices.publishesAll(), linux);
+        }
+        Path file = linux.kernel() == null ? kernel : null;
+        return file == null && initrd == null
+                ? new Guest.Stock(exec, linux)
+                : new Guest.Kernel(file, initrd, exec, linux);
+    }
+
+    /** What {@code --kernel} says, if that is no file and the name of a kernel. */
+    private @Nullable String kernelName() {
+        String name = String.valueOf(kernel);
+        return kernel != null
+                        && Files.notExists(kernel)
+                        && KernelStore.of(Home.current()).knows(name)
+                ? name
+                : null;
+    }
+
+    private boolean restarts() {
+        return switch (onReboot) {
+            case "restart" -> true;
+            case "end" -> false;
+            default ->
+                    throw new CommandException(
+                            ErrorCode.INVALID_ARGUMENT,
+                            "--on-reboot takes 'restart' or 'end', not '%s'.".formatted(onReboot));
+        };
+    }
+
+    private DebugOptions.Check check() {
+        if (check == null) {
+            return DebugOptions.Check.NONE;
+        }
+        return switch (check) {
+            case "samples" -> DebugOptions.Check.SAMPLES;
+            case "all" -> DebugOptions.Check.ALL;
+            default ->
+                    throw new CommandException(
+                            ErrorCode.INVALID_ARGUMENT,
+                            "--check takes 'samples' or 'all', not '%s'.".formatted(check));
+        };
+    }
+}

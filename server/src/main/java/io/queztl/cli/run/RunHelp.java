@@ -1,0 +1,164 @@
+package io.queztl.cli.run;
+
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import picocli.CommandLine;
+import picocli.CommandLine.Help;
+import picocli.CommandLine.Model.OptionSpec;
+import picocli.CommandLine.Model.UsageMessageSpec;
+
+/** {@code queztl run --help}: what most people need first, the rest by what it is for. */
+public final class RunHelp {
+    private static final String OTHERS = "Other options";
+
+    /** Headings, and options by their longest names. */
+    private static final Map<String, List<String>> GROUPS = groups();
+
+    private RunHelp() {}
+
+    private static Map<String, List<String>> groups() {
+        Map<String, List<String>> groups = new LinkedHashMap<>();
+        groups.put(
+                "Every day",
+                List.of(
+                        "--exec",
+                        "--cpus",
+                        "--memory",
+                        "--publish",
+                        "--volume",
+                        "--mount",
+                        "--name",
+                        "--persist",
+                        "--detach",
+                        "--restart",
+                        "--interactive",
+                        "--tty",
+                        "--help",
+                        "--version"));
+        groups.put(
+                "The command of an image, as in docker run",
+                List.of(
+                        "--env",
+                        "--env-file",
+                        "--workdir",
+                        "--user",
+                        "--entrypoint",
+                        "--hostname",
+                        "--tmpfs",
+                        "--read-only",
+                        "--add-host",
+                        "--shm-size",
+                        "--sysctl",
+                        "--dns",
+                        "--dns-search",
+                        "--dns-option",
+                        "--ulimit",
+                        "--group-add",
+                        "--cap-drop",
+                        "--cap-add",
+                        "--privileged",
+                        "--security-opt",
+                        "--stop-signal",
+                        "--pull",
+                        "--quiet",
+                        "--rm",
+                        "--health-cmd",
+                        "--health-interval",
+                        "--health-timeout",
+                        "--health-retries",
+                        "--health-start-period",
+                        "--health-start-interval",
+                        "--no-healthcheck",
+                        "--init"));
+        groups.put(
+                "Disks and systems of their own",
+                List.of(
+                        "--disk",
+                        "--on-reboot",
+                        "--disk-full",
+                        "--boot",
+                        "--firmware",
+                        "--firmware-vars",
+                        "--ssh-key",
+                        "--run",
+                        "--user-data"));
+        groups.put(
+                "Networks, folders and other devices",
+                List.of(
+                        "--net",
+                        "--network-alias",
+                        "--ip",
+                        "--publish-all",
+                        "--share",
+                        "--agent",
+                        "--console",
+                        "--port",
+                        "--vsock",
+                        "--balloon",
+                        "--watchdog",
+                        "--pvpanic"));
+        groups.put(
+                "What the VM may take and reach",
+                List.of("--limit", "--cpu-shares", "--max-cpus", "--max-memory", "--allow"));
+        groups.put(
+                "Kernels",
+                List.of(
+                        "--kernel",
+                        "--initrd",
+                        "--append",
+                        "--verbose",
+                        "--cpu",
+                        "--accel",
+                        "--cold",
+                        "--unpack-initrd"));
+        groups.put(
+                "A look inside, and test kernels",
+                List.of(
+                        "--stats",
+                        "--profile",
+                        "--system-map",
+                        "--gdb",
+                        "--trace",
+                        "--check",
+                        "--dump-region",
+                        "--dump-dir",
+                        "--firmware-debug",
+                        "--debug-exit",
+                        "--debug-console"));
+        groups.put("For programs that run VMs", List.of("--spec", "--print-spec"));
+        return groups;
+    }
+
+    /** Has the command's help list its options so. */
+    public static void install(CommandLine run) {
+        run.getHelpSectionMap().put(UsageMessageSpec.SECTION_KEY_OPTION_LIST, RunHelp::options);
+    }
+
+    private static String options(Help help) {
+        List<OptionSpec> left = new ArrayList<>(help.commandSpec().options());
+        left.removeIf(OptionSpec::hidden);
+        StringBuilder text = new StringBuilder();
+        GROUPS.forEach((heading, names) -> {
+            List<OptionSpec> group = new ArrayList<>();
+            for (String name : names) {
+                OptionSpec option = help.commandSpec().findOption(name);
+                if (option != null && left.remove(option)) {
+                    group.add(option);
+                }
+            }
+            append(text, heading, group, help);
+        });
+        append(text, OTHERS, left, help);
+        return text.toString();
+    }
+
+    private static void append(
+            StringBuilder text, String heading, List<OptionSpec> options, Help help) {
+        if (!options.isEmpty()) {
+            text.append("%n%s:%n".formatted(heading));
+            text.append(help.optionListExcludingGroups(options));
+        }
+    }
+}

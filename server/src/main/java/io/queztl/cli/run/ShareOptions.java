@@ -1,0 +1,82 @@
+package io.queztl.cli.run;
+
+import io.queztl.api.spec.Volume;
+import io.queztl.vmm.config.ShareConfig;
+import io.queztl.vmm.config.VmException;
+import java.util.ArrayList;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import org.jspecify.annotations.Nullable;
+import picocli.CommandLine.Option;
+
+/** The options of {@code queztl run} that share folders. */
+final class ShareOptions {
+    @Option(
+            names = "--share",
+            paramLabel = "FOLDER:TAG[:ro|:rw]",
+            description =
+                    "a folder of this host for the guest; read-only unless ':rw' is said; the stock"
+                            + " guest has it at /mnt/TAG; ',9p' or ',virtiofs' at the end chooses the device")
+    private List<String> shares = new ArrayList<>();
+
+    @Option(
+            names = "--volume",
+            paramLabel = "FOLDER:/PATH[:ro]",
+            description =
+                    "a folder or file of this host at a path of the guest, which may write to it unless"
+                            + " ':ro' is said; also '-v FOLDER:/PATH'")
+    private List<String> volumeTexts = new ArrayList<>();
+
+    @Option(
+            names = "--mount",
+            paramLabel = "type=bind,source=FOLDER,target=/PATH[,readonly]",
+            description = "the same as --volume")
+    private List<String> mountTexts = new ArrayList<>();
+
+    private @Nullable List<Volume> volumes;
+
+    /** For picocli. */
+    ShareOptions() {}
+
+    /** What the options ask for. */
+    List<ShareConfig> configs() {
+        List<ShareConfig> configs = new ArrayList<>();
+        Set<String> tags = new HashSet<>();
+        for (String share : shares) {
+            ShareConfig config = ShareConfig.parse(share);
+            if (!tags.add(config.tag())) {
+                throw new VmException(
+                        VmException.Code.CONFIGURATION,
+                        "--share: two folders have the tag '%s'; choose another for one of them."
+                                .formatted(config.tag()));
+            }
+            configs.add(config);
+        }
+        configs.addAll(Volume.shares(volumes()));
+        return configs;
+    }
+
+    /** Folders that the guest has at paths. */
+    private List<Volume> volumes() {
+        List<Volume> parsed = volumes;
+        if (parsed == null) {
+            List<String> all = new ArrayList<>(volumeTexts);
+            mountTexts.forEach(mount -> all.add(Volume.ofMount(mount)));
+            parsed = Volume.parse(all);
+            volumes = parsed;
+        }
+        return parsed;
+    }
+
+    /** Whether there are any. */
+    boolean hasVolumes() {
+        return !volumeTexts.isEmpty() || !mountTexts.isEmpty();
+    }
+
+    /** Where the guest has the volumes: paths by tag. */
+    Map<String, String> mounts() {
+        return Volume.paths(volumes());
+    }
+}

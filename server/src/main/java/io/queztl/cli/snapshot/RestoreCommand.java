@@ -1,0 +1,123 @@
+package io.queztl.cli.snapshot;
+
+import io.queztl.api.spec.AcceleratorChoice;
+import io.queztl.api.spec.VmSpec;
+import io.queztl.base.files.Home;
+import io.queztl.base.process.HostIo;
+import io.queztl.node.Launcher;
+import io.queztl.node.PoolClient;
+import io.queztl.runner.RunEnd;
+import io.queztl.runner.VmRunner;
+import io.queztl.store.pool.Pool;
+import io.queztl.store.snapshot.SnapshotManifest;
+import io.queztl.store.snapshot.SnapshotStore;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.OptionalInt;
+import java.util.concurrent.Callable;
+import org.jspecify.annotations.Nullable;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+
+/** {@code queztl restore}: a VM goes on from a snapshot. */
+@Command(
+        name = "restore",
+        description = {
+            "Runs a VM that goes on from a snapshot, which stays as it is.",
+            "Options and exit status are as with 'queztl run'."
+        },
+        mixinStandardHelpOptions = true)
+public final class RestoreCommand implements Callable<Integer> {
+    private static final String NAMED = "--name=";
+
+    private final HostIo io;
+
+    @Parameters(
+            index = "0",
+            paramLabel = "SNAPSHOT",
+            description = "as 'queztl snapshot ls' lists it")
+    private String snapshot = "";
+
+    @Option(
+            names = "--name",
+            paramLabel = "NAME",
+            description = "what other commands call the VM (default: vm1, vm2 and so on)")
+    private @Nullable String name;
+
+    @Option(
+            names = "--accel",
+            paramLabel = "auto|kvm|software",
+            description = "what runs the vCPUs from now on (default: as before)")
+    private @Nullable String accelerator;
+
+    @Option(
+            names = {"-d", "--detach"},
+            description = "run it in the background, and print its name")
+    private boolean detached;
+
+    public RestoreCommand(HostIo io) {
+        this.io = io;
+    }
+
+    /**
+     * Reads what is typed most, as {@code QuickRun} does.
+     *
+     * @return null if the library has to read it
+     */
+    public static @Nullable RestoreCommand read(HostIo io, String... words) {
+        if (words.length < 2 || !words[0].equals("restore")) {
+            return null;
+        }
+        RestoreCommand command = new RestoreCommand(io);
+        for (int i = 1; i < words.length; i++) {
+            if (words[i].equals("-d") && !command.detached) {
+                command.detached = true;
+            } else if (words[i].equals("--name") && command.name == null && i + 1 < words.length) {
+                command.name = words[++i];
+            } else if (words[i].startsWith(NAMED) && command.name == null) {
+                command.name = words[i].substring(NAMED.length());
+            } else if (command.snapshot.isEmpty()) {
+                command.snapshot = words[i];
+            } else {
+                return null;
+            }
+        }
+        boolean plain =
+                !command.snapshot.isEmpty()
+                        && !command.snapshot.startsWith("-")
+                        && (command.name == null || !command.name.startsWith("-"));
+        return plain ? command : null;
+    }
+
+    /** Whether the VM is to run in the background. */
+    public boolean isDetached() {
+        return detached;
+    }
+
+    /** The VM that goes on. */
+    public VmSpec spec() {
+        Path folder = SnapshotStore.of(Home.current()).folder(snapshot);
+        VmSpec spec = SnapshotManifest.read(folder).restored(folder, name);
+        return accelerator == null
+                ? spec
+                : spec.restoredUnder(AcceleratorChoice.parse(accelerator));
+    }
+
+    @Override
+    public Integer call() throws IOException, InterruptedException {
+        if (detached && !Launcher.isHere()) {
+            OptionalInt pooled =
+                    Pool.any() ? Launcher.fromPool(io, spec(), null) : OptionalInt.empty();
+            return pooled.isPresent() ? pooled.getAsInt() : Launcher.start(io);
+        }
+        VmSpec spec = spec();
+        OptionalInt pooled = Pool.any() ? PoolClient.run(spec, null, io) : OptionalInt.empty();
+        if (pooled.isPresent()) {
+            return pooled.getAsInt();
+        }
+        HostIo streams = Launcher.isHere() ? Launcher.streams(io, spec.interactive()) : io;
+        return new VmRunner(spec, streams, line -> {})
+                .run(ending -> RunEnd.status(ending, streams));
+    }
+}

@@ -1,0 +1,74 @@
+package io.queztl.cli.snapshot;
+
+import io.queztl.base.CommandException;
+import io.queztl.base.ErrorCode;
+import io.queztl.base.files.Home;
+import io.queztl.base.process.HostIo;
+import io.queztl.cli.common.WholeFile;
+import io.queztl.runner.ExitStatus;
+import io.queztl.store.snapshot.SnapshotArchive;
+import io.queztl.store.snapshot.SnapshotStore;
+import io.queztl.vmm.config.FileFailure;
+import java.io.IOException;
+import java.nio.file.FileAlreadyExistsException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
+import java.nio.file.attribute.PosixFilePermissions;
+import java.util.concurrent.Callable;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Parameters;
+
+/** {@code queztl snapshot export}. */
+@Command(
+        name = "export",
+        description = "Writes a snapshot into one file, for 'queztl snapshot import'.",
+        mixinStandardHelpOptions = true)
+final class SnapshotExportCommand implements Callable<Integer> {
+    private final HostIo io;
+
+    @Parameters(
+            index = "0",
+            paramLabel = "SNAPSHOT",
+            description = "as 'queztl snapshot ls' lists it")
+    private String name = "";
+
+    @Parameters(
+            index = "1",
+            paramLabel = "FILE",
+            description = "a new one, a tar archive compressed with zstd; - for standard output")
+    private String file = "";
+
+    SnapshotExportCommand(HostIo io) {
+        this.io = io;
+    }
+
+    @Override
+    public Integer call() {
+        Path folder = SnapshotStore.of(Home.current()).folder(name);
+        try {
+            if (file.equals("-")) {
+                SnapshotArchive.write(folder, io.out());
+            } else {
+                WholeFile.write(Path.of(file), part -> write(folder, part));
+            }
+        } catch (FileAlreadyExistsException e) {
+            throw new CommandException(
+                    ErrorCode.BAD_IMAGE, file + " exists already; name a new file.", e);
+        } catch (IOException e) {
+            throw new CommandException(
+                    ErrorCode.HOST_FAILURE,
+                    FileFailure.sentence("the snapshot '%s' cannot be exported".formatted(name), e),
+                    e);
+        }
+        return ExitStatus.OK;
+    }
+
+    private static void write(Path folder, Path part) throws IOException {
+        // The guest's secrets are in there.
+        Files.createFile(
+                part,
+                PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rw-------")));
+        SnapshotArchive.write(folder, Files.newOutputStream(part, StandardOpenOption.WRITE));
+    }
+}

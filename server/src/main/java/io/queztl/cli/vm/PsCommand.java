@@ -1,0 +1,101 @@
+package io.queztl.cli.vm;
+
+import io.queztl.base.files.Home;
+import io.queztl.base.json.Json;
+import io.queztl.base.json.RecordJson;
+import io.queztl.base.process.HostIo;
+import io.queztl.cli.common.ListOptions;
+import io.queztl.node.Vms;
+import io.queztl.vmm.config.MemorySize;
+import java.io.IOException;
+import java.io.PrintStream;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Objects;
+import java.util.concurrent.Callable;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Option;
+
+/** {@code queztl ps}: the VMs that run, and those that could. */
+@Command(
+        name = "ps",
+        description = "Lists this user's running virtual machines.",
+        mixinStandardHelpOptions = true)
+final class PsCommand implements Callable<Integer> {
+    private static final String FORMAT = "%-20s %8s %-8s %5s %8s %10s%s%n";
+
+    private final HostIo io;
+
+    @Option(
+            names = {"-a", "--all"},
+            description = "also those that do not run and can be started again")
+    private boolean all;
+
+    @Mixin private ListOptions form = new ListOptions();
+
+    PsCommand(HostIo io) {
+        this.io = io;
+    }
+
+    @Override
+    public Integer call() throws IOException {
+        List<Vms.Line> lines = Vms.of(Home.current()).list(all);
+        PrintStream out = io.lines();
+        if (form.json) {
+            out.println(Json.write(lines.stream().map(RecordJson.PLAIN::write).toList()));
+            return 0;
+        }
+        if (form.quiet) {
+            lines.forEach(vm -> out.println(vm.name()));
+            return 0;
+        }
+        out.printf(FORMAT, "NAME", "PID", "STATE", "CPUS", "MEMORY", "UPTIME", "");
+        for (Vms.Line vm : lines) {
+            out.printf(
+                    FORMAT,
+                    vm.name(),
+                    text(vm.pid()),
+                    vm.state(),
+                    text(vm.cpus()),
+                    vm.memoryBytes() == null ? "-" : MemorySize.format(vm.memoryBytes()),
+                    vm.uptimeSeconds() == null ? "-" : uptime(vm.uptimeSeconds()),
+                    remark(vm));
+        }
+        return 0;
+    }
+
+    private static String remark(Vms.Line vm) {
+        if (vm.reason() != null) {
+            return "  " + vm.reason();
+        }
+        if (vm.ended() == null) {
+            List<String> known = new ArrayList<>(vm.ports() == null ? List.of() : vm.ports());
+            Stream.of(vm.health(), vm.outcome()).filter(Objects::nonNull).forEach(known::add);
+            return known.isEmpty() ? "" : "  " + String.join(", ", known);
+        }
+        long ago = Duration.between(Instant.parse(vm.ended()), Instant.now()).toSeconds();
+        return "  status %d, %s ago".formatted(vm.status(), uptime(Math.max(ago, 0)));
+    }
+
+    private static String text(@Nullable Object value) {
+        return value == null ? "-" : value.toString();
+    }
+
+    /** Such as {@code 75s}, {@code 12m05s}, {@code 3h04m}, {@code 5d02h}. */
+    static String uptime(long seconds) {
+        if (seconds < 100) {
+            return seconds + "s";
+        }
+        if (seconds < 6000) {
+            return "%dm%02ds".formatted(seconds / 60, seconds % 60);
+        }
+        return seconds < 360_000
+                ? "%dh%02dm".formatted(seconds / 3600, seconds / 60 % 60)
+                : "%dd%02dh".formatted(seconds / 86_400, seconds / 3600 % 24);
+    }
+}

@@ -1,0 +1,105 @@
+package io.queztl.guests.debian;
+
+import io.queztl.images.archive.FatWriter;
+import io.queztl.images.ext4.Ext4Writer;
+import io.queztl.images.tree.FileNode;
+import io.queztl.images.tree.FileTree;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.ByteOrder;
+import java.nio.channels.FileChannel;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
+import java.util.Map;
+import java.util.UUID;
+
+/**
+ * Debian's disk, which GRUB boots by BIOS and by UEFI wherever it is used; {@code queztl run
+ * debian} does without both. GRUB's parts are in the tree, where {@code loader-hook} has left them.
+ *
+ * <pre>
+ * sector 0      GRUB's boot sector, partition table
+ * sector 1      GRUB's core for a BIOS, which finds itself there
+ * 1 MiB         partition 1, FAT16: GRUB for UEFI
+ * 16 MiB        partition 2, ext4: the root file system, with GRUB's menu
+ * </pre>
+ */
+final class DebianDisk {
+    /** The partition of the root file system. */
+    private static final int ROOT = 2;
+
+    private static final long BYTES = 8L << 30;
+    private static final int SECTOR = 512;
+    private static final int EFI_AT = 1 << 20;
+    private static final int ROOT_AT = 16 << 20;
+    private static final int CODE_BYTES = 440;
+    private static final int TABLE_AT = 446;
+    private static final int ENTRY_BYTES = 16;
+    private static final int TYPE_EFI = 0xef;
+    private static final int TYPE_LINUX = 0x83;
+    private static final String GRUB = "boot/grub/";
+
+    private DebianDisk() {}
+
+    /**
+     * Writes it.
+     *
+     * @param target a new file
+     * @param uuid what the root file system is known by
+     * @param now seconds since 1970
+     */
+    static void write(FileTree tree, Path target, UUID uuid, long now) throws IOException {
+        byte[] boot = take(tree, "boot.img");
+        byte[] core = take(tree, "core.img");
+        byte[] efi = take(tree, "boot.efi");
+        tree.file(GRUB + "grub.cfg", 0644, menu(uuid).getBytes(StandardCharsets.US_ASCII));
+        try (FileChannel out =
+                FileChannel.open(target, StandardOpenOption.CREATE_NEW, StandardOpenOption.WRITE)) {
+            ByteBuffer sectors = ByteBuffer.allocate(EFI_AT).order(ByteOrder.LITTLE_ENDIAN);
+            sectors.put(0, boot, 0, CODE_BYTES).putInt(CODE_BYTES, uuid.hashCode());
+            partition(sectors, 1, TYPE_EFI, EFI_AT, ROOT_AT - EFI_AT);
+            partition(sectors, ROOT, TYPE_LINUX, ROOT_AT, BYTES - ROOT_AT);
+            sectors.putShort(SECTOR - 2, (short) 0xaa55).put(SECTOR, core);
+            sectors.limit(SECTOR + core.length);
+            while (sectors.hasRemaining()) {
+                out.write(sectors);
+            }
+            Map<String, byte[]> loader = Map.of("EFI/BOOT/BOOTX64.EFI", efi);
+            FatWriter.write(out, EFI_AT, ROOT_AT - EFI_AT, "EFI", loader);
+            Ext4Writer.write(tree, out, ROOT_AT, BYTES - ROOT_AT, uuid, "root", now);
+        }
+    }
+
+    /** Removes a file of GRUB's from the tree. */
+    private static byte[] take(FileTree tree, String name) throws IOException {
+        byte[] bytes = tree.contents(GRUB + name, EFI_AT - SECTOR);
+        FileNode folder = tree.find(GRUB, true);
+        if (bytes == null || folder == null) {
+            throw new IOException("GRUB's %s is missing or too large".formatted(name));
+        }
+        folder.children().remove(name);
+        return bytes;
+    }
+
+    private static void partition(ByteBuffer table, int number, int type, long at, long bytes) {
+        int entry = TABLE_AT + (number - 1) * ENTRY_BYTES;
+        table.put(entry, (byte) (number == ROOT ? 0x80 : 0)).put(entry + 4, (byte) type);
+        table.putInt(entry + 8, (int) (at / SECTOR)).putInt(entry + 12, (int) (bytes / SECTOR));
+    }
+
+    /** The links in the root folder lead to the newest kernel that is installed. */
+    private static String menu(UUID uuid) {
+        return """
+        serial --unit=0 --speed=115200
+        terminal_input serial
+        terminal_output serial
+        set timeout=0
+        menuentry 'Debian GNU/Linux' {
+            linux /vmlinuz root=UUID=%s ro net.ifnames=0 console=ttyS0 quiet panic=-1
+            initrd /initrd.img
+        }
+        """
+                .formatted(uuid);
+    }
+}

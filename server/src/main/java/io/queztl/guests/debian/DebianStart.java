@@ -1,0 +1,76 @@
+package io.queztl.guests.debian;
+
+import io.queztl.guests.oci.DiskKernel;
+import io.queztl.guests.stock.DiskModules;
+import io.queztl.guests.stock.StockModules;
+import io.queztl.images.bootdisk.BootDisk;
+import io.queztl.images.bootdisk.InstalledKernel;
+import io.queztl.images.partition.DiskFiles;
+import io.queztl.images.partition.DiskFormatException;
+import io.queztl.images.partition.Partition;
+import io.queztl.vmm.config.DiskConfig;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.function.Predicate;
+
+/**
+ * What starts Debian from a disk of ours without the initramfs that is on it, which has a udev of
+ * its own and takes as long as the kernel: the newest kernel, busybox, and the drivers of the disk.
+ *
+ * @param kernel its file
+ * @param partition the number of the partition that it is on, 0 if the disk has none
+ * @param busybox a statically linked busybox
+ * @param first modules of the agent's port, by name and in their order
+ * @param later the same for the disk
+ */
+public record DebianStart(
+        Path kernel,
+        int partition,
+        byte[] busybox,
+        Map<String, byte[]> first,
+        Map<String, byte[]> later) {
+    private static final String KERNEL = "vmlinuz-";
+    private static final int MOST_BYTES = 16 << 20;
+
+    /**
+     * Copies it.
+     *
+     * @param folder where the kernel's file goes
+     * @param wanted asked with the path of each kernel
+     */
+    public static DebianStart copy(DiskConfig disk, Path folder, Predicate<String> wanted) {
+        return DiskKernel.read(disk, found -> copy(found, folder, wanted));
+    }
+
+    private static DebianStart copy(BootDisk disk, Path folder, Predicate<String> wanted)
+            throws IOException {
+        InstalledKernel newest =
+                disk.installed().stream()
+                        .filter(kernel -> wanted.test(kernel.kernel()))
+                        .findFirst()
+                        .orElseThrow(
+                                () -> new DiskFormatException("it has no kernel of that kind"));
+        DiskFiles files = Objects.requireNonNull(newest.volume().files());
+        byte[] busybox = files.read("/bin/busybox", MOST_BYTES);
+        if (busybox == null) {
+            throw new DiskFormatException("it has no /bin/busybox");
+        }
+        Path kernel = folder.resolve("vmlinuz");
+        BootDisk.copyKernel(newest, kernel);
+        String path = newest.kernel();
+        DiskModules modules =
+                new DiskModules(files, path.substring(path.lastIndexOf(KERNEL) + KERNEL.length()));
+        List<String> port = new ArrayList<>(StockModules.BUS);
+        port.addAll(StockModules.CONSOLE);
+        Map<String, byte[]> first = modules.of(port);
+        Map<String, byte[]> later = modules.of(StockModules.DISK);
+        later.keySet().removeAll(first.keySet());
+        Partition partition = newest.volume().partition();
+        return new DebianStart(
+                kernel, partition == null ? 0 : partition.number(), busybox, first, later);
+    }
+}

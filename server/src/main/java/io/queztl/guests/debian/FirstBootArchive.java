@@ -1,0 +1,148 @@
+package io.queztl.guests.debian;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import io.queztl.api.spec.FirstBoot;
+import io.queztl.base.process.ShellText;
+import io.queztl.guests.stock.StockInitramfs;
+import io.queztl.images.archive.CpioWriter;
+import io.queztl.linux.Terminal;
+import java.io.BufferedOutputStream;
+import java.io.ByteArrayOutputStream;
+import java.io.IOException;
+import java.io.OutputStream;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
+import java.util.Map;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * What goes into the guest's initramfs in front of what else is there: a script that runs when the
+ * root file system is mounted, and what it is to bring there. Debian's own initramfs calls it
+ * (initramfs-tools(7), local-bottom), and so does the init that takes its place ({@link
+ * #appendInit}). The kernel unpacks archives that follow each other into one file system.
+ */
+public final class FirstBootArchive {
+    private static final String HOME = "queztl/";
+
+    private FirstBootArchive() {}
+
+    /**
+     * Writes the archive.
+     *
+     * @param shares folders to mount, as calls of the function in the script {@code shares}
+     * @param terminal the size of the terminal that the guest's console is on; null if it is none
+     */
+    public static void write(
+            Path target, FirstBoot first, String shares, Terminal.@Nullable Size terminal)
+            throws IOException {
+        try (CpioWriter cpio = writer(target, StandardOpenOption.CREATE)) {
+            common(cpio);
+            particulars(cpio, first, shares, terminal, true);
+        }
+    }
+
+    /**
+     * The same for a guest that hears from its agent what is this run's own: {@link #particulars}.
+     */
+    public static void write(Path target) throws IOException {
+        try (CpioWriter cpio = writer(target, StandardOpenOption.CREATE)) {
+            common(cpio);
+        }
+    }
+
+    /**
+     * What such a guest is to be told: an archive with the rest.
+     *
+     * @param agent whether the guest's agent is there for more than that
+     */
+    public static byte[] particulars(
+            FirstBoot first, String shares, Terminal.@Nullable Size terminal, boolean agent)
+            throws IOException {
+        ByteArrayOutputStream archive = new ByteArrayOutputStream();
+        try (CpioWriter cpio = new CpioWriter(archive)) {
+            particulars(cpio, first, shares, terminal, agent);
+        }
+        return archive.toByteArray();
+    }
+
+    private static CpioWriter writer(Path target, StandardOpenOption how) throws IOException {
+        return new CpioWriter(
+                new BufferedOutputStream(
+                        Files.newOutputStream(target, StandardOpenOption.WRITE, how), 1 << 16));
+    }
+
+    private static void common(CpioWriter cpio) throws IOException {
+        cpio.file(HOME + "setup", 0755, DebianTree.resource("setup"));
+        cpio.file(HOME + "agent", 0755, StockInitramfs.agent());
+        cpio.file(HOME + "agent.service", 0644, DebianTree.resource("agent.service"));
+    }
+
+    private static void particulars(
+            CpioWriter cpio,
+            FirstBoot first,
+            String shares,
+            Terminal.@Nullable Size terminal,
+            boolean agent)
+            throws IOException {
+        String size =
+                terminal == null
+                        ? "ROWS=\n"
+                        : "ROWS=%d COLUMNS=%d\n".formatted(terminal.rows(), terminal.columns());
+        String name = first.hostName() == null ? "" : first.hostName();
+        String settings = size + "HOST_NAME=" + ShellText.quoted(name) + "\n";
+        cpio.file(HOME + "settings", 0644, bytes(agent ? settings : settings + "NO_AGENT=1\n"));
+        if (!shares.isEmpty()) {
+            String mounts = "SHARES=" + ShellText.quoted(shares) + "\n";
+            String script = new String(StockInitramfs.shares(), UTF_8);
+            cpio.file(HOME + "shares", 0644, bytes(mounts + script + "[ -z \"$missing\" ]\n"));
+            cpio.file(HOME + "shares.service", 0644, DebianTree.resource("shares.service"));
+        }
+        StringBuilder keys = new StringBuilder();
+        first.keys().forEach(key -> keys.append(key).append('\n'));
+        cpio.file(HOME + "keys", 0644, bytes(keys.toString()));
+    }
+
+    /** Adds another archive, compressed or not, behind one that {@link #write} has written. */
+    public static void append(Path target, Path archive) throws IOException {
+        try (OutputStream out = Files.newOutputStream(target, StandardOpenOption.APPEND)) {
+            Files.copy(archive, out);
+        }
+    }
+
+    /**
+     * Adds what takes the place of Debian's own initramfs: it starts in a fraction of the time.
+     *
+     * @param busybox a statically linked busybox
+     * @param first modules to load before the guest hears anything, by name and in their order
+     * @param later modules to load then
+     */
+    public static void appendInit(
+            Path target, byte[] busybox, Map<String, byte[]> first, Map<String, byte[]> later)
+            throws IOException {
+        try (CpioWriter cpio = writer(target, StandardOpenOption.APPEND)) {
+            for (String folder : new String[] {"bin", "dev", "proc", "sys", "run", "root"}) {
+                cpio.directory(folder, 0755);
+            }
+            cpio.characterDevice("dev/console", 0600, 5, 1);
+            cpio.file("init", 0755, DebianTree.resource("disk-init"));
+            cpio.file("bin/busybox", 0755, busybox);
+            modules(cpio, "first", first);
+            modules(cpio, "later", later);
+        }
+    }
+
+    private static void modules(CpioWriter cpio, String folder, Map<String, byte[]> modules)
+            throws IOException {
+        int number = 0;
+        for (Map.Entry<String, byte[]> module : modules.entrySet()) {
+            String file = "%s%s/%02d-%s.ko".formatted(HOME, folder, number++, module.getKey());
+            cpio.file(file, 0644, module.getValue());
+        }
+    }
+
+    private static byte[] bytes(String text) {
+        return text.getBytes(UTF_8);
+    }
+}

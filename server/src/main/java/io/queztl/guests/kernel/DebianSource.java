@@ -1,0 +1,153 @@
+package io.queztl.guests.kernel;
+
+import io.queztl.base.files.CacheFolder;
+import io.queztl.base.files.WorkFolder;
+import io.queztl.guests.stock.Apt;
+import io.queztl.guests.stock.AptSources;
+import java.io.BufferedInputStream;
+import java.io.IOException;
+import java.io.InputStream;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.function.Consumer;
+import org.apache.commons.compress.archivers.tar.TarArchiveEntry;
+import org.apache.commons.compress.archivers.tar.TarArchiveInputStream;
+import org.jspecify.annotations.Nullable;
+import org.tukaani.xz.XZInputStream;
+
+/**
+ * What Debian's package {@code linux-source} has: fetched with the host's apt, and unpacked in the
+ * cache until a kernel is made of it.
+ */
+final class DebianSource implements AutoCloseable {
+    private static final String PACKAGE = "linux-source";
+
+    /** Below the source: then paths are relative, and what is compiled is the same anywhere. */
+    private static final String OBJECTS = "build-queztl";
+
+    /** Of these, and of other processors, nothing is ever compiled for a VM: a third of all. */
+    private static final List<String> NEEDLESS =
+            List.of("Documentation/", "drivers/gpu/drm/amd/", "samples/", "tools/testing/");
+
+    private static final String PROCESSORS = "arch/", OURS = "arch/x86/";
+
+    private final Consumer<String> progress;
+    private final Path top;
+
+    /** Written last: where it is, the source is whole. */
+    private final Path mark;
+
+    private final @Nullable Path work;
+    private final @Nullable Apt apt;
+    private final String version;
+
+    /**
+     * What an earlier build has left, else the newest.
+     *
+     * @param progress told what takes long, a line each
+     */
+    DebianSource(CacheFolder cache, AptSources sources, Consumer<String> progress)
+            throws IOException {
+        this.progress = progress;
+        Path home = cache.folder(KernelSource.HOME + "/debian" + sources.key());
+        top = home.resolve("linux");
+        mark = home.resolve("version");
+        if (Files.exists(mark)) {
+            work = null;
+            apt = null;
+            version = Files.readString(mark);
+            return;
+        }
+        Path folder = WorkFolder.make(home, "apt");
+        String found = "";
+        Apt lists = new Apt(folder, sources);
+        try {
+            progress.accept("fetching the package lists of this host's apt sources");
+            found = lists.version(lists.update(List.of(PACKAGE)));
+        } finally {
+            if (found.isEmpty()) {
+                CacheFolder.delete(folder);
+            }
+        }
+        work = folder;
+        apt = lists;
+        version = found;
+    }
+
+    /** That of Debian's package. */
+    String version() {
+        return version;
+    }
+
+    /** The source, which is fetched if need be. */
+    KernelSource fetch() throws IOException {
+        if (apt != null && work != null) {
+            String name = PACKAGE;
+            for (String each : apt.dependencies(PACKAGE)) {
+                name = each.startsWith(PACKAGE + "-") ? each : name;
+            }
+            progress.accept("downloading %s %s".formatted(name, version));
+            Path archive = work.resolve("source.tar.xz");
+            apt.extract(name, "usr/src/" + name + ".tar.xz", archive);
+            progress.accept("unpacking " + name);
+            unpack(archive, top);
+            Files.writeString(mark, version);
+        }
+        return new KernelSource(top, top.resolve(OBJECTS));
+    }
+
+    /** Unpacks what is needed of an archive that has one folder. */
+    private static void unpack(Path archive, Path top) throws IOException {
+        CacheFolder.delete(top);
+        try (InputStream in = new BufferedInputStream(Files.newInputStream(archive), 1 << 16);
+                TarArchiveInputStream tar = new TarArchiveInputStream(new XZInputStream(in))) {
+            TarArchiveEntry entry;
+            while ((entry = tar.getNextEntry()) != null) {
+                String name = entry.getName().replaceFirst("^(\\./)?[^/]+/", "");
+                Path path = top.resolve(name).normalize();
+                if (!path.startsWith(top)) {
+                    throw new IOException("the source has a file outside of its folder: " + name);
+                }
+                if (entry.isDirectory()) {
+                    Files.createDirectories(path);
+                } else if (isNeeded(name)) {
+                    write(entry, tar, path);
+                }
+            }
+        }
+    }
+
+    private static void write(TarArchiveEntry entry, InputStream content, Path path)
+            throws IOException {
+        if (entry.isSymbolicLink()) {
+            Files.createSymbolicLink(path, Path.of(entry.getLinkName()));
+        } else if (entry.isFile()) {
+            Files.copy(content, path);
+            if ((entry.getMode() & 0100) != 0 && !path.toFile().setExecutable(true)) {
+                throw new IOException(path + " cannot be made executable");
+            }
+        }
+    }
+
+    private static boolean isNeeded(String name) {
+        String file = name.substring(name.lastIndexOf('/') + 1);
+        return file.startsWith("Kconfig")
+                || NEEDLESS.stream().noneMatch(name::startsWith)
+                        && (!name.startsWith(PROCESSORS) || name.startsWith(OURS));
+    }
+
+    /** Deletes the source and all that was compiled of it. */
+    void delete() throws IOException {
+        Files.deleteIfExists(mark);
+        CacheFolder.delete(top);
+    }
+
+    /** Deletes what apt has left. */
+    @Override
+    public void close() {
+        if (work != null) {
+            CacheFolder.delete(work);
+        }
+    }
+}

@@ -1,0 +1,131 @@
+package io.queztl.guests.oci;
+
+import io.queztl.images.partition.DiskFormatException;
+import io.queztl.images.tree.FileNode;
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
+import java.util.regex.Pattern;
+
+/** In what the files of a disk differ from those of another, which it was once like. */
+public final class DiskChanges {
+    /** What the file system has for itself. */
+    private static final Pattern OWN = Pattern.compile("lost\\+found(/.*)?");
+
+    /** What is known of each takes some 200 bytes. */
+    private static final int MOST_FILES = 2_000_000;
+
+    private DiskChanges() {}
+
+    /** What has happened to a file. */
+    public enum Kind {
+        MODIFIED,
+        ADDED,
+        DELETED
+    }
+
+    /**
+     * One that differs.
+     *
+     * @param path from {@code /} on
+     */
+    public record Change(Kind kind, String path) {}
+
+    /** What is compared; contents are not read. */
+    private record Look(
+            FileNode.Kind kind,
+            int permissions,
+            int user,
+            int group,
+            long seconds,
+            int nanoseconds,
+            long size,
+            String target,
+            int major,
+            int minor,
+            int attributes) {
+        static Look of(FileNode file) {
+            boolean directory = file.kind() == FileNode.Kind.DIRECTORY;
+            return new Look(
+                    file.kind(),
+                    file.permissions(),
+                    file.user(),
+                    file.group(),
+                    file.seconds(),
+                    file.nanoseconds(),
+                    directory ? 0 : file.size(),
+                    file.target(),
+                    file.major(),
+                    file.minor(),
+                    sum(file.attributes()));
+        }
+
+        private static int sum(Map<String, byte[]> attributes) {
+            int sum = 0;
+            for (Map.Entry<String, byte[]> each : attributes.entrySet()) {
+                sum += each.getKey().hashCode() ^ Arrays.hashCode(each.getValue());
+            }
+            return sum;
+        }
+    }
+
+    /**
+     * Compares them.
+     *
+     * @return by path; of a directory that is gone, nothing of what was in it
+     */
+    public static List<Change> between(DiskFolder before, DiskFolder after) throws IOException {
+        Map<String, Look> were = new HashMap<>();
+        before.visit((path, file) -> {
+            check(were.size());
+            were.put(path, Look.of(file));
+        });
+        TreeMap<String, Kind> changes = new TreeMap<>();
+        after.visit((path, file) -> {
+            check(changes.size());
+            Look was = were.remove(path);
+            if (was == null) {
+                note(changes, path, Kind.ADDED);
+            } else if (!was.equals(Look.of(file))) {
+                note(changes, path, Kind.MODIFIED);
+            }
+        });
+        for (String path : were.keySet()) {
+            if (!were.containsKey(parent(path))) {
+                note(changes, path, Kind.DELETED);
+            }
+        }
+        List<Change> all = new ArrayList<>();
+        changes.forEach((path, kind) -> {
+            byte[] bytes = path.getBytes(StandardCharsets.ISO_8859_1);
+            all.add(new Change(kind, "/" + new String(bytes, StandardCharsets.UTF_8)));
+        });
+        return all;
+    }
+
+    private static void check(int files) throws DiskFormatException {
+        if (files >= MOST_FILES) {
+            throw new DiskFormatException("it has more than %d files to compare", MOST_FILES);
+        }
+    }
+
+    private static String parent(String path) {
+        return path.substring(0, Math.max(path.lastIndexOf('/'), 0));
+    }
+
+    /** The directories that it is in have changed with it. */
+    private static void note(Map<String, Kind> changes, String path, Kind kind) {
+        if (path.isEmpty() || OWN.matcher(path).matches()) {
+            return;
+        }
+        Kind _ = changes.put(path, kind);
+        for (String in = parent(path); !in.isEmpty(); in = parent(in)) {
+            Kind _ = changes.putIfAbsent(in, Kind.MODIFIED);
+        }
+    }
+}

@@ -1,0 +1,264 @@
+package io.queztl.guests.oci;
+
+import io.queztl.api.spec.Digest;
+import io.queztl.base.files.CacheFolder;
+import io.queztl.base.files.DataFolder;
+import io.queztl.base.files.Home;
+import io.queztl.base.files.LockFile;
+import io.queztl.guests.oci.ImageFolder.Name;
+import io.queztl.store.snapshot.WarmStore;
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.SortedMap;
+import java.util.TreeMap;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Where images are: pulled ones in the cache, all others in the data folder, whose names take
+ * precedence. Each change writes the new state before it removes the old one, so a crash leaves an
+ * image in one place or in both.
+ *
+ * <p>Lock order: the cache's lock ({@link #locked}), then that of the data folder.
+ */
+final class ImageCatalog {
+    private static final String IMAGES = "images";
+
+    private final CacheFolder cache;
+    private final ImageFolder pulled;
+    private final ImageFolder own;
+    private final Consumer<String> progress;
+
+    /** A name and the folder that has it. */
+    record Entry(ImageFolder folder, Name name) {
+        /** As {@link ImageFolder#image}. */
+        ImageStore.Image image() throws IOException {
+            return folder.image(name);
+        }
+    }
+
+    ImageCatalog(CacheFolder cache, Home home, Consumer<String> progress) {
+        this.cache = cache;
+        this.progress = progress;
+        pulled = new ImageFolder(cache.root().resolve(IMAGES));
+        // A store in a folder of the caller's choice stays within that folder.
+        boolean users =
+                home.environment().containsKey("XDG_DATA_HOME")
+                        || cache.root().equals(CacheFolder.of(home).root());
+        Path data = users ? DataFolder.of(home) : cache.root().resolve("data");
+        Path folder = data.resolve(IMAGES);
+        // XDG_DATA_HOME and XDG_CACHE_HOME may be one folder.
+        own = new ImageFolder(isSame(data, cache.root()) ? folder.resolve("own") : folder);
+    }
+
+    private static boolean isSame(Path one, Path other) {
+        try {
+            return Files.isSameFile(one, other);
+        } catch (IOException e) {
+            return one.normalize().equals(other.normalize());
+        }
+    }
+
+    // ---- reading
+
+    /** The entry of a name, or null. */
+    @Nullable Entry find(String reference) {
+        Entry entry = lookUp(reference);
+        if (entry != null && !entry.name.sorted()) {
+            migrateOrWarn();
+            return lookUp(reference);
+        }
+        return entry;
+    }
+
+    private @Nullable Entry lookUp(String reference) {
+        // The data folder twice: a name that moves there meanwhile has left the cache.
+        for (ImageFolder folder : List.of(own, pulled, own)) {
+            Name name = folder.name(reference);
+            if (name != null) {
+                return new Entry(folder, name);
+            }
+        }
+        return null;
+    }
+
+    /** Whether a damaged entry is simply pulled again. */
+    boolean isCached(Entry entry) {
+        return entry.folder.equals(pulled);
+    }
+
+    /** All entries by name. */
+    List<Entry> entries() throws IOException {
+        if (!unsorted().isEmpty()) {
+            migrateOrWarn();
+        }
+        SortedMap<String, Entry> all = new TreeMap<>();
+        for (ImageFolder folder : List.of(pulled, own)) {
+            for (Name name : folder.names()) {
+                all.put(name.reference(), new Entry(folder, name));
+            }
+        }
+        return List.copyOf(all.values());
+    }
+
+    // ---- changing: only inside of locked
+
+    /** Does work while no other thread or process changes images. */
+    <T> T locked(CacheFolder.Work<T> work) throws IOException {
+        return cache.locked(
+                IMAGES,
+                () -> {
+                    migrate();
+                    return work.run();
+                });
+    }
+
+    /** Users of several caches may share one data folder. */
+    private LockFile lockOwn() throws IOException {
+        return LockFile.exclusive(DataFolder.createPrivate(own.root()).resolve(".lock"));
+    }
+
+    /** Gives a name to an image of a registry, which is made unless it is here. */
+    ImageStore.Image addPulled(String reference, String digest, ImageFolder.Making making)
+            throws IOException {
+        pulled.place(digest, own.has(digest) ? copyOf(own, digest) : making);
+        pulled.setName(reference, digest);
+        removeOwn(reference);
+        sweepCache();
+        return pulled.image(new Name(reference, digest, true));
+    }
+
+    /** Gives a name to an image that cannot be pulled by it, which is made unless it is here. */
+    ImageStore.Image addOwn(String reference, String digest, ImageFolder.Making making)
+            throws IOException {
+        try (LockFile _ = lockOwn()) {
+            own.place(digest, pulled.has(digest) ? copyOf(pulled, digest) : making);
+            own.setName(reference, digest);
+            own.sweep();
+        }
+        pulled.removeName(reference);
+        sweepCache();
+        return own.image(new Name(reference, digest, true));
+    }
+
+    /** Removes a name, and its image if no other name has it; false if there is none. */
+    boolean remove(String reference) throws IOException {
+        // The hidden name first: a crash must not bring an older image back under this name.
+        boolean cached = pulled.removeName(reference);
+        boolean kept = removeOwn(reference);
+        sweepCache();
+        return cached || kept;
+    }
+
+    private boolean removeOwn(String reference) throws IOException {
+        if (own.name(reference) == null) {
+            return false;
+        }
+        try (LockFile _ = lockOwn()) {
+            boolean removed = own.removeName(reference);
+            own.sweep();
+            return removed;
+        }
+    }
+
+    private void sweepCache() throws IOException {
+        pulled.sweep();
+        // Saved guests that began with a deleted disk have a link to it.
+        new WarmStore(cache).shrink();
+    }
+
+    private static ImageFolder.Making copyOf(ImageFolder folder, String digest) {
+        return work -> ImageFiles.copy(folder.home(digest), work);
+    }
+
+    // ---- stores of versions that kept all images in the cache
+
+    private List<Name> unsorted() throws IOException {
+        return pulled.names().stream().filter(name -> !name.sorted()).toList();
+    }
+
+    private void migrateOrWarn() {
+        try {
+            locked(() -> true);
+        } catch (IOException e) {
+            warn("the images", e);
+        }
+    }
+
+    /** An image that cannot be moved now stays usable in the cache, and is tried again. */
+    private void migrate() throws IOException {
+        List<Name> names = unsorted();
+        for (Name name : names) {
+            try {
+                migrate(name);
+            } catch (IOException e) {
+                warn(name.reference(), e);
+            }
+        }
+        if (!names.isEmpty()) {
+            pulled.sweep();
+        }
+    }
+
+    private void warn(String what, IOException e) {
+        progress.accept(
+                "%s cannot be moved from the cache to %s (%s); do not delete the cache yet"
+                        .formatted(what, own.root(), ImageStore.reason(e)));
+    }
+
+    /**
+     * An old name does not say whether it was pulled or given by 'tag', so each is kept safe. One
+     * that may have been pulled also stays in the cache, as long as that takes no room.
+     */
+    private void migrate(Name name) throws IOException {
+        String digest = name.digest();
+        if (!pulled.has(digest)) {
+            pulled.setName(name.reference(), digest); // damaged: there is nothing to keep safe
+            return;
+        }
+        Path disk = pulled.home(digest).resolve(ImageFiles.DISK);
+        try (LockFile _ = lockOwn()) {
+            own.place(
+                    digest,
+                    work -> {
+                        if (!device(work).equals(device(disk))) {
+                            DiskSpace.require(work, pulled.image(name).bytes());
+                        }
+                        ImageFiles.copy(pulled.home(digest), work);
+                    });
+            own.setName(name.reference(), digest);
+        }
+        if (!isMadeHere(digest) && isSame(disk, own.home(digest).resolve(ImageFiles.DISK))) {
+            pulled.setName(name.reference(), digest);
+        } else {
+            pulled.removeName(name.reference());
+        }
+    }
+
+    private static Object device(Path file) throws IOException {
+        return Files.getAttribute(file, "unix:dev");
+    }
+
+    private boolean isMadeHere(String digest) throws IOException {
+        byte[] config = Files.readAllBytes(pulled.home(digest).resolve(ImageFiles.CONFIG));
+        return digest.equals(digestOfBuilt(config)) || digest.equals(digestOfLoaded(config));
+    }
+
+    /** The digest that stands for the manifest of an image that was built or committed. */
+    static String digestOfBuilt(byte[] config) {
+        return digest("{\"schemaVersion\":2,\"config\":{\"digest\":\"%s\"},\"layers\":[]}", config);
+    }
+
+    /** The same for one that was loaded or imported. */
+    static String digestOfLoaded(byte[] config) {
+        return digest("{\"schemaVersion\":2,\"config\":{\"digest\":\"%s\"}}", config);
+    }
+
+    private static String digest(String manifest, byte[] config) {
+        return Digest.of(
+                manifest.replace("%s", Digest.of(config)).getBytes(StandardCharsets.UTF_8));
+    }
+}

@@ -1,0 +1,268 @@
+package io.queztl.guests.oci;
+
+import io.queztl.api.spec.Digest;
+import io.queztl.api.spec.ImageConfig;
+import io.queztl.api.spec.JsonDocument;
+import io.queztl.guests.registry.LayerProgress;
+import io.queztl.guests.registry.Registry;
+import io.queztl.images.ext4.Ext4Writer;
+import io.queztl.images.tree.FileNode;
+import io.queztl.images.tree.FileTree;
+import io.queztl.images.tree.Spool;
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Locale;
+import java.util.Objects;
+import java.util.Properties;
+import java.util.UUID;
+import java.util.function.Consumer;
+
+/** Makes the disk of an image of its layers, with what a run has to know about it. */
+final class ImageMaker {
+    private static final long DISK_BYTES = 8L << 30;
+    private static final long MAX_CONTENT_BYTES = 128L << 30;
+
+    /** Eight times what Docker can have. */
+    private static final int MAX_LAYERS = 1024;
+
+    private static final List<String> FOLDERS =
+            List.of("dev", "proc", "sys", "etc", "run", "root", "var");
+
+    /** No guest starts without these, so they replace files of the same names. */
+    private static final List<String> MOUNT_POINTS = List.of("dev", "proc", "sys");
+
+    private final Registry registry;
+    private final LayerDownloads downloads;
+    private final Path folder;
+    private final Path work;
+    private final Consumer<String> progress;
+    private final LayerProgress told;
+
+    /** A layer as a manifest describes it. */
+    private record Layer(String digest, long size) {}
+
+    /**
+     * @param work an empty folder in that of all images, for the result
+     * @param progress told what takes long, a line each
+     * @param told hears of the layers
+     */
+    ImageMaker(
+            Registry registry,
+            LayerDownloads downloads,
+            Path work,
+            Consumer<String> progress,
+            LayerProgress told) {
+        this.told = told;
+        this.registry = registry;
+        this.downloads = downloads;
+        this.work = work;
+        folder = Objects.requireNonNull(work.getParent());
+        this.progress = progress;
+    }
+
+    /** Whether a manifest is one of an image rather than of something else that is kept beside. */
+    static boolean isImage(JsonDocument manifest) {
+        String type = manifest.get("config").get("mediaType").text();
+        return type.isEmpty()
+                || type.startsWith("application/vnd.oci.image.config.")
+                || type.startsWith("application/vnd.docker.container.image.")
+                || type.equals("application/octet-stream");
+    }
+
+    /** Writes {@code disk.raw}, {@code config.json} and {@code image.properties}. */
+    void make(JsonDocument manifest) throws IOException {
+        check(manifest);
+        byte[] document = registry.blob(manifest.get("config").get("digest").text());
+        ImageConfig config = ImageConfig.parse(document);
+        List<Layer> layers = layers(manifest);
+        if (!config.layers().isEmpty() && config.layers().size() != layers.size()) {
+            throw new IOException("its manifest and its configuration differ in their layers");
+        }
+        long missing = 0;
+        for (Layer layer : layers) {
+            missing += downloads.missing(layer.digest(), layer.size());
+        }
+        DiskSpace.require(folder, missing);
+        layers.forEach(layer -> downloads.start(layer.digest(), layer.size()));
+        long room = DiskSpace.in(folder) - missing;
+        try (Spool spool = Spool.in(work, Math.min(MAX_CONTENT_BYTES, room))) {
+            FileTree tree = new FileTree(spool);
+            for (int i = 0; i < layers.size(); i++) {
+                apply(layers, i, config, tree);
+            }
+            downloads.discard();
+            finish(tree, config, document, work, progress);
+            layers.forEach(layer -> told.layer(layer.digest(), "Pull complete", 0, 0));
+        } catch (Spool.FullException e) {
+            throw room < MAX_CONTENT_BYTES ? new IOException(DiskSpace.full(folder, 0), e) : e;
+        }
+    }
+
+    private static void check(JsonDocument manifest) throws IOException {
+        if (manifest.get("schemaVersion").number() == 1) {
+            throw new IOException(
+                    "its manifest is of Docker's first version, which registries gave up; push the"
+                            + " image again with a newer tool");
+        }
+        JsonDocument config = manifest.get("config");
+        if (!isImage(manifest)) {
+            String type = manifest.get("artifactType").text();
+            throw new IOException(
+                    "it is no image, but an artifact of the type '%s'"
+                            .formatted(
+                                    FileTree.shown(
+                                            type.isEmpty()
+                                                    ? config.get("mediaType").text()
+                                                    : type)));
+        }
+        if (!Digest.isOne(config.get("digest").text())) {
+            throw new IOException("its manifest is none of an image");
+        }
+    }
+
+    private static List<Layer> layers(JsonDocument manifest) throws IOException {
+        List<JsonDocument> items = manifest.get("layers").items();
+        if (items.size() > MAX_LAYERS) {
+            throw new IOException(
+                    "it has %d layers, and %d are the most; build it with fewer, such as with"
+                                    .formatted(items.size(), MAX_LAYERS)
+                            + " --squash");
+        }
+        List<Layer> layers = new ArrayList<>();
+        for (JsonDocument item : items) {
+            int number = layers.size() + 1;
+            Layer layer = new Layer(item.get("digest").text(), item.get("size").number());
+            String type = item.get("mediaType").text();
+            if (!Digest.isOne(layer.digest()) || layer.size() < 0) {
+                throw new IOException(
+                        "its layer %d has a size or digest that cannot be".formatted(number));
+            }
+            if (layer.size() > MAX_CONTENT_BYTES) {
+                throw new IOException(
+                        "its layer %d has %d GiB, and %d are the most"
+                                .formatted(number, layer.size() >> 30, MAX_CONTENT_BYTES >> 30));
+            }
+            if (!LayerFile.isKnown(type)) {
+                throw new IOException(
+                        "its layer %d is of the kind '%s', which is not supported"
+                                .formatted(number, FileTree.shown(type)));
+            }
+            layers.add(layer);
+        }
+        return layers;
+    }
+
+    private void apply(List<Layer> layers, int i, ImageConfig config, FileTree tree)
+            throws IOException {
+        Layer layer = layers.get(i);
+        progress.accept(
+                "fetching layer %d of %d, %s"
+                        .formatted(i + 1, layers.size(), mebibytes(layer.size())));
+        Path file = downloads.await(layer.digest());
+        told.layer(layer.digest(), "Extracting", layer.size(), layer.size());
+        try {
+            LayerFile.apply(file, config.layers().isEmpty() ? "" : config.layers().get(i), tree);
+        } catch (Spool.FullException e) {
+            throw e;
+        } catch (IOException e) {
+            if (DiskSpace.isBlamed(e, folder)) {
+                throw e;
+            }
+            downloads.discard(layer.digest());
+            throw new IOException(
+                    "its layer %d is bad: %s".formatted(i + 1, ImageStore.reason(e)), e);
+        }
+    }
+
+    private static String mebibytes(long bytes) {
+        return String.format(Locale.ROOT, "%.1f MiB", bytes / (double) (1 << 20));
+    }
+
+    /**
+     * Writes the disk, and what there is to know beside it.
+     *
+     * @param work the folder for them
+     */
+    static void finish(
+            FileTree tree,
+            ImageConfig config,
+            byte[] document,
+            Path work,
+            Consumer<String> progress)
+            throws IOException {
+        addFolders(tree, config.volumes());
+        Account account = Account.ofImage(config.user(), tree::contents);
+        long bytes = tree.spool().length();
+        progress.accept("writing its file system, " + mebibytes(bytes));
+        writeDisk(tree, config.volumes(), work.resolve("disk.raw"));
+        Files.write(work.resolve("config.json"), document);
+        storeFacts(account, bytes, work.resolve("image.properties"));
+    }
+
+    /** Adds what every guest needs, and the image wants. */
+    private static void addFolders(FileTree tree, List<String> volumes) throws IOException {
+        for (String name : FOLDERS) {
+            if (tree.find(name, false) == null) {
+                tree.add(name, addedFolder(name.equals("root") ? 0700 : 0755));
+            } else if (MOUNT_POINTS.contains(name)) {
+                tree.directory(name, 0755);
+            }
+        }
+        for (String volume : volumes) {
+            try {
+                byte[] name = volume.getBytes(StandardCharsets.UTF_8);
+                tree.directory(new String(name, StandardCharsets.ISO_8859_1), 0755);
+            } catch (IOException e) {
+                // A path that cannot be: the image is as good without it.
+            }
+        }
+        if (tree.find("tmp", false) == null) {
+            tree.add("tmp", addedFolder(01777));
+        }
+    }
+
+    private static FileNode addedFolder(int permissions) {
+        return new FileNode(FileNode.Kind.DIRECTORY, permissions)
+                .changed(DiskFolder.ADDED_SECONDS, 0);
+    }
+
+    /**
+     * Writes a tree as a disk with room for more.
+     *
+     * @param volumes folders that are to be there
+     * @param target a new file
+     */
+    static void writeDisk(FileTree tree, List<String> volumes, Path target) throws IOException {
+        addFolders(tree, volumes);
+        long bytes = tree.spool().length();
+        Ext4Writer.write(
+                tree,
+                target,
+                Math.max(DISK_BYTES, 2 * bytes + (1L << 30) & -(1L << 20)),
+                UUID.randomUUID(),
+                "root",
+                System.currentTimeMillis() / 1000);
+    }
+
+    /** Keeps what a run has to know of an image beside its configuration. */
+    static void storeFacts(Account account, long bytes, Path target) throws IOException {
+        Properties facts = new Properties();
+        facts.setProperty("version", "1");
+        facts.setProperty("user", "" + account.user());
+        facts.setProperty("group", "" + account.group());
+        facts.setProperty(
+                "groups",
+                String.join(",", account.groups().stream().map(String::valueOf).toList()));
+        facts.setProperty("home", account.home());
+        facts.setProperty("bytes", "" + bytes);
+        Path disk = target.resolveSibling(ImageFiles.DISK);
+        if (Files.exists(disk)) {
+            facts.setProperty(ImageFiles.DISK_BYTES, "" + Files.size(disk));
+        }
+        ImageFiles.store(facts, target);
+    }
+}

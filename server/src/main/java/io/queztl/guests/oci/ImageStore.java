@@ -1,0 +1,453 @@
+package io.queztl.guests.oci;
+
+import io.queztl.api.spec.Digest;
+import io.queztl.api.spec.ImageConfig;
+import io.queztl.api.spec.ImageReference;
+import io.queztl.base.CommandException;
+import io.queztl.base.ErrorCode;
+import io.queztl.base.files.CacheFolder;
+import io.queztl.base.files.Home;
+import io.queztl.guests.registry.LayerProgress;
+import io.queztl.guests.registry.Registry;
+import io.queztl.guests.registry.RegistryLogin;
+import io.queztl.guests.registry.RetryPolicy;
+import io.queztl.images.disk.DiskImage;
+import io.queztl.images.disk.ImageFormat;
+import io.queztl.images.disk.ImageOptions;
+import io.queztl.images.disk.Images;
+import io.queztl.images.tree.FileTree;
+import io.queztl.images.tree.Spool;
+import io.queztl.linux.DurableFiles;
+import io.queztl.vmm.config.DiskConfig;
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.FileSystemException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Properties;
+import java.util.function.BiConsumer;
+import java.util.function.Consumer;
+import javax.net.ssl.SSLException;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The user's OCI images as disks: for each manifest a folder with the root file system and the
+ * configuration, and for each name a file that leads to one. Pulled images are in the cache; those
+ * that were built, committed, loaded or tagged are in the data folder ({@link ImageCatalog}).
+ */
+public final class ImageStore {
+    private static final String FACTS = ImageFiles.FACTS;
+    private static final String CONFIG = ImageFiles.CONFIG;
+
+    /** In the folder of a VM: the image that its disk was made of. */
+    private static final String OF_VM = "image";
+
+    private static final String DIGEST = "digest";
+
+    /** The least that a configuration says. */
+    private static final String PLAIN = "{\"os\":\"linux\",\"architecture\":\"amd64\"}";
+
+    /**
+     * An image that has been pulled.
+     *
+     * @param reference its name
+     * @param digest of its manifest
+     * @param disk its root file system, a raw image
+     * @param config what it runs
+     * @param account as whom
+     * @param bytes what its files have
+     */
+    public record Image(
+            String reference,
+            String digest,
+            Path disk,
+            ImageConfig config,
+            Account account,
+            long bytes) {}
+
+    /**
+     * A name whose image cannot be used. {@link #remove} takes it.
+     *
+     * @param digest of its manifest; empty if that is unknown
+     * @param reason the end of a sentence
+     * @param cached whether it is in the cache, so that its next use pulls it again
+     */
+    public record Damaged(String reference, String digest, String reason, boolean cached) {
+        /** An image of this name without files or a command, for lists. */
+        public Image placeholder() {
+            try {
+                return new Image(
+                        reference,
+                        digest,
+                        Path.of("/nonexistent"),
+                        ImageConfig.parse(PLAIN.getBytes(StandardCharsets.UTF_8)),
+                        new Account(0, 0, List.of(), "/"),
+                        0);
+            } catch (IOException e) {
+                throw new IllegalStateException(e);
+            }
+        }
+    }
+
+    private final ImageCatalog catalog;
+    private final CacheFolder cache;
+    private final Home home;
+    private final RetryPolicy patience;
+    private final Consumer<String> progress;
+    private final @Nullable RegistryLogin login;
+
+    /**
+     * @param home of the node: proxies, credentials
+     * @param progress told what takes long, a line each
+     */
+    public ImageStore(CacheFolder cache, Home home, Consumer<String> progress) {
+        this(cache, home, RetryPolicy.USUAL, progress);
+    }
+
+    /** The same with a login in place of the user's own; null for that. */
+    public ImageStore as(@Nullable RegistryLogin other) {
+        return new ImageStore(cache, home, patience, progress, other);
+    }
+
+    ImageStore(CacheFolder cache, Home home, RetryPolicy patience, Consumer<String> progress) {
+        this(cache, home, patience, progress, null);
+    }
+
+    private ImageStore(
+            CacheFolder cache,
+            Home home,
+            RetryPolicy patience,
+            Consumer<String> progress,
+            @Nullable RegistryLogin login) {
+        this.login = login;
+        this.patience = patience;
+        this.cache = cache;
+        this.home = home;
+        this.progress = progress;
+        catalog = new ImageCatalog(cache, home, progress);
+    }
+
+    /** The image of that name, pulled unless it is here. */
+    public Image obtain(ImageReference reference) {
+        return guarded(
+                reference.toString(),
+                () -> {
+                    Image image = find(reference, true);
+                    return image != null ? image : pull(reference);
+                });
+    }
+
+    /** The image of that name, which must be here. */
+    public Image stored(ImageReference reference) {
+        return guarded(
+                reference.toString(),
+                () -> {
+                    Image image = find(reference, false);
+                    if (image == null) {
+                        throw new IOException("it is not in the cache, and not to be pulled");
+                    }
+                    return image;
+                });
+    }
+
+    /** The image of that name as the registry has it now. */
+    public Image pull(ImageReference reference) {
+        return changed(reference, () -> pullLocked(reference, progress, LayerProgress.NOBODY));
+    }
+
+    /** The same for who hears of its layers, and not of what is done with them. */
+    public Image pull(ImageReference reference, LayerProgress told) {
+        return changed(reference, () -> pullLocked(reference, line -> {}, told));
+    }
+
+    private interface Work<T> {
+        T run() throws IOException;
+    }
+
+    private static <T> T guarded(String reference, Work<T> work) {
+        try {
+            return work.run();
+        } catch (IOException e) {
+            throw new CommandException(
+                    ErrorCode.BAD_IMAGE,
+                    "the image %s cannot be used: %s.".formatted(reference, reason(e)),
+                    e);
+        }
+    }
+
+    public static String reason(IOException e) {
+        if (e instanceof SSLException) {
+            return "TLS with its registry fails: " + e.getMessage();
+        }
+        if (e instanceof FileSystemException f) {
+            return f.getFile() + ": " + (f.getReason() == null ? "no access" : f.getReason());
+        }
+        return e.getMessage() == null ? e.getClass().getSimpleName() : e.getMessage();
+    }
+
+    private Path folder() {
+        return cache.folder("images");
+    }
+
+    /** Layers of images that are not whole yet. */
+    private Path layers() {
+        return cache.folder("images/layers");
+    }
+
+    /**
+     * @param pulls whether a damaged image of the cache counts as missing
+     */
+    private @Nullable Image find(ImageReference reference, boolean pulls) throws IOException {
+        while (true) {
+            ImageCatalog.Entry entry = catalog.find(reference.toString());
+            try {
+                return entry == null ? null : entry.image();
+            } catch (IOException e) {
+                if (entry == null || !entry.equals(catalog.find(reference.toString()))) {
+                    continue; // it was replaced or deleted meanwhile
+                }
+                if (pulls && catalog.isCached(entry)) {
+                    return null;
+                }
+                throw new IOException(
+                        "it is damaged (%s); pull or build it again, or delete it with 'queztl image rm'"
+                                .formatted(e.getMessage()),
+                        e);
+            }
+        }
+    }
+
+    /** Has a VM's folder keep what an image says of itself, for when it is no longer here. */
+    public static void keep(Image image, Path folder) throws IOException {
+        Path copy = copy(image.disk().resolveSibling("."), folder, FACTS, CONFIG);
+        DurableFiles.write(copy.resolve(DIGEST), image.digest());
+    }
+
+    /** The same for a VM that gets the disk of another one. */
+    public static void keep(Path other, Path folder) throws IOException {
+        copy(other.resolve(OF_VM), folder, FACTS, CONFIG, DIGEST);
+    }
+
+    private static Path copy(Path from, Path folder, String... files) throws IOException {
+        Path copy = DurableFiles.createFolders(folder.resolve(OF_VM));
+        for (String file : files) {
+            DurableFiles.write(copy.resolve(file), Files.readAllBytes(from.resolve(file)));
+        }
+        return copy;
+    }
+
+    /** The same for a VM whose disk is of no image. */
+    public static void keepPlain(Path folder) throws IOException {
+        Path copy = DurableFiles.createFolders(folder.resolve(OF_VM));
+        byte[] config = PLAIN.getBytes(StandardCharsets.UTF_8);
+        DurableFiles.write(copy.resolve(CONFIG), config);
+        ImageMaker.storeFacts(new Account(0, 0, List.of(), "/root"), 0, copy.resolve(FACTS));
+        DurableFiles.write(copy.resolve(DIGEST), Digest.of(config));
+    }
+
+    /**
+     * What {@link #keep} has kept.
+     *
+     * @return an image without a disk: the VM has that
+     * @throws CommandException if there is none
+     */
+    public static Image kept(ImageReference reference, Path folder) {
+        return guarded(reference.toString(), () -> readKept(reference.toString(), folder));
+    }
+
+    private static Image readKept(String reference, Path folder) throws IOException {
+        Path copy = folder.resolve(OF_VM);
+        return ImageFiles.read(copy, reference, Files.readString(copy.resolve(DIGEST)), false);
+    }
+
+    /** What is wrong with what {@link #keep} has kept; null if nothing is. */
+    public static @Nullable String keptDamage(Path folder) {
+        try {
+            readKept("", folder);
+            return null;
+        } catch (IOException e) {
+            return "the copy of its image is damaged: " + reason(e);
+        }
+    }
+
+    /** All images by name, without the damaged ones. */
+    public List<Image> list() {
+        List<Image> images = new ArrayList<>();
+        scan(images::add, (entry, reason) -> {});
+        return images;
+    }
+
+    /** The names whose images are damaged. */
+    public List<Damaged> damaged() {
+        List<Damaged> all = new ArrayList<>();
+        scan(
+                image -> {},
+                (entry, reason) -> {
+                    ImageFolder.Name name = entry.name();
+                    // Else it was replaced or deleted meanwhile.
+                    if (name.equals(entry.folder().name(name.reference()))) {
+                        all.add(
+                                new Damaged(
+                                        name.reference(),
+                                        name.digest(),
+                                        reason,
+                                        catalog.isCached(entry)));
+                    }
+                });
+        return all;
+    }
+
+    private void scan(Consumer<Image> whole, BiConsumer<ImageCatalog.Entry, String> damaged) {
+        for (ImageCatalog.Entry entry : guarded("list", catalog::entries)) {
+            try {
+                whole.accept(entry.image());
+            } catch (IOException e) {
+                damaged.accept(entry, reason(e));
+            }
+        }
+    }
+
+    /**
+     * Gives an image another name, which another image loses if it has it.
+     *
+     * @throws CommandException if it is no longer there
+     */
+    public void name(Image image, ImageReference reference) {
+        changed(
+                reference,
+                () ->
+                        catalog.addOwn(
+                                reference.toString(),
+                                image.digest(),
+                                work -> {
+                                    throw new IOException("it has just been deleted");
+                                }));
+    }
+
+    /**
+     * Makes an image of a disk that no VM has now, unless there is one of this configuration.
+     *
+     * @param disk an ext4 file system, which is copied; a raw one never changes again, and may get
+     *     another name instead
+     * @param document the configuration (OCI image specification)
+     * @param reference its name; null for one that only its digest tells
+     */
+    public Image make(DiskConfig disk, byte[] document, @Nullable ImageReference reference) {
+        String digest = ImageCatalog.digestOfBuilt(document);
+
+        ImageReference name =
+                reference == null ? ImageReference.parse("built@" + digest) : reference;
+        return changed(
+                name,
+                () -> catalog.addOwn(name.toString(), digest, work -> write(disk, document, work)));
+    }
+
+    /**
+     * Makes an image of layers that are here, as archives of images have them.
+     *
+     * @param document the configuration (OCI image specification)
+     * @param layers the lowest first, each with the digest that the configuration has for it
+     */
+    public Image make(byte[] document, List<Path> layers, ImageReference name) {
+        String digest = ImageCatalog.digestOfLoaded(document);
+
+        return changed(
+                name,
+                () -> {
+                    ImageConfig config = ImageConfig.parse(document);
+                    if (config.layers().size() != layers.size()) {
+                        throw new IOException("its configuration has other layers");
+                    }
+                    return catalog.addOwn(
+                            name.toString(),
+                            digest,
+                            work -> {
+                                try (Spool spool = Spool.in(work, DiskSpace.in(work))) {
+                                    FileTree tree = new FileTree(spool);
+                                    for (int i = 0; i < layers.size(); i++) {
+                                        LayerFile.apply(
+                                                layers.get(i), config.layers().get(i), tree);
+                                    }
+                                    ImageMaker.finish(tree, config, document, work, progress);
+                                }
+                            });
+                });
+    }
+
+    private static void write(DiskConfig disk, byte[] document, Path work) throws IOException {
+        Account account;
+        long bytes;
+        try (DiskFolder files = DiskFolder.open(disk)) {
+            account = Account.ofImage(ImageConfig.parse(document).user(), files::read);
+            bytes = files.size("/");
+        }
+        Path raw = work.resolve("disk.raw");
+        if (disk.format() == ImageFormat.RAW) {
+            RootDisk.link(Path.of(disk.location()), raw);
+        } else {
+            copy(disk, raw);
+        }
+        Files.write(work.resolve(CONFIG), document);
+        ImageMaker.storeFacts(account, bytes, work.resolve(FACTS));
+    }
+
+    private static void copy(DiskConfig disk, Path raw) throws IOException {
+        ImageOptions options = new ImageOptions(true, disk.overlay());
+        try (DiskImage from = Images.open(disk.location(), disk.format(), options)) {
+            Images.createRaw(raw, from.size());
+            try (DiskImage to = Images.open(raw, ImageFormat.RAW, ImageOptions.WRITABLE)) {
+                DiskCopy.copy(from, to, percent -> {});
+                to.flush();
+            }
+        }
+    }
+
+    private <T> T changed(ImageReference reference, Work<T> change) {
+        return guarded(reference.toString(), () -> catalog.locked(change::run));
+    }
+
+    /** Removes a name, and the disk if no other name has it; false if there is none. */
+    public boolean remove(ImageReference reference) {
+        return changed(
+                reference,
+                () -> {
+                    boolean there = catalog.remove(reference.toString());
+                    CacheFolder.delete(layers());
+                    return there;
+                });
+    }
+
+    /**
+     * @param steps told what takes long; {@code progress} hears why something is tried again
+     */
+    private Image pullLocked(ImageReference reference, Consumer<String> steps, LayerProgress told)
+            throws IOException {
+        steps.accept("pulling " + reference);
+        try (Registry registry = new Registry(reference, home, login, patience, progress)) {
+            ManifestChoice choice = ManifestChoice.of(registry, reference.version());
+            Image image =
+                    catalog.addPulled(
+                            reference.toString(),
+                            choice.digest(),
+                            work -> {
+                                try (LayerDownloads downloads =
+                                        new LayerDownloads(registry, layers(), told)) {
+                                    new ImageMaker(registry, downloads, work, steps, told)
+                                            .make(choice.manifest());
+                                }
+                            });
+            LayerDownloads.sweep(layers());
+            return image;
+        } catch (IOException e) {
+            throw DiskSpace.isBlamed(e, folder())
+                    ? new IOException(DiskSpace.full(folder(), 0), e)
+                    : e;
+        }
+    }
+
+    static void store(Properties properties, Path target) throws IOException {
+        ImageFiles.store(properties, target);
+    }
+}

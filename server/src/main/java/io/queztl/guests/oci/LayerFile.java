@@ -1,0 +1,96 @@
+package io.queztl.guests.oci;
+
+import io.queztl.api.spec.Digest;
+import io.queztl.images.tree.FileTree;
+import io.queztl.images.tree.TarReader;
+import io.queztl.vmm.boot.AnyCompression;
+import java.io.BufferedInputStream;
+import java.io.EOFException;
+import java.io.FilterInputStream;
+import java.io.IOException;
+import java.io.InputStream;
+import java.io.OutputStream;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.security.DigestInputStream;
+import java.security.MessageDigest;
+import java.util.zip.ZipException;
+
+/**
+ * A layer of an image: a tar archive (OCI image specification, "Layer Filesystem Changeset"). How
+ * it is compressed its own bytes say; media types are often wrong about it.
+ */
+final class LayerFile {
+    /** The most bytes that a layer may unpack to: against archives that are all zeroes. */
+    private static final long MAX_BYTES = 128L << 30;
+
+    private LayerFile() {}
+
+    /** Whether a media type is one of an archive that can be read, or says nothing. */
+    static boolean isKnown(String mediaType) {
+        return mediaType.isEmpty()
+                || mediaType.equals("application/octet-stream")
+                || mediaType.matches(".*[./-]tar([.+-].*)?") && !mediaType.endsWith("encrypted");
+    }
+
+    /**
+     * Adds a layer's files to a tree.
+     *
+     * @param digest what the unpacked archive must have; empty if nobody says
+     * @throws IOException if it is damaged or hostile
+     */
+    static void apply(Path file, String digest, FileTree tree) throws IOException {
+        MessageDigest sum = Digest.start(digest);
+        tree.nextLayer();
+        try (InputStream raw = Files.newInputStream(file);
+                InputStream plain = new BufferedInputStream(AnyCompression.open(raw), 1 << 16);
+                InputStream in = new DigestInputStream(new Limited(plain), sum)) {
+            TarReader.read(in, tree);
+            in.transferTo(OutputStream.nullOutputStream());
+        } catch (ZipException | EOFException e) {
+            throw new IOException("its compressed data is damaged", e);
+        }
+        if (!digest.isEmpty() && !Digest.end(sum).equals(digest)) {
+            throw new IOException("it unpacks to something with another digest than it should");
+        }
+    }
+
+    /** Ends with an error where a bomb would go on. */
+    private static final class Limited extends FilterInputStream {
+        private long left = MAX_BYTES;
+
+        Limited(InputStream in) {
+            super(in);
+        }
+
+        @Override
+        public int read() throws IOException {
+            int b = super.read();
+            count(b < 0 ? 0 : 1);
+            return b;
+        }
+
+        @Override
+        public int read(byte[] bytes, int start, int length) throws IOException {
+            int n = super.read(bytes, start, length);
+            count(n);
+            return n;
+        }
+
+        @Override
+        public long skip(long n) throws IOException {
+            long skipped = super.skip(n);
+            count(skipped);
+            return skipped;
+        }
+
+        private void count(long n) throws IOException {
+            left -= Math.max(n, 0);
+            if (left < 0) {
+                throw new IOException(
+                        "it unpacks to more than the %d GiB that are allowed"
+                                .formatted(MAX_BYTES >> 30));
+            }
+        }
+    }
+}

@@ -1,0 +1,143 @@
+package io.queztl.guests.oci;
+
+import io.queztl.api.spec.Digest;
+import io.queztl.api.spec.JsonDocument;
+import io.queztl.guests.registry.Registry;
+import io.queztl.images.tree.FileTree;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Finds the manifest of the image for linux/amd64 behind a name: in indexes, which may hold further
+ * indexes, images without a platform, notes about images and whatever else somebody has pushed (OCI
+ * image specification, "Image Index").
+ *
+ * @param digest of the manifest
+ * @param manifest its document
+ */
+record ManifestChoice(String digest, JsonDocument manifest) {
+    private static final int MAX_DEPTH = 4;
+
+    /** What is fetched in vain at most, of entries that do not say what they are. */
+    private static final int MAX_TRIES = 16;
+
+    /**
+     * Versions of the architecture without AVX-512, the usual one first; all CPUs here have them.
+     */
+    private static final List<String> VARIANTS = List.of("", "v1", "v2", "v3");
+
+    /**
+     * Finds it.
+     *
+     * @param version a tag or a digest
+     * @throws IOException if there is none
+     */
+    static ManifestChoice of(Registry registry, String version) throws IOException {
+        byte[] bytes = registry.manifest(version);
+        String digest = Digest.isOne(version) ? version : Digest.of(bytes);
+        Search search = new Search(registry);
+        ManifestChoice found = search.in(digest, JsonDocument.parse(bytes), MAX_DEPTH);
+        if (found != null) {
+            return found;
+        }
+        List<String> others = search.others.stream().distinct().limit(20).toList();
+        throw new IOException(
+                "it has nothing for linux/amd64"
+                        + (others.isEmpty() ? "" : ", only for " + String.join(", ", others)));
+    }
+
+    private static final class Search {
+        private final Registry registry;
+        private final List<String> others = new ArrayList<>();
+        private int tries;
+
+        Search(Registry registry) {
+            this.registry = registry;
+        }
+
+        @Nullable ManifestChoice in(String digest, JsonDocument document, int depth)
+                throws IOException {
+            if (!isIndex(document)) {
+                return new ManifestChoice(digest, document);
+            }
+            List<JsonDocument> entries =
+                    document.get("manifests").items().stream()
+                            .filter(entry -> rank(entry) >= 0)
+                            .sorted(Comparator.comparingInt(Search::rank))
+                            .toList();
+            for (JsonDocument each : document.get("manifests").items()) {
+                if (rank(each) < 0 && !isNote(each)) {
+                    others.add(shown(each.get("platform")));
+                }
+            }
+            for (JsonDocument entry : entries) {
+                String next = entry.get("digest").text();
+                boolean sure = rank(entry) < VARIANTS.size();
+                if (!Digest.isOne(next) || depth == 0 || !sure && ++tries > MAX_TRIES) {
+                    continue;
+                }
+                JsonDocument manifest = JsonDocument.parse(registry.manifest(next));
+                if (sure || isIndex(manifest) || isForThisMachine(manifest)) {
+                    ManifestChoice found = in(next, manifest, depth - 1);
+                    if (found != null) {
+                        return found;
+                    }
+                }
+            }
+            return null;
+        }
+
+        private static boolean isIndex(JsonDocument document) {
+            return !document.get("manifests").items().isEmpty()
+                    || document.get("mediaType")
+                            .text()
+                            .matches(".*(image\\.index|manifest\\.list)\\..*");
+        }
+
+        /** Attestations, signatures and the like, which buildx and others put beside images. */
+        private static boolean isNote(JsonDocument entry) {
+            return !entry.get("annotations").get("vnd.docker.reference.type").text().isEmpty()
+                    || entry.get("platform").get("os").text().equals("unknown");
+        }
+
+        /** The place of an entry in the order of trials; negative if it is out of the question. */
+        private static int rank(JsonDocument entry) {
+            JsonDocument platform = entry.get("platform");
+            if (isNote(entry)) {
+                return -1;
+            }
+            if (platform.names().isEmpty()) {
+                return VARIANTS.size();
+            }
+            boolean right =
+                    platform.get("os").text().equals("linux")
+                            && platform.get("architecture").text().equals("amd64");
+            return right ? VARIANTS.indexOf(platform.get("variant").text()) : -1;
+        }
+
+        private static String shown(JsonDocument platform) {
+            String variant = platform.get("variant").text();
+            return FileTree.shown(
+                    platform.get("os").text()
+                            + "/"
+                            + platform.get("architecture").text()
+                            + (variant.isEmpty() ? "" : "/" + variant));
+        }
+
+        /** Asks an image itself, whose index does not say what it is for. */
+        private boolean isForThisMachine(JsonDocument manifest) throws IOException {
+            JsonDocument descriptor = manifest.get("config");
+            String config = descriptor.get("digest").text();
+            if (!Digest.isOne(config) || !ImageMaker.isImage(manifest)) {
+                return false;
+            }
+            JsonDocument document = JsonDocument.parse(registry.blob(config));
+            others.add(shown(document));
+            return document.get("os").text().equals("linux")
+                    && document.get("architecture").text().equals("amd64");
+        }
+    }
+}

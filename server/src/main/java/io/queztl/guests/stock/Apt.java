@@ -1,0 +1,206 @@
+package io.queztl.guests.stock;
+
+import io.queztl.base.files.Home;
+import io.queztl.base.process.ProcessGuard;
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.TimeUnit;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+import java.util.stream.Stream;
+
+/**
+ * The host's apt, with its own state in a folder of ours, so that it works without root and changes
+ * nothing on the host. Sources and keys are the host's: what is downloaded is checked against them.
+ */
+public final class Apt {
+    private static final Pattern DEPENDS = Pattern.compile("(?m)^Depends: (.*)$");
+    private static final Pattern VERSION = Pattern.compile("(?m)^Version: (\\S+)");
+    private static final Pattern FILE = Pattern.compile("(?m)^Filename: (\\S+)");
+
+    private final Path folder;
+    private final AptSources sources;
+
+    /**
+     * @param folder where its state and its downloads go
+     */
+    public Apt(Path folder) throws IOException {
+        this(folder, AptSources.of(Home.current()));
+    }
+
+    /** The same with other sources than the environment names. */
+    public Apt(Path folder, AptSources sources) throws IOException {
+        this.folder = folder;
+        this.sources = sources;
+        Files.createDirectories(folder.resolve("lists/partial"));
+        Files.createDirectories(folder.resolve("cache/archives/partial"));
+        Files.createDirectories(folder.resolve("download"));
+        // Nothing is installed as far as this apt knows.
+        Files.write(folder.resolve("status"), new byte[0]);
+    }
+
+    /** Fetches the package lists; returns what apt says went wrong, or an empty string. */
+    public String update() throws IOException {
+        return AptTrouble.first(run(List.of("apt-get", "-q", "update")).output);
+    }
+
+    /**
+     * Fetches the package lists and chooses among packages that do the same.
+     *
+     * @param names in the order of preference
+     * @return the first that there is
+     * @throws AptException if there is none
+     */
+    public String update(List<String> names) throws IOException {
+        Result result = run(List.of("apt-get", "-q", "update"));
+        for (String name : names) {
+            if (!version(name).isEmpty()) {
+                return name;
+            }
+        }
+        boolean none = run(List.of("apt-get", "indextargets")).output.isBlank();
+        AptException unknown =
+                none
+                        ? new AptException(
+                                "this host's apt has no sources of packages",
+                                "add Debian's to /etc/apt, or name a file of them in "
+                                        + AptSources.VARIABLE)
+                        : new AptException(
+                                "no source of this host's apt has the package " + names.getFirst(),
+                                "name a file with Debian's sources in " + AptSources.VARIABLE);
+        throw AptTrouble.of(result.output, folder, unknown);
+    }
+
+    /** A package's version, or an empty string if no list has it. */
+    public String version(String packageName) throws IOException {
+        String text = show(packageName);
+        Matcher file = FILE.matcher(text);
+        Matcher version = VERSION.matcher(text);
+        return file.find() && version.find() ? version.group(1) : "";
+    }
+
+    /** The packages that {@code packageName} cannot do without; the first of alternatives. */
+    public List<String> dependencies(String packageName) throws IOException {
+        Matcher m = DEPENDS.matcher(show(packageName));
+        return m.find()
+                ? Stream.of(m.group(1).split(","))
+                        .map(each -> each.strip().replaceFirst("[^a-z0-9.+-].*", ""))
+                        .toList()
+                : List.of();
+    }
+
+    /** Downloads one package file, checked by apt. */
+    Path download(String packageName) throws IOException {
+        Path target = Files.createTempDirectory(folder.resolve("download"), "deb");
+        Result result = run(target, List.of("apt-get", "-q", "download", packageName));
+        try (var files = Files.list(target)) {
+            Path file = files.filter(f -> f.toString().endsWith(".deb")).findFirst().orElse(null);
+            if (result.status != 0 || file == null) {
+                throw failed(result);
+            }
+            return file;
+        }
+    }
+
+    private AptException failed(Result result) {
+        AptException silent =
+                new AptException(
+                        "apt-get ended with status " + result.status,
+                        "see whether 'apt-get update' works");
+        return AptTrouble.of(result.output, folder, silent);
+    }
+
+    /**
+     * Downloads packages and all that they depend on, as for a system that has none yet.
+     *
+     * @return the package files, in the cache of this apt
+     * @throws AptException if a package is not to be had
+     */
+    public List<Path> downloadAll(List<String> packageNames) throws IOException {
+        List<String> line = new ArrayList<>();
+        line.addAll(List.of("apt-get", "-q", "-y", "--no-install-recommends", "--download-only"));
+        line.add("install");
+        line.addAll(packageNames);
+        Result result = run(line);
+        if (result.status() != 0) {
+            throw failed(result);
+        }
+        try (var files = Files.list(folder.resolve("cache/archives"))) {
+            return files.filter(f -> f.toString().endsWith(".deb")).sorted().toList();
+        }
+    }
+
+    /**
+     * Downloads a package and takes one regular file out of it.
+     *
+     * @param file its path in the package, without a slash in front
+     */
+    public void extract(String packageName, String file, Path target) throws IOException {
+        new DebArchive(download(packageName)).extract(file::equals, file, target);
+    }
+
+    private String show(String packageName) throws IOException {
+        return run(List.of("apt-cache", "show", "--no-all-versions", packageName)).output();
+    }
+
+    private record Result(int status, String output) {}
+
+    private Result run(List<String> command) throws IOException {
+        return run(folder, command);
+    }
+
+    private Result run(Path directory, List<String> command) throws IOException {
+        List<String> line = new ArrayList<>();
+        line.add(command.getFirst());
+        List<String> options = new ArrayList<>(sources.options());
+        options.addAll(
+                List.of(
+                        "Dir::State=" + folder,
+                        "Dir::State::lists=" + folder.resolve("lists"),
+                        "Dir::State::status=" + folder.resolve("status"),
+                        "Dir::Cache=" + folder.resolve("cache"),
+                        "Debug::NoLocking=1",
+                        // As root apt would download as a user who may not enter the folder.
+                        "APT::Sandbox::User=root",
+                        "APT::Architecture=amd64",
+                        "APT::Architectures=amd64",
+                        "Acquire::Languages=none",
+                        "Acquire::http::Timeout=30",
+                        "Acquire::https::Timeout=30",
+                        "Acquire::Retries=1"));
+        for (String option : options) {
+            line.add("-o");
+            line.add(option);
+        }
+        line.addAll(command.subList(1, command.size()));
+        ProcessBuilder builder = new ProcessBuilder(line);
+        builder.directory(directory.toFile());
+        builder.redirectErrorStream(true);
+        builder.redirectInput(ProcessBuilder.Redirect.from(Path.of("/dev/null").toFile()));
+        builder.environment().put("LC_ALL", "C");
+        Process process;
+        try {
+            process = builder.start();
+        } catch (IOException e) {
+            throw new AptException("there is no apt-get on this host", "install apt");
+        }
+        try (ProcessGuard guard = new ProcessGuard(process, "apt", folder)) {
+            String output =
+                    new String(process.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
+            if (!process.waitFor(10, TimeUnit.MINUTES)) {
+                throw new IOException("apt-get does not end");
+            }
+            if (guard.full()) {
+                throw AptTrouble.full(folder);
+            }
+            return new Result(process.exitValue(), output);
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+            throw new IOException("interrupted", e);
+        }
+    }
+}

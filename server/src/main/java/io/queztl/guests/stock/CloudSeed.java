@@ -1,0 +1,183 @@
+package io.queztl.guests.stock;
+
+import io.queztl.api.spec.FirstBoot;
+import io.queztl.base.CommandException;
+import io.queztl.base.ErrorCode;
+import io.queztl.base.json.Json;
+import io.queztl.images.archive.IsoWriter;
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Path;
+import java.security.MessageDigest;
+import java.security.NoSuchAlgorithmException;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.HexFormat;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * What cloud-init in a guest is told: a small disk of the name {@code cidata} with the files of its
+ * data source NoCloud. What is written is JSON, which is YAML too, so that no value has to be
+ * quoted by other rules.
+ *
+ * <p>Its instance has an id that is made of all that is said: a disk is set up once with the same
+ * options, and again with others.
+ *
+ * @param firstBoot keys and name
+ * @param user an account to make, or null: then keys are for the account that the image makes
+ * @param commands lines for the guest's shell, which root runs at the end of the first boot
+ * @param userData what the user has written for cloud-init, in place of all but the guest's name;
+ *     empty if nothing
+ */
+public record CloudSeed(
+        FirstBoot firstBoot, @Nullable String user, List<String> commands, byte[] userData) {
+    /** The name of the volume, by which cloud-init finds it. */
+    static final String VOLUME = "cidata";
+
+    private static final int ID_LETTERS = 16;
+    private static final byte[] MARK = {(byte) 0xef, (byte) 0xbb, (byte) 0xbf};
+    private static final byte[] GZIP = {0x1f, (byte) 0x8b};
+    private static final int MIME_BYTES = 4096;
+
+    /** First lines that cloud-init knows (its manual, "User data formats"). */
+    private static final List<String> USER_DATA_STARTS =
+            List.of(
+                    "#cloud-config",
+                    "#!",
+                    "#include",
+                    "#cloud-boothook",
+                    "#part-handler",
+                    "#upstart-job",
+                    "## template:");
+
+    /** Copies the list. */
+    public CloudSeed {
+        commands = List.copyOf(commands);
+        userData = unmarked(userData);
+    }
+
+    /** Without the mark that editors of Windows put first, which cloud-init does not expect. */
+    private static byte[] unmarked(byte[] data) {
+        int marks = Arrays.mismatch(data, MARK);
+        return marks == MARK.length ? Arrays.copyOfRange(data, marks, data.length) : data;
+    }
+
+    /** Whether Debian's adduser, and so every Linux, takes a name for an account. */
+    public static boolean isUserName(String name) {
+        return name.matches("[a-z_][a-z0-9_-]{0,31}");
+    }
+
+    /**
+     * Writes the disk.
+     *
+     * @param file a new file
+     */
+    public void write(Path file) {
+        try {
+            IsoWriter.write(file, VOLUME, files());
+        } catch (IOException e) {
+            throw new CommandException(
+                    ErrorCode.HOST_FAILURE,
+                    "the disk for cloud-init cannot be written: %s.".formatted(e.getMessage()),
+                    e);
+        }
+    }
+
+    /** The files, by name. */
+    Map<String, byte[]> files() {
+        byte[] data = userData.length == 0 ? configuration("") : userData;
+        Map<String, Object> meta = new LinkedHashMap<>();
+        meta.put("instance-id", "queztl-" + id(data));
+        if (firstBoot.hostName() != null) {
+            meta.put("local-hostname", firstBoot.hostName());
+        }
+        Map<String, byte[]> files = new LinkedHashMap<>();
+        files.put("meta-data", utf8(Json.write(meta) + "\n"));
+        boolean own = userData.length == 0 && user != null;
+        files.put("user-data", own ? configuration(adaptation()) : data);
+        if (firstBoot.hostName() != null) {
+            // Beside the user data, which may be anything: without it sudo cannot find the host.
+            files.put("vendor-data", utf8("#cloud-config\n{\"manage_etc_hosts\":\"localhost\"}\n"));
+        }
+        return files;
+    }
+
+    /**
+     * Whether cloud-init takes user data for what they are: by what they start with, after blanks.
+     * It ignores all others without a word.
+     */
+    public static boolean isUserData(byte[] data) {
+        if (data.length > 1 && data[0] == GZIP[0] && data[1] == GZIP[1]) {
+            return true;
+        }
+        String text =
+                new String(unmarked(data), StandardCharsets.ISO_8859_1).toLowerCase(Locale.ROOT);
+        String head = text.substring(0, Math.min(text.length(), MIME_BYTES));
+        return USER_DATA_STARTS.stream().anyMatch(text.stripLeading()::startsWith)
+                || head.contains("mime-version:");
+    }
+
+    /** What a new account needs where there is no bash, or doas in place of sudo: Alpine. */
+    private String adaptation() {
+        return """
+        [ -x /bin/bash ] || sed -i 's#^\\(%1$s:.*\\):/bin/bash$#\\1:/bin/sh#' /etc/passwd
+        if ! command -v sudo && command -v doas; then
+            if [ -d /etc/doas.d ]; then file=/etc/doas.d/%1$s.conf; else file=/etc/doas.conf; fi
+            echo 'permit nopass %1$s' >>$file
+        fi >/dev/null
+        """
+                .formatted(user);
+    }
+
+    /**
+     * The user data that follow from the options.
+     *
+     * @param before a script that runs before the user's commands, or empty; it is no part of what
+     *     the instance's id is made of, so that a new one does not set disks up again
+     */
+    private byte[] configuration(String before) {
+        Map<String, Object> all = new LinkedHashMap<>();
+        if (user != null) {
+            Map<String, Object> account = new LinkedHashMap<>();
+            account.put("name", user);
+            account.put("shell", "/bin/bash");
+            account.put("sudo", "ALL=(ALL) NOPASSWD:ALL");
+            account.put("lock_passwd", true);
+            account.put("ssh_authorized_keys", firstBoot.keys());
+            all.put("users", List.of(account));
+        } else if (!firstBoot.keys().isEmpty()) {
+            all.put("ssh_authorized_keys", firstBoot.keys());
+        }
+        if (!commands.isEmpty() || !before.isEmpty()) {
+            // As a list: a line that is given as it is may be taken for something else by YAML 1.1.
+            List<Object> lines = new ArrayList<>();
+            if (!before.isEmpty()) {
+                lines.add(List.of("sh", "-c", before));
+            }
+            for (String command : commands) {
+                lines.add(List.of("sh", "-c", command));
+            }
+            all.put("runcmd", lines);
+        }
+        return utf8("#cloud-config\n" + Json.write(all) + "\n");
+    }
+
+    private String id(byte[] data) {
+        try {
+            MessageDigest sum = MessageDigest.getInstance("SHA-256");
+            sum.update(utf8(String.valueOf(firstBoot.hostName())));
+            sum.update((byte) 0);
+            return HexFormat.of().formatHex(sum.digest(data)).substring(0, ID_LETTERS);
+        } catch (NoSuchAlgorithmException e) {
+            throw new IllegalStateException(e);
+        }
+    }
+
+    private static byte[] utf8(String text) {
+        return text.getBytes(StandardCharsets.UTF_8);
+    }
+}

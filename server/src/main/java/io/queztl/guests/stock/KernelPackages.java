@@ -1,0 +1,204 @@
+package io.queztl.guests.stock;
+
+import java.io.IOException;
+import java.io.InputStream;
+import java.io.OutputStream;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Properties;
+import java.util.Set;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Takes a kernel and the modules of {@link StockModules} out of the packages of a distribution:
+ * Debian has both in one, Ubuntu in several. Modules may be compressed; they say themselves which
+ * others they need, and the file {@code modules.builtin} says what is part of the kernel.
+ */
+final class KernelPackages {
+    private static final Pattern MODULE =
+            Pattern.compile("(?:usr/)?lib/modules/[^/]+/.*?([^/]+)\\.ko(?:\\.xz|\\.zst|\\.gz)?");
+    private static final Pattern BUILT_IN =
+            Pattern.compile("(?:usr/)?lib/modules/[^/]+/modules\\.builtin");
+
+    /**
+     * What drivers are known to need: looked for at once, since going through a package takes
+     * seconds. What is missing here costs another round, no more.
+     */
+    private static final List<String> LIKELY =
+            List.of(
+                    "virtio",
+                    "virtio_ring",
+                    "virtio_pci_legacy_dev",
+                    "virtio_pci_modern_dev",
+                    "crc16",
+                    "mbcache",
+                    "jbd2",
+                    "failover",
+                    "net_failover",
+                    "vsock",
+                    "vmw_vsock_virtio_transport_common",
+                    "netfs",
+                    "fscache",
+                    "9pnet",
+                    "fuse",
+                    "watchdog",
+                    "pvpanic");
+
+    private final Path folder;
+    private final Set<String> builtIn = new HashSet<>();
+
+    /** Modules that are in the folder, and what they need. */
+    private final Map<String, List<String>> needs = new HashMap<>();
+
+    private KernelPackages(Path folder) {
+        this.folder = folder;
+    }
+
+    /**
+     * Does it.
+     *
+     * @param packages package files
+     * @param kernel where the bzImage goes
+     * @param modules folder for the modules and their index
+     */
+    static void unpack(List<Path> packages, Path kernel, Path modules) throws IOException {
+        Files.deleteIfExists(kernel);
+        KernelPackages work = new KernelPackages(modules);
+        Set<String> wanted = new HashSet<>(StockModules.drivers());
+        wanted.addAll(LIKELY);
+        Set<String> sought = new HashSet<>();
+        while (sought.addAll(wanted)) {
+            for (Path file : packages) {
+                new DebArchive(file)
+                        .visit((name, content) -> {
+                            if (name.startsWith("boot/vmlinuz-") && Files.notExists(kernel)) {
+                                Files.copy(content, kernel);
+                            } else {
+                                work.visit(name, content, wanted);
+                            }
+                            return true;
+                        });
+            }
+            work.needs.values().forEach(wanted::addAll);
+            wanted.removeAll(work.builtIn);
+        }
+        if (Files.notExists(kernel)) {
+            throw new IOException(packages.getFirst().getFileName() + " holds no kernel");
+        }
+        work.write(work.index());
+    }
+
+    /**
+     * Makes the index of modules that Queztl fetched before there was one. It kept those of Debian
+     * 12 only, and not what the file system of a disk needs, which the cloud kernel has built in.
+     * What is missing is left out of the index, which makes it {@linkplain StockModules#complete
+     * incomplete}.
+     */
+    static void adopt(Path modules, boolean cloud) throws IOException {
+        KernelPackages work = new KernelPackages(modules);
+        List<Path> files;
+        try (Stream<Path> all = Files.list(modules)) {
+            files = all.filter(file -> file.toString().endsWith(".ko")).toList();
+        }
+        for (Path file : files) {
+            String name = String.valueOf(file.getFileName());
+            work.keep(name(name.substring(0, name.length() - 3)), Files.readAllBytes(file));
+        }
+        if (cloud) {
+            work.builtIn.addAll(StockModules.FILE_SYSTEM);
+        }
+        Properties index = work.index();
+        index.entrySet()
+                .removeIf(driver ->
+                        StockModules.NONE.equals(driver.getValue())
+                                && !(cloud && StockModules.SHARE.contains(driver.getKey())));
+        work.write(index);
+    }
+
+    /**
+     * Makes the index of a kernel that has no modules.
+     *
+     * @param builtIn the lines of its file {@code modules.builtin}; null if all drivers are in it
+     */
+    static void index(Path folder, @Nullable List<String> builtIn) throws IOException {
+        KernelPackages work = new KernelPackages(folder);
+        if (builtIn == null) {
+            work.builtIn.addAll(StockModules.drivers());
+        } else {
+            builtIn.forEach(work::addBuiltIn);
+        }
+        work.write(work.index());
+    }
+
+    /** A line such as {@code kernel/fs/ext4/ext4.ko}. */
+    private void addBuiltIn(String line) {
+        builtIn.add(name(line.substring(line.lastIndexOf('/') + 1).replace(".ko", "")));
+    }
+
+    private void visit(String path, InputStream content, Set<String> wanted) throws IOException {
+        Matcher m = MODULE.matcher(path);
+        if (m.matches()) {
+            String name = name(m.group(1));
+            if (wanted.contains(name) && !needs.containsKey(name)) {
+                keep(name, DebArchive.uncompressed(path, content).readAllBytes());
+            }
+        } else if (BUILT_IN.matcher(path).matches()) {
+            new String(content.readAllBytes(), StandardCharsets.UTF_8)
+                    .lines()
+                    .forEach(this::addBuiltIn);
+        }
+    }
+
+    private void keep(String name, byte[] module) throws IOException {
+        Files.write(folder.resolve(name + ".ko"), module);
+        needs.put(name, ModuleFile.depends(module).stream().map(KernelPackages::name).toList());
+    }
+
+    /** The kernel takes a dash for an underscore. */
+    private static String name(String text) {
+        return text.replace('-', '_');
+    }
+
+    private Properties index() {
+        Properties index = new Properties();
+        for (String driver : StockModules.drivers()) {
+            Set<String> files = new LinkedHashSet<>();
+            boolean there = add(driver, files, new HashSet<>());
+            index.setProperty(driver, there ? String.join(" ", files) : StockModules.NONE);
+        }
+        return index;
+    }
+
+    private void write(Properties index) throws IOException {
+        try (OutputStream out = Files.newOutputStream(folder.resolve(StockModules.INDEX))) {
+            index.store(out, null);
+        }
+    }
+
+    /** Adds what a module needs, then itself; false if some of it is not there. */
+    private boolean add(String name, Set<String> files, Set<String> seen) {
+        if (builtIn.contains(name) || !seen.add(name)) {
+            return true;
+        }
+        List<String> first = needs.get(name);
+        if (first == null) {
+            return false;
+        }
+        for (String each : first) {
+            if (!add(each, files, seen)) {
+                return false;
+            }
+        }
+        files.add(name + ".ko");
+        return true;
+    }
+}

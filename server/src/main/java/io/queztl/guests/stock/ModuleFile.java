@@ -1,0 +1,69 @@
+package io.queztl.guests.stock;
+
+import static java.nio.charset.StandardCharsets.US_ASCII;
+
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.ByteOrder;
+import java.util.List;
+
+/**
+ * A module of Linux: a relocatable ELF file whose section {@code .modinfo} has texts {@code
+ * name=value}, each with a NUL behind it.
+ */
+final class ModuleFile {
+    private static final int ELF_MAGIC = 0x464c457f;
+    private static final int SECTIONS_AT = 0x28;
+    private static final int SECTION_BYTES_AT = 0x3a;
+    private static final int SECTION_COUNT_AT = 0x3c;
+    private static final int NAMES_INDEX_AT = 0x3e;
+    private static final String DEPENDS = "depends=";
+
+    private ModuleFile() {}
+
+    /** The names of the modules that must be loaded before this one. */
+    static List<String> depends(byte[] file) throws IOException {
+        try {
+            for (String text : section(ByteBuffer.wrap(file).order(ByteOrder.LITTLE_ENDIAN))) {
+                if (text.startsWith(DEPENDS)) {
+                    String names = text.substring(DEPENDS.length());
+                    return names.isEmpty() ? List.of() : List.of(names.split(","));
+                }
+            }
+        } catch (IndexOutOfBoundsException e) {
+            throw new IOException("a kernel module is damaged", e);
+        }
+        return List.of();
+    }
+
+    private static List<String> section(ByteBuffer elf) throws IOException {
+        if (elf.getInt(0) != ELF_MAGIC) {
+            throw new IOException("a kernel module is no ELF file");
+        }
+        int table = (int) elf.getLong(SECTIONS_AT);
+        int bytes = Short.toUnsignedInt(elf.getShort(SECTION_BYTES_AT));
+        int names = table + bytes * Short.toUnsignedInt(elf.getShort(NAMES_INDEX_AT));
+        for (int i = 0; i < Short.toUnsignedInt(elf.getShort(SECTION_COUNT_AT)); i++) {
+            int header = table + bytes * i;
+            if (text(elf, offset(elf, names) + elf.getInt(header)).equals(".modinfo")) {
+                int length = (int) elf.getLong(header + 0x20);
+                return List.of(
+                        new String(elf.array(), offset(elf, header), length, US_ASCII)
+                                .split("\0+"));
+            }
+        }
+        return List.of();
+    }
+
+    private static int offset(ByteBuffer elf, int header) {
+        return (int) elf.getLong(header + 0x18);
+    }
+
+    private static String text(ByteBuffer elf, int at) {
+        int end = at;
+        while (elf.get(end) != 0) {
+            end++;
+        }
+        return new String(elf.array(), at, end - at, US_ASCII);
+    }
+}

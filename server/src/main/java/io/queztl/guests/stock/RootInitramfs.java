@@ -1,0 +1,120 @@
+package io.queztl.guests.stock;
+
+import io.queztl.base.process.ByteText;
+import io.queztl.base.process.ShellText;
+import io.queztl.images.archive.CpioWriter;
+import io.queztl.linux.Terminal;
+import java.io.BufferedOutputStream;
+import java.io.IOException;
+import java.io.InputStream;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * What takes the stock kernel from its start to a root file system on the first disk: busybox, the
+ * modules of the devices, and two scripts. The first mounts the disk and hands over: either to the
+ * disk's own init, or to the second, which runs one command as a container would and powers off.
+ * What is needed then lies in {@code /dev/.queztl}, so that nothing of ours is on the disk.
+ */
+public final class RootInitramfs {
+    private static final String HOME = "etc/queztl/";
+
+    /** The particulars of a guest that has not heard its own yet. */
+    private static final String WAITS = "WAITS=1 VERBOSE= CONSOLE=ttyS0\n";
+
+    private RootInitramfs() {}
+
+    /**
+     * What is run on the disk.
+     *
+     * @param init the disk's own init, or empty for {@code command}
+     * @param command lines of a shell: variables and functions for the second script
+     */
+    public record Start(String init, String command) {
+        /** The disk's own init. */
+        public static Start init(String path) {
+            return new Start(path, "");
+        }
+    }
+
+    /**
+     * What the scripts are told of this run: lines of a shell.
+     *
+     * @param settings further variables, as for {@link StockInitramfs}
+     * @param terminal the size of the terminal that the guest's console is on; null if it is none
+     * @param verbose keep the kernel's last messages, too
+     */
+    public static byte[] particulars(
+            Map<String, String> settings,
+            Start start,
+            Terminal.@Nullable Size terminal,
+            boolean verbose) {
+        return ByteText.bytes(
+                StockInitramfs.environment(settings, terminal, verbose)
+                        + "INIT=%s\n".formatted(ShellText.quoted(start.init))
+                        + start.command);
+    }
+
+    /**
+     * Writes the archive.
+     *
+     * @param target the file to write
+     * @param guest where busybox and the kernel's modules are
+     * @param modules names of modules, as {@link StockModules} lists them
+     * @param particulars null for a guest that hears them from its agent: then the archive, and so
+     *     the guest up to that moment, is the same for all runs with these modules
+     */
+    public static void write(
+            Path target,
+            StockGuest guest,
+            List<List<String>> modules,
+            byte @Nullable [] particulars)
+            throws IOException {
+        try (CpioWriter cpio =
+                new CpioWriter(new BufferedOutputStream(Files.newOutputStream(target), 1 << 16))) {
+            for (String folder :
+                    new String[] {
+                        "dev", "proc", "sys", "bin", "root", HOME + "m", HOME + "later"
+                    }) {
+                cpio.directory(folder, 0755);
+            }
+            cpio.characterDevice("dev/console", 0600, 5, 1);
+            cpio.file("init", 0755, StockInitramfs.resource("root-init"));
+            cpio.file(HOME + "start", 0755, StockInitramfs.resource("root-start"));
+            cpio.file(HOME + "shares", 0644, StockInitramfs.resource("shares"));
+            cpio.file(HOME + "dhcp", 0755, StockInitramfs.resource("root-dhcp"));
+            cpio.file(HOME + "names", 0644, StockInitramfs.resource("root-names"));
+            cpio.file(HOME + "orders", 0644, StockInitramfs.resource("orders"));
+            cpio.file(HOME + "agent", 0755, StockInitramfs.agent());
+            cpio.file(
+                    HOME + "environment",
+                    0644,
+                    particulars == null ? ByteText.bytes(WAITS) : particulars);
+            try (InputStream in = Files.newInputStream(guest.busybox())) {
+                cpio.file("bin/busybox", 0755, in, Files.size(guest.busybox()));
+            }
+            List<Path> all = StockModules.files(guest.modules(), modules);
+            Set<Path> first =
+                    particulars == null
+                            ? Set.copyOf(
+                                    StockModules.files(
+                                            guest.modules(), List.of(StockModules.CONSOLE)))
+                            : Set.copyOf(all);
+            int number = 0;
+            for (Path module : all) {
+                String name =
+                        "%s%s/%02d-%s"
+                                .formatted(
+                                        HOME,
+                                        first.contains(module) ? "m" : "later",
+                                        number++,
+                                        module.getFileName());
+                cpio.file(name, 0644, Files.readAllBytes(module));
+            }
+        }
+    }
+}

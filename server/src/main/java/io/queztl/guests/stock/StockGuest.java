@@ -1,0 +1,257 @@
+package io.queztl.guests.stock;
+
+import io.queztl.base.CommandException;
+import io.queztl.base.ErrorCode;
+import io.queztl.base.files.CacheFolder;
+import io.queztl.base.files.FileIdentity;
+import io.queztl.base.files.Home;
+import io.queztl.base.files.WorkFolder;
+import io.queztl.linux.DurableFiles;
+import java.io.IOException;
+import java.io.InputStream;
+import java.io.OutputStream;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Properties;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Debian's stock kernel and busybox, fetched once with the host's apt and kept in the user's cache
+ * folder. {@code stock.properties} is written last: where it is, everything is.
+ *
+ * @param kernel the bzImage
+ * @param busybox the statically linked busybox
+ * @param release what {@code uname -r} says in the guest
+ * @param modules folder of the kernel's modules for {@link StockModules}
+ */
+public record StockGuest(Path kernel, Path busybox, String release, Path modules) {
+    /** Which of Debian's kernels. */
+    public enum Flavour {
+        /**
+         * With the drivers of virtual machines only: a third of the size, and quicker to boot. It
+         * has no 9P.
+         */
+        CLOUD("debian", "linux-image-cloud-amd64", "linux-image-virtual"),
+
+        /** With all drivers. */
+        GENERIC("debian-generic", "linux-image-amd64", "linux-image-generic");
+
+        /** Its folder in the cache. */
+        private final String folder;
+
+        /** The packages that depend on the newest kernel: Debian's, Ubuntu's. */
+        private final List<String> packages;
+
+        Flavour(String folder, String... packages) {
+            this.folder = folder;
+            this.packages = List.of(packages);
+        }
+    }
+
+    /** The same busybox with another kernel, whose modules are in {@code folder}. */
+    public StockGuest with(Path otherKernel, String otherRelease, Path folder) {
+        return new StockGuest(otherKernel, busybox, otherRelease, folder);
+    }
+
+    static final String BUSYBOX_PACKAGE = "busybox-static";
+
+    private static final String PROPERTIES = "stock.properties";
+
+    /** {@link #obtain(CacheFolder, Flavour, Consumer)} of the cloud kernel. */
+    public static StockGuest obtain(CacheFolder cache, Consumer<String> progress) {
+        return obtain(cache, Flavour.CLOUD, progress);
+    }
+
+    /**
+     * Finds the files in the cache, or fetches them.
+     *
+     * @param flavour which kernel
+     * @param progress told what takes long, a line each
+     * @throws CommandException if there is no apt, no network or no such package
+     */
+    public static StockGuest obtain(CacheFolder cache, Flavour flavour, Consumer<String> progress) {
+        return obtain(cache, AptSources.of(Home.current()), flavour, progress);
+    }
+
+    /** The same, but fetches again what an earlier version has unpacked without virtio-fs. */
+    public static StockGuest obtainWithVirtioFs(
+            CacheFolder cache, Flavour flavour, Consumer<String> progress) {
+        return obtain(cache, AptSources.of(Home.current()), flavour, true, progress);
+    }
+
+    /** The same with packages from certain sources. */
+    static StockGuest obtain(
+            CacheFolder cache, AptSources sources, Flavour flavour, Consumer<String> progress) {
+        return obtain(cache, sources, flavour, false, progress);
+    }
+
+    static StockGuest obtain(
+            CacheFolder cache,
+            AptSources sources,
+            Flavour flavour,
+            boolean virtioFs,
+            Consumer<String> progress) {
+        String name = flavour.folder + sources.key();
+        Path folder = cache.folder(name);
+        StockGuest cached = cached(folder, virtioFs);
+        if (cached != null) {
+            return cached;
+        }
+        try {
+            return cache.locked(
+                    name,
+                    progress,
+                    () -> {
+                        StockGuest old = adopted(folder, flavour);
+                        StockGuest meanwhile = cached(folder, virtioFs);
+                        if (meanwhile != null) {
+                            return meanwhile;
+                        }
+                        try {
+                            return fetch(folder, sources, flavour, progress);
+                        } catch (IOException e) {
+                            if (old == null) {
+                                throw e;
+                            }
+                            progress.accept(
+                                    "no newer kernel (%s); going on with the one from before"
+                                            .formatted(CacheFolder.reason(e)));
+                            return old;
+                        }
+                    });
+        } catch (IOException e) {
+            throw new CommandException(
+                    ErrorCode.HOST_FAILURE,
+                    "Debian's kernel cannot be fetched: %s, or name a kernel with --kernel."
+                            .formatted(AptException.sentence(e)),
+                    e);
+        }
+    }
+
+    /**
+     * A text that differs if one of the files of {@link #obtain} does, found without reading them.
+     *
+     * @return null if they are not here
+     */
+    public static @Nullable String identity(CacheFolder cache, Flavour flavour) {
+        Path folder = cache.folder(flavour.folder + AptSources.of(Home.current()).key());
+        StockGuest guest = read(folder);
+        try {
+            return guest == null
+                    ? null
+                    : FileIdentity.of(guest.kernel)
+                            + FileIdentity.of(guest.busybox)
+                            + FileIdentity.of(guest.modules.resolve(StockModules.INDEX));
+        } catch (IOException e) {
+            return null;
+        }
+    }
+
+    private static @Nullable StockGuest cached(Path folder, boolean virtioFs) {
+        StockGuest guest = read(folder);
+        return guest != null && StockModules.complete(guest.modules, virtioFs) ? guest : null;
+    }
+
+    /**
+     * What an earlier version fetched, which may lack modules that this one would have: better than
+     * nothing where nothing can be fetched.
+     */
+    private static @Nullable StockGuest adopted(Path folder, Flavour flavour) throws IOException {
+        StockGuest guest = read(folder);
+        if (guest == null) {
+            return null;
+        }
+        if (Files.notExists(guest.modules.resolve(StockModules.INDEX))) {
+            KernelPackages.adopt(guest.modules, flavour == Flavour.CLOUD);
+        }
+        return guest;
+    }
+
+    private static @Nullable StockGuest read(Path folder) {
+        Properties p = new Properties();
+        try (InputStream in = Files.newInputStream(folder.resolve(PROPERTIES))) {
+            p.load(in);
+            StockGuest guest =
+                    new StockGuest(
+                            folder.resolve(p.getProperty("kernel", "")),
+                            folder.resolve(p.getProperty("busybox", "")),
+                            p.getProperty("release", ""),
+                            folder.resolve(p.getProperty("modules", "")));
+            boolean whole =
+                    Long.toString(Files.size(guest.kernel)).equals(p.getProperty("kernel.bytes"))
+                            && Long.toString(Files.size(guest.busybox))
+                                    .equals(p.getProperty("busybox.bytes"));
+            return whole ? guest : null;
+        } catch (IOException | IllegalArgumentException e) {
+            return null;
+        }
+    }
+
+    /** The package with the kernel, then those with its modules if there are such. */
+    private static List<String> kernelPackages(Apt apt, String newest) throws IOException {
+        List<String> names = new ArrayList<>();
+        List<String> beside = apt.dependencies(newest);
+        for (String name : beside) {
+            if (name.matches("linux-image-(unsigned-)?[0-9].*")) {
+                names.add(name);
+                names.addAll(apt.dependencies(name));
+                break;
+            }
+        }
+        if (names.isEmpty()) {
+            throw new IOException("the package %s names no kernel".formatted(newest));
+        }
+        names.addAll(beside);
+        String kernel = names.getFirst();
+        names.removeIf(name -> !name.equals(kernel) && !name.startsWith("linux-modules-"));
+        return names.stream().distinct().toList();
+    }
+
+    private static StockGuest fetch(
+            Path folder, AptSources sources, Flavour flavour, Consumer<String> progress)
+            throws IOException {
+        Path work = WorkFolder.make(folder, "apt");
+        try {
+            Apt apt = new Apt(work, sources);
+            progress.accept("fetching the package lists of this host's apt sources");
+            List<String> names = kernelPackages(apt, apt.update(flavour.packages));
+            String release = names.getFirst().replaceFirst("^linux-image-(unsigned-)?", "");
+            List<Path> files = new ArrayList<>();
+            for (String name : names) {
+                progress.accept("downloading " + name + " " + apt.version(name));
+                files.add(apt.download(name));
+            }
+            Path kernel = folder.resolve("vmlinuz-" + release);
+            Path modules = Files.createDirectories(folder.resolve("modules-" + release));
+            KernelPackages.unpack(files, kernel, modules);
+
+            progress.accept("downloading " + BUSYBOX_PACKAGE + " " + apt.version(BUSYBOX_PACKAGE));
+            Path busybox = folder.resolve("busybox");
+            new DebArchive(apt.download(BUSYBOX_PACKAGE))
+                    .extract(n -> n.endsWith("bin/busybox"), "busybox", busybox);
+
+            Properties p = new Properties();
+            p.setProperty("release", release);
+            p.setProperty("kernel", String.valueOf(kernel.getFileName()));
+            p.setProperty("kernel.bytes", Long.toString(Files.size(kernel)));
+            p.setProperty("modules", String.valueOf(modules.getFileName()));
+            p.setProperty("busybox", String.valueOf(busybox.getFileName()));
+            p.setProperty("busybox.bytes", Long.toString(Files.size(busybox)));
+            Path part = work.resolve(PROPERTIES);
+            try (OutputStream out = Files.newOutputStream(part)) {
+                p.store(out, null);
+            }
+            for (Path named : List.of(kernel, modules, busybox)) {
+                DurableFiles.syncTree(named);
+            }
+            CacheFolder.delete(folder.resolve(PROPERTIES));
+            DurableFiles.publishOver(part, folder.resolve(PROPERTIES));
+            return new StockGuest(kernel, busybox, release, modules);
+        } finally {
+            CacheFolder.delete(work);
+        }
+    }
+}

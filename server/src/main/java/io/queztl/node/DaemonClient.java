@@ -1,0 +1,123 @@
+package io.queztl.node;
+
+import io.queztl.base.CommandException;
+import io.queztl.base.ErrorCode;
+import io.queztl.base.files.Home;
+import io.queztl.base.files.RuntimeFolder;
+import io.queztl.base.json.Json;
+import io.queztl.base.process.QueztlProgram;
+import io.queztl.runner.ExitStatus;
+import io.queztl.store.vm.VmStore;
+import java.io.ByteArrayOutputStream;
+import java.io.IOException;
+import java.io.InputStream;
+import java.net.UnixDomainSocketAddress;
+import java.nio.ByteBuffer;
+import java.nio.channels.Channels;
+import java.nio.channels.SocketChannel;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Path;
+import java.util.Map;
+import java.util.concurrent.TimeUnit;
+
+/** The user's daemon, started when it is needed. Most commands need none. */
+public final class DaemonClient {
+    private static final String SOCKET = "queztld";
+    private static final int POLL_MILLIS = 50;
+
+    /** A daemon that fails ends at once; this limit is only for one that hangs. */
+    private static final long START_SECONDS = 600;
+
+    private static final long OTHER_MILLIS = 500;
+
+    private DaemonClient() {}
+
+    /**
+     * Starts the daemon unless it is there.
+     *
+     * @throws CommandException if it does not start
+     */
+    public static void ensure() throws IOException, InterruptedException {
+        try (SocketChannel _ = connect()) {
+            return;
+        } catch (IOException e) {
+            // It is not there.
+        }
+        Path log = VmStore.of(Home.current()).logs().resolve("daemon.log");
+        Process process = start(ProcessBuilder.Redirect.to(log.toFile()));
+        long begun = System.nanoTime();
+        while (System.nanoTime() - begun < TimeUnit.SECONDS.toNanos(START_SECONDS)) {
+            try (SocketChannel _ = connect()) {
+                return;
+            } catch (IOException e) {
+                if (!process.waitFor(POLL_MILLIS, TimeUnit.MILLISECONDS)) {
+                    continue;
+                }
+                if (process.exitValue() != ExitStatus.OK) {
+                    break;
+                }
+                // There was another one, which has just begun, or is about to end.
+                Thread.sleep(OTHER_MILLIS);
+                process = start(ProcessBuilder.Redirect.appendTo(log.toFile()));
+            }
+        }
+        if (process.isAlive()) {
+            throw new CommandException(
+                    ErrorCode.HOST_FAILURE,
+                    "the daemon (process %d) is still starting after %d s; try again later, or see %s."
+                            .formatted(process.pid(), START_SECONDS, log));
+        }
+        throw new CommandException(
+                ErrorCode.HOST_FAILURE, "the daemon does not start; %s says why.".formatted(log));
+    }
+
+    private static Process start(ProcessBuilder.Redirect log) throws IOException {
+        return new ProcessBuilder(QueztlProgram.daemon())
+                .directory(Path.of("/").toFile())
+                .redirectInput(Path.of("/dev/null").toFile())
+                .redirectOutput(log)
+                .redirectErrorStream(true)
+                .start();
+    }
+
+    private static SocketChannel connect() throws IOException {
+        Path socket = RuntimeFolder.of(Home.current()).path().resolve(SOCKET);
+        return SocketChannel.open(UnixDomainSocketAddress.of(socket));
+    }
+
+    /**
+     * Asks it for something.
+     *
+     * @param path such as {@code /v1/web}
+     * @return the members of its answer
+     */
+    public static Map<?, ?> post(String path) throws IOException {
+        String request =
+                "POST %s HTTP/1.1\r\nHost: queztl\r\nContent-Length: 0\r\nConnection: close\r\n\r\n"
+                        .formatted(path);
+        String answer;
+        try (SocketChannel channel = connect();
+                InputStream in = Channels.newInputStream(channel)) {
+            ByteBuffer bytes = StandardCharsets.US_ASCII.encode(request);
+            while (bytes.hasRemaining()) {
+                int _ = channel.write(bytes);
+            }
+            ByteArrayOutputStream all = new ByteArrayOutputStream();
+            long _ = in.transferTo(all);
+            answer = all.toString(StandardCharsets.UTF_8);
+        }
+        int body = answer.indexOf("\r\n\r\n");
+        try {
+            if (body > 0 && Json.parse(answer.substring(body)) instanceof Map<?, ?> members) {
+                if (answer.startsWith("HTTP/1.1 2")) {
+                    return members;
+                }
+                throw new CommandException(
+                        ErrorCode.CONFLICT, String.valueOf(members.get("detail")));
+            }
+        } catch (Json.SyntaxException e) {
+            throw new IOException(e);
+        }
+        throw new IOException("the daemon's answer makes no sense");
+    }
+}

@@ -1,0 +1,53 @@
+package io.queztl.runner;
+
+import io.queztl.base.ErrorCode;
+import io.queztl.base.process.HostIo;
+import io.queztl.vmm.builder.Outcome;
+
+/** The exit status of {@code queztl run}, and what is said of an end that is not the usual one. */
+public final class RunEnd {
+    private RunEnd() {}
+
+    /** The status; a sentence goes to standard error where that alone would say too little. */
+    public static int status(VmRunner.Ending ending, HostIo io) {
+        if (ending.differs()) {
+            return io.fail(
+                    ExitStatus.DIFFERENCE,
+                    "translated code and the interpreter differ, please report the lines above.");
+        }
+        boolean commanded = ending.commanded();
+        return switch (ending.outcome()) {
+            case Outcome.PoweredOff p ->
+                    !commanded
+                            ? ExitStatus.OK
+                            : ending.status()
+                                    .orElseGet(() ->
+                                            io.fail(
+                                                    ErrorCode.NO_EXIT_STATUS,
+                                                    "the guest powered off before the command"
+                                                            + " ended."));
+            case Outcome.Stopped s -> !commanded ? ExitStatus.OK : ExitStatus.NO_STATUS;
+            case Outcome.DebugExit d -> d.status() & 0xff;
+            case Outcome.Reset r ->
+                    io.fail(
+                            ExitStatus.RESET,
+                            "the guest reset itself: it was rebooted, or its kernel panicked.");
+            case Outcome.Panicked p -> io.fail(ExitStatus.PANICKED, "the guest's kernel panicked.");
+            case Outcome.WatchdogExpired w ->
+                    io.fail(
+                            ExitStatus.RESET,
+                            "the guest was reset by its watchdog, which it had stopped patting.");
+            case Outcome.Crashed c ->
+                    io.fail(ExitStatus.CRASHED, "the guest crashed: " + c.reason() + ".");
+            case Outcome.NoRoom n ->
+                    io.fail(
+                            ErrorCode.HOST_FAILURE,
+                            "the VM has ended because %s; what the guest wrote last is lost."
+                                    .formatted(n.reason()));
+            case Outcome.Failed f ->
+                    io.fail(
+                            ErrorCode.INTERNAL,
+                            "an error in Queztl, please report it: " + f.reason() + ".");
+        };
+    }
+}

@@ -1,0 +1,403 @@
+package io.queztl.runner.agent;
+
+import io.queztl.devices.virtio.console.ConsolePort;
+import io.queztl.devices.virtio.console.PortOutput;
+import io.queztl.machine.state.Bytes;
+import io.queztl.machine.state.Snapshottable;
+import java.nio.ByteBuffer;
+import java.nio.ByteOrder;
+import java.nio.charset.StandardCharsets;
+import java.security.SecureRandom;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.TimeUnit;
+
+/**
+ * The port to the guest's agent: frames of many programs, both ways ({@code docs/inside/agent.md}).
+ * What comes is taken at once, always; a program that prints more than its session has allowed, or
+ * an agent that breaks the rules, loses what is too much.
+ *
+ * <p>{@link #write} and {@link #guestOpened} run on the device's thread, which must not wait;
+ * {@link #send} waits for the guest, on any other.
+ */
+final class AgentLink implements PortOutput, Snapshottable<AgentLinkState> {
+    // From the host.
+    static final int START = 2;
+    static final int INPUT = 3;
+    static final int END_OF_INPUT = 4;
+    static final int SIGNAL = 5;
+    static final int RESIZE = 6;
+    static final int ROOM = 7;
+    static final int READER_GONE = 8;
+    static final int FAREWELL = 9;
+    private static final int RESTORED = 10;
+
+    // From the guest.
+    private static final int OUTPUT = 2;
+    private static final int ERRORS = 3;
+    private static final int CONSUMED = 4;
+    private static final int ENDED = 5;
+
+    /** The longest frame to the guest, without its header. */
+    static final int MAX_FRAME = 256 << 10;
+
+    /**
+     * The program that comes before the VM's own command, with an agent that is there for nothing
+     * else. For the agent it is number 0, too.
+     */
+    static final int EARLY = -1;
+
+    private static final int HEADER = 8;
+    private static final byte[] HELLO = "queztl agent 2\n\0".getBytes(StandardCharsets.US_ASCII);
+    private static final long ROOM_MILLIS = 1000;
+    private static final int ENTROPY_BYTES = 64;
+
+    private final ConsolePort port;
+    private final Map<Integer, AgentSession> sessions = new ConcurrentHashMap<>();
+    private final Object sending = new Object();
+
+    /** Held while bytes go from {@link #rest} to the port; a state has them here or there. */
+    private final Object step = new Object();
+
+    /** An agent has come that is there for all programs. */
+    private volatile boolean known;
+
+    /** The next agent, or the one that is there, is for {@link #EARLY} alone. */
+    private volatile boolean early;
+
+    private volatile boolean greeted;
+    private volatile int generation;
+
+    /** The agent does not know yet that it goes on from a snapshot. */
+    private boolean restored; // guarded by sending
+
+    /** What is still to be sent of a frame that found no room. */
+    private byte[] rest = new byte[0]; // guarded by step
+
+    // The device's thread only.
+    private final byte[] header = new byte[Math.max(HEADER, HELLO.length)];
+    private final byte[] small = new byte[12];
+    private int headerBytes;
+    private int left;
+    private int done;
+
+    AgentLink(ConsolePort port) {
+        this.port = port;
+    }
+
+    /** True if an agent is there, for all programs. */
+    boolean greeted() {
+        return known && greeted && port.guestOpen();
+    }
+
+    /** The first agent will be, or is, for {@link #EARLY} alone. */
+    void beginEarly() {
+        synchronized (sending) {
+            early = true;
+            known = false;
+        }
+    }
+
+    /** That program has ended, and the next agent is for all others. */
+    void endEarly() {
+        early = false;
+        remove(EARLY);
+    }
+
+    void add(int id, AgentSession session) {
+        sessions.put(id, session);
+    }
+
+    void remove(int id) {
+        sessions.remove(id);
+    }
+
+    /** Whether somebody listens to a program that has not ended. */
+    boolean awaits(int id) {
+        AgentSession session = sessions.get(id);
+        return session != null && session.status().isEmpty();
+    }
+
+    // ---- to the guest
+
+    /** Waits for the first agent. */
+    void awaitFirst() throws InterruptedException {
+        synchronized (sending) {
+            while (!known) {
+                sending.wait();
+            }
+        }
+    }
+
+    /** Waits for an agent, whatever it is there for. */
+    void awaitAny() throws InterruptedException {
+        synchronized (sending) {
+            while (!greeted) {
+                sending.wait();
+            }
+        }
+    }
+
+    /** The guest has stood: its agent hears what it hears after a restore. */
+    void stood() {
+        synchronized (sending) {
+            restored = true;
+        }
+    }
+
+    /**
+     * Sends a frame as a whole.
+     *
+     * @return false if the agent has gone away meanwhile
+     */
+    boolean send(int id, int kind, byte[] bytes, int start, int length)
+            throws InterruptedException {
+        synchronized (sending) {
+            if (id == EARLY) {
+                awaitAny();
+            } else {
+                awaitFirst();
+            }
+            int now = generation;
+            int number = Math.max(id, 0);
+            return greeted && goOn(now) && sendAll(frame(number, kind, bytes, start, length), now);
+        }
+    }
+
+    private static byte[] frame(int id, int kind, byte[] bytes, int start, int length) {
+        return ByteBuffer.allocate(HEADER + length)
+                .order(ByteOrder.LITTLE_ENDIAN)
+                .putInt(id)
+                .putInt(length | kind << 24)
+                .put(bytes, start, length)
+                .array();
+    }
+
+    /**
+     * After a restore: completes the frame that the agent has the beginning of, and tells it what
+     * it must know before anything else.
+     */
+    private boolean goOn(int now) throws InterruptedException {
+        byte[] begun;
+        synchronized (step) {
+            begun = rest;
+        }
+        if (begun.length > 0 && !sendAll(begun, now)) {
+            return false;
+        }
+        if (restored) {
+            restored = false;
+            Instant time = Instant.now();
+            byte[] entropy = new byte[ENTROPY_BYTES];
+            new SecureRandom().nextBytes(entropy);
+            byte[] news =
+                    ByteBuffer.allocate(Long.BYTES + ENTROPY_BYTES)
+                            .order(ByteOrder.LITTLE_ENDIAN)
+                            .putLong(
+                                    TimeUnit.SECONDS.toNanos(time.getEpochSecond())
+                                            + time.getNano())
+                            .put(entropy)
+                            .array();
+            return sendAll(frame(0, RESTORED, news, 0, news.length), now);
+        }
+        return true;
+    }
+
+    boolean send(int id, int kind, int... numbers) throws InterruptedException {
+        ByteBuffer b = ByteBuffer.allocate(4 * numbers.length).order(ByteOrder.LITTLE_ENDIAN);
+        for (int number : numbers) {
+            b.putInt(number);
+        }
+        return send(id, kind, b.array(), 0, 4 * numbers.length);
+    }
+
+    private boolean sendAll(byte[] frame, int now) throws InterruptedException {
+        int sent = 0;
+        while (sent < frame.length) {
+            if (generation != now || !port.guestOpen()) {
+                synchronized (step) {
+                    rest = new byte[0];
+                }
+                return false;
+            }
+            synchronized (step) {
+                sent += port.send(frame, sent, frame.length - sent);
+                rest =
+                        sent == frame.length
+                                ? new byte[0]
+                                : Arrays.copyOfRange(frame, sent, frame.length);
+            }
+            if (sent < frame.length) {
+                port.awaitRoom(ROOM_MILLIS);
+            }
+        }
+        return true;
+    }
+
+    // ---- saved and restored
+
+    @Override
+    public AgentLinkState state() {
+        List<AgentSessionState> all = new ArrayList<>();
+        new TreeMap<>(sessions).forEach((id, session) -> all.add(session.state()));
+        synchronized (step) {
+            return new AgentLinkState(
+                    greeted,
+                    Bytes.of(Arrays.copyOf(header, left > 0 ? HEADER : headerBytes)),
+                    left,
+                    left > 0 ? done : 0,
+                    Bytes.of(Arrays.copyOf(small, left > 0 ? Math.min(done, small.length) : 0)),
+                    Bytes.of(rest),
+                    List.copyOf(all));
+        }
+    }
+
+    /** The sessions that are there already go on; the others are the caller's. */
+    @Override
+    public void restore(AgentLinkState state) {
+        int bytes = state.header().size();
+        boolean within = state.left() > 0;
+        if (bytes > header.length
+                || within && bytes != HEADER
+                || state.left() < 0
+                || state.done() < 0
+                || state.small().size() != Math.min(state.done(), small.length)
+                || state.rest().size() > HEADER + MAX_FRAME) {
+            throw new IllegalArgumentException("no agent sends such frames");
+        }
+        state.header().buffer().get(header, 0, bytes);
+        headerBytes = within ? 0 : bytes;
+        left = state.left();
+        done = state.done();
+        state.small().buffer().get(small, 0, state.small().size());
+        for (AgentSessionState each : state.sessions()) {
+            AgentSession session = sessions.get(each.id());
+            if (session != null) {
+                session.restore(each);
+            }
+        }
+        synchronized (sending) {
+            synchronized (step) {
+                rest = state.rest().toArray();
+            }
+            greeted = state.greeted();
+            known = greeted;
+            restored = greeted;
+            sending.notifyAll();
+        }
+    }
+
+    /** The guest is switched on anew: from the agent that was there nothing more will come. */
+    void reset() {
+        guestOpened();
+        known = false;
+        synchronized (step) {
+            rest = new byte[0];
+        }
+    }
+
+    /** After a restore, once the guest runs. */
+    void goOn() throws InterruptedException {
+        if (greeted) {
+            synchronized (sending) {
+                goOn(generation);
+            }
+            List.copyOf(sessions.values()).forEach(AgentSession::goOn);
+        }
+    }
+
+    // ---- from the guest
+
+    /** Another agent: of the one before nothing more will come. */
+    @Override
+    public void guestOpened() {
+        greeted = false;
+        generation++;
+        headerBytes = 0;
+        left = 0;
+        // The session of the VM's own command is there before the first agent.
+        if (known) {
+            List.copyOf(sessions.values()).forEach(AgentSession::agentGone);
+        }
+    }
+
+    @Override
+    public int write(byte[] bytes, int start, int length) {
+        int at = start;
+        int end = start + length;
+        while (at < end) {
+            if (left > 0) {
+                int n = Math.min(left, end - at);
+                payload(bytes, at, n);
+                at += n;
+            } else {
+                header[headerBytes++] = bytes[at++];
+                if (!greeted) {
+                    greet();
+                } else if (headerBytes == HEADER) {
+                    headerBytes = 0;
+                    left = number(header, 4) & 0xff_ffff;
+                    done = 0;
+                    if (left == 0) {
+                        payload(bytes, at, 0);
+                    }
+                }
+            }
+        }
+        return length;
+    }
+
+    /** Whatever comes before the agent's first word is none of its. */
+    private void greet() {
+        while (headerBytes > 0 && !Arrays.equals(header, 0, headerBytes, HELLO, 0, headerBytes)) {
+            headerBytes--;
+            System.arraycopy(header, 1, header, 0, headerBytes);
+        }
+        if (headerBytes == HELLO.length) {
+            headerBytes = 0;
+            // Whoever still sends to the agent before sees that within a moment.
+            synchronized (sending) {
+                port.open(this);
+                port.send(HELLO, 0, HELLO.length);
+                greeted = true;
+                known = !early;
+                sending.notifyAll();
+            }
+        }
+    }
+
+    private void payload(byte[] bytes, int at, int n) {
+        int kind = header[7];
+        int id = number(header, 0);
+        AgentSession session = sessions.get(early && id == 0 ? EARLY : id);
+        left -= n;
+        if (session == null) {
+            return;
+        }
+        if (kind == OUTPUT || kind == ERRORS) {
+            session.printed(kind - OUTPUT, bytes, at, n);
+            return;
+        }
+        int kept = Math.min(n, small.length - done);
+        System.arraycopy(bytes, at, small, done, kept);
+        done += kept;
+        if (left == 0 && kind == CONSUMED && done >= 8) {
+            session.consumed(number(small, 0) & 0xffff_ffffL | (long) number(small, 4) << 32);
+        } else if (left == 0 && kind == ENDED && done == small.length) {
+            session.consumed(number(small, 4) & 0xffff_ffffL | (long) number(small, 8) << 32);
+            session.ended(number(small, 0) & 0xff);
+        }
+    }
+
+    private static int number(byte[] bytes, int at) {
+        return bytes[at] & 0xff
+                | (bytes[at + 1] & 0xff) << 8
+                | (bytes[at + 2] & 0xff) << 16
+                | bytes[at + 3] << 24;
+    }
+}

@@ -1,0 +1,170 @@
+package io.queztl.runner.boot;
+
+import io.queztl.api.spec.Guest;
+import io.queztl.base.CommandException;
+import io.queztl.base.ErrorCode;
+import io.queztl.base.files.CacheFolder;
+import io.queztl.base.files.Home;
+import io.queztl.guests.debian.DebianImage;
+import io.queztl.guests.debian.DebianStart;
+import io.queztl.guests.debian.FirstBootArchive;
+import io.queztl.guests.kernel.OwnKernel;
+import io.queztl.guests.oci.DiskKernel;
+import io.queztl.guests.oci.RootDisk;
+import io.queztl.guests.stock.StockGuest;
+import io.queztl.images.disk.ImageFormat;
+import io.queztl.linux.Terminal;
+import io.queztl.vmm.config.DeviceConfig;
+import io.queztl.vmm.config.DiskConfig;
+import io.queztl.vmm.config.ShareConfig.Protocol;
+import io.queztl.vmm.config.VmConfig;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Debian as a whole: a disk, and a kernel, the disk's or the user's. A disk that somebody keeps by
+ * name boots by its own initramfs, in which its user may have changed something; so does one whose
+ * kernel is told something more.
+ */
+public final class DebianGuest {
+    private static final String COMMAND_LINE = "root=/dev/vda%s ro net.ifnames=0 ";
+
+    private final Guest.Debian debian;
+    private final GuestDevices devices;
+    private final String shares;
+    private final Terminal.@Nullable Size terminal;
+
+    /**
+     * @param devices of the VM
+     * @param terminal the size of the one that the guest's console is on, or null
+     */
+    DebianGuest(Guest.Debian debian, GuestDevices devices, Terminal.@Nullable Size terminal) {
+        this.debian = debian;
+        this.devices = devices;
+        shares = devices.shares();
+        this.terminal = terminal;
+    }
+
+    /**
+     * Makes disk and initramfs.
+     *
+     * @param config the VM without them and without a kernel
+     * @param progress told what takes long, a line each
+     */
+    VmConfig prepare(VmConfig config, CacheFolder cache, TempFiles files, Consumer<String> progress)
+            throws IOException {
+        Path folder = files.folder();
+        OwnKernel own = ownKernel();
+        DiskConfig disk = disk(cache, files, progress);
+        Path initrd = folder.resolve("first");
+        if (devices.waits()) {
+            FirstBootArchive.write(initrd);
+        } else {
+            FirstBootArchive.write(initrd, debian.firstBoot(), shares, terminal);
+        }
+        Path kernel;
+        int number;
+        if (own != null) {
+            kernel = own.kernel();
+            number = DiskKernel.partition(disk);
+            byte[] busybox = Files.readAllBytes(StockGuest.obtain(cache, progress).busybox());
+            FirstBootArchive.appendInit(initrd, busybox, Map.of(), Map.of());
+        } else if (hasOurInit(debian)) {
+            DebianStart start = DebianStart.copy(disk, folder, this::fits);
+            kernel = start.kernel();
+            number = start.partition();
+            FirstBootArchive.appendInit(initrd, start.busybox(), start.first(), start.later());
+        } else {
+            DiskKernel found = kernel(disk, folder);
+            kernel = found.kernel();
+            number = found.partition();
+            if (found.initrd() != null) {
+                FirstBootArchive.append(initrd, found.initrd());
+            }
+        }
+        // Disks of earlier versions have no partitions.
+        String partition = number == 0 ? "" : "" + number;
+        List<DeviceConfig> all = new ArrayList<>();
+        all.add(disk);
+        all.addAll(config.devices());
+        if (terminal != null) {
+            progress.accept(
+                    "starting Debian; a prompt comes when everything is up, Ctrl-A x ends it");
+        }
+        return config.withKernel(kernel)
+                .withInitrd(initrd)
+                .withUnpackInitrd(true)
+                .withCommandLine(COMMAND_LINE.formatted(partition) + config.commandLine())
+                .withDevices(all);
+    }
+
+    /** What a guest that waits is to be told; null for others. */
+    byte @Nullable [] particulars() throws IOException {
+        return devices.waits()
+                ? FirstBootArchive.particulars(
+                        debian.firstBoot(), shares, terminal, devices.agent())
+                : null;
+    }
+
+    /** Whether it boots without the initramfs of its disk. */
+    public static boolean hasOurInit(Guest.Debian debian) {
+        return debian.persist() == null && debian.linux().append() == null;
+    }
+
+    /** The user's, null for the disk's. */
+    private @Nullable OwnKernel ownKernel() {
+        OwnKernel own = GuestKernel.own(debian.linux());
+        if (own != null && !own.has("CONFIG_CGROUPS")) {
+            throw new CommandException(
+                    ErrorCode.BAD_KERNEL,
+                    "the kernel '%s' has no control groups, which Debian's systemd needs; add --kernel"
+                                    .formatted(own.name())
+                            + " stock.");
+        }
+        return own;
+    }
+
+    /** The newest of the disk's kernels; of the same version, the one for virtual machines. */
+    private DiskKernel kernel(DiskConfig disk, Path folder) {
+        DiskKernel kernel = DiskKernel.newest(disk, folder, this::fits);
+        if (kernel == null && devices.uses(Protocol.NINEP)) {
+            throw new CommandException(
+                    ErrorCode.INVALID_ARGUMENT,
+                    "the disk '%s' has no kernel with 9P, as disks of earlier versions; leave --share"
+                                    .formatted(debian.persist())
+                            + " out or begin a new disk with another name.");
+        }
+        return kernel != null ? kernel : DiskKernel.copy(disk, folder, line -> {});
+    }
+
+    /** Whether a kernel has the drivers: that for virtual machines has no 9P. */
+    private boolean fits(String kernel) {
+        return !devices.uses(Protocol.NINEP) || !kernel.contains("-cloud-");
+    }
+
+    private DiskConfig disk(CacheFolder cache, TempFiles files, Consumer<String> progress)
+            throws IOException {
+        String persist = debian.persist();
+        if (persist == null) {
+            return files.root(files.hasRoot() ? files.folder() : image(cache, progress));
+        }
+        if (Files.exists(RootDisk.keptFile(persist, Home.current()))) {
+            return RootDisk.kept(persist, Home.current());
+        }
+        Path image = image(cache, progress);
+        return RootDisk.kept(image, ImageFormat.RAW, persist, Home.current());
+    }
+
+    private Path image(CacheFolder cache, Consumer<String> progress) {
+        return (devices.uses(Protocol.NINEP)
+                        ? DebianImage.obtainForShares(cache, progress)
+                        : DebianImage.obtain(cache, progress))
+                .disk();
+    }
+}

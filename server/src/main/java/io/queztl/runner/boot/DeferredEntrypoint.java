@@ -1,0 +1,169 @@
+package io.queztl.runner.boot;
+
+import io.queztl.api.spec.Guest;
+import io.queztl.api.spec.ImageConfig;
+import io.queztl.api.spec.ImageReference;
+import io.queztl.api.spec.ProcessSettings;
+import io.queztl.api.spec.VmSpec;
+import io.queztl.base.files.CacheFolder;
+import io.queztl.base.files.Home;
+import io.queztl.base.process.HostIo;
+import io.queztl.base.process.ShellText;
+import io.queztl.guests.oci.Account;
+import io.queztl.guests.oci.ContainerStart;
+import io.queztl.guests.oci.ImageStore;
+import io.queztl.linux.Terminal;
+import io.queztl.node.NetworkUse;
+import io.queztl.runner.agent.GuestProgram;
+import io.queztl.runner.console.StdioMode;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The command of an image for the agent of a guest that has come as far as it can without one. What
+ * its scripts would have done for this run alone, a shell does before it becomes the command.
+ */
+public final class DeferredEntrypoint {
+    /** The tools of the guest's scripts, which images need not have. */
+    private static final String TOOLS = "/dev/.queztl/bin";
+
+    private static final String SHELL = TOOLS + "/sh";
+
+    /** Its arguments are the variables and words of the command. */
+    private static final String BEGIN =
+            """
+            PATH=%s
+            . /dev/.queztl/names
+            refuse() {
+                echo "queztl: the guest's kernel refuses $1." >&2
+                echo "failed=126 queztl: the guest's kernel refuses $1." >/dev/ttyS1
+                exit 126
+            }
+            %%s
+            echo prepared >/dev/ttyS1
+            exec env -i "$@"
+            """
+                    .formatted(TOOLS);
+
+    /** Has a program that was begun with pipes have the guest's console, which is a terminal. */
+    private static final String CONSOLE =
+            """
+            exec </dev/ttyS0 >/dev/ttyS0 2>&1
+            stty echo onlcr rows %d cols %d
+            """;
+
+    /** What the guest knows of its network is that of the time before it had a purpose. */
+    private static final String ADDRESS =
+            """
+            udhcpc -q -n -f -t 5 -T 2 -i eth0 -s /dev/.queztl/dhcp </dev/null >/dev/null 2>&1
+            """;
+
+    private final Guest.Image image;
+    private final VmSpec spec;
+
+    /** The size of the guest's console, if that is the command's terminal. */
+    private final Terminal.@Nullable Size terminal;
+
+    /** The size of a terminal that the agent makes and carries, as it does pipes. */
+    private final Terminal.@Nullable Size carried;
+
+    /**
+     * @param spec the VM that is wanted
+     */
+    DeferredEntrypoint(Guest.Image image, VmSpec spec, StdioMode attachment) {
+        this.image = image;
+        this.spec = spec;
+        Terminal.Size size = attachment.io().size();
+        Terminal.Size wanted = size == null && spec.tty() ? HostIo.USUAL_SIZE : size;
+        terminal = attachment.piped() ? null : wanted;
+        carried = attachment.piped() ? wanted : null;
+    }
+
+    /**
+     * What the agent is to run.
+     *
+     * @param files for what is only needed to find the command's user
+     */
+    GuestProgram program(CacheFolder cache, TempFiles files) throws IOException {
+        ImageStore.Image pulled = pulled(image, cache);
+        String user = image.changes().user();
+        Account account =
+                user == null ? pulled.account() : Account.find(user, files.root(pulled.disk()));
+        ImageConfig config = image.changes().applyTo(pulled.config());
+        List<String> words = ImageGuest.words(image, config, pulled);
+        String hostName = image.hostName();
+        List<String> variables =
+                ContainerStart.variables(
+                        config,
+                        account,
+                        hostName == null ? ImageGuest.HOST_NAME : hostName,
+                        streams());
+        boolean reads = carried != null || terminal == null && spec.interactive();
+        String first = first(config);
+        String settings = ProcessSettings.of(image).encodedForCommand();
+        if (first.isEmpty()) {
+            return new GuestProgram(
+                    words,
+                    variables,
+                    config.workingFolder(),
+                    account.numbers(),
+                    carried,
+                    reads,
+                    settings);
+        }
+        List<String> all = new ArrayList<>(List.of(SHELL, "-c", BEGIN.formatted(first)));
+        all.add("sh");
+        all.addAll(variables);
+        all.addAll(
+                List.of("/dev/.queztl/agent", "-t", "-u", account.numbers(), "-s", settings, "--"));
+        all.addAll(words);
+        return new GuestProgram(all, variables, "", "", carried, reads);
+    }
+
+    private ContainerStart.Streams streams() {
+        if (carried != null) {
+            return ContainerStart.Streams.TERMINAL;
+        }
+        return terminal == null ? ContainerStart.Streams.PIPES : ContainerStart.Streams.CONSOLE;
+    }
+
+    /** Whether a shell prepares the guest first, and says so on the {@code StatusPort}. */
+    public static boolean prepares(GuestProgram program) {
+        return program.words().getFirst().equals(SHELL);
+    }
+
+    /** An image that is here. */
+    public static ImageStore.Image pulled(Guest.Image image, CacheFolder cache) {
+        return new ImageStore(cache, Home.current(), line -> {})
+                .stored(ImageReference.parse(image.image()));
+    }
+
+    /** What is to be done before the command; empty if it can be begun at once. */
+    private String first(ImageConfig config) {
+        StringBuilder script = new StringBuilder();
+        if (terminal != null) {
+            script.append(CONSOLE.formatted(terminal.rows(), terminal.columns()));
+        }
+        boolean joins = !NetworkUse.networks(spec).isEmpty();
+        if (joins) {
+            script.append(ADDRESS);
+        }
+        String hostName = image.hostName();
+        if (joins || hostName != null) {
+            String name = hostName == null ? ImageGuest.HOST_NAME : hostName;
+            script.append("set_name ").append(ShellText.quoted(name)).append('\n');
+        }
+        String around = image.surroundings().script(config.volumes(), spec.devices());
+        if (!script.isEmpty() || !around.isEmpty() || image.changes().workingFolder() != null) {
+            String folder = ShellText.quoted(config.workingFolder());
+            script.append("[ -d %1$s ] || mkdir -p %1$s\n".formatted(folder))
+                    .append(around)
+                    .append(
+                            "cd %1$s 2>/dev/null || refuse 'the working folder '%1$s\n"
+                                    .formatted(folder));
+        }
+        return script.toString();
+    }
+}

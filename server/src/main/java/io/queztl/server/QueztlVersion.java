@@ -1,9 +1,0 @@
-package io.queztl.server;
-
-/** Which Queztl this is. */
-public final class QueztlVersion {
-    /** As {@code queztl --version} prints it. */
-    public static final String TEXT = "0.1.0-SNAPSHOT";
-
-    private QueztlVersion() {}
-}

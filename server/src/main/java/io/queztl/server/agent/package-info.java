@@ -1,2 +1,0 @@
-/** The host's side of the agent in the guest: commands, files, shutting down. */
-package io.queztl.server.agent;

@@ -1,5 +1,0 @@
-/** Linux kernels that are built here for guests, or brought by the user. */
-@NullMarked
-package io.queztl.server.kernel;
-
-import org.jspecify.annotations.NullMarked;

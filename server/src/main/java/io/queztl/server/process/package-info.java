@@ -1,2 +1,0 @@
-/** This process: its standard streams and terminal, its arguments and environment. */
-package io.queztl.server.process;

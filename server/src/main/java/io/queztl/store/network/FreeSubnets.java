@@ -1,0 +1,53 @@
+package io.queztl.store.network;
+
+import io.queztl.devices.net.Subnet;
+import java.net.Inet4Address;
+import java.net.InterfaceAddress;
+import java.net.NetworkInterface;
+import java.net.SocketException;
+import java.nio.ByteBuffer;
+import java.util.ArrayList;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/** Blocks of addresses for networks that ask for none. */
+final class FreeSubnets {
+    private static final Subnet POOL = Subnet.parse("10.89.0.0/16");
+    private static final int BITS = 24;
+
+    private FreeSubnets() {}
+
+    /**
+     * The first that is neither in {@code used} nor one of the host's own networks, whose machines
+     * its members could not reach; null if there is none.
+     */
+    static @Nullable Subnet next(List<Subnet> used) {
+        List<Subnet> taken = new ArrayList<>(used);
+        taken.addAll(ofHost());
+        int step = 1 << 32 - BITS;
+        for (int base = POOL.base(); POOL.contains(base); base += step) {
+            Subnet subnet = new Subnet(base, BITS);
+            if (taken.stream().noneMatch(subnet::overlaps)) {
+                return subnet;
+            }
+        }
+        return null;
+    }
+
+    private static List<Subnet> ofHost() {
+        List<Subnet> found = new ArrayList<>();
+        try {
+            for (NetworkInterface each : NetworkInterface.networkInterfaces().toList()) {
+                for (InterfaceAddress address : each.getInterfaceAddresses()) {
+                    int bits = address.getNetworkPrefixLength();
+                    if (address.getAddress() instanceof Inet4Address v4 && bits > 0) {
+                        found.add(new Subnet(ByteBuffer.wrap(v4.getAddress()).getInt(), bits));
+                    }
+                }
+            }
+        } catch (SocketException e) {
+            // Then nothing is known of them.
+        }
+        return found;
+    }
+}

@@ -1,0 +1,307 @@
+package io.queztl.store.snapshot;
+
+import io.queztl.base.CommandException;
+import io.queztl.base.ErrorCode;
+import io.queztl.base.files.CacheFolder;
+import io.queztl.base.files.DataFolder;
+import io.queztl.base.files.Home;
+import io.queztl.base.files.WorkFolder;
+import io.queztl.linux.DurableFiles;
+import io.queztl.linux.HostFile;
+import io.queztl.linux.LinuxException;
+import io.queztl.linux.Names;
+import io.queztl.vmm.snapshot.SavedMachine;
+import java.io.IOException;
+import java.nio.file.FileAlreadyExistsException;
+import java.nio.file.Files;
+import java.nio.file.LinkOption;
+import java.nio.file.Path;
+import java.nio.file.attribute.BasicFileAttributes;
+import java.nio.file.attribute.FileTime;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.SortedMap;
+import java.util.TreeMap;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The user's snapshots, each a folder with its name: {@code $XDG_DATA_HOME/queztl/snapshots/NAME}.
+ * A snapshot is there as a whole or not at all, whenever a process is killed.
+ */
+public final class SnapshotStore {
+    private static final String NEW = ".new-";
+    private static final String OLD = ".old-";
+    private static final String NAME = "[A-Za-z0-9][A-Za-z0-9_.-]{0,63}";
+
+    private final Path root;
+
+    private SnapshotStore(Path root) {
+        this.root = root;
+    }
+
+    /** The one of the user of this environment. */
+    public static SnapshotStore of(Home home) {
+        return new SnapshotStore(DataFolder.of(home).resolve("snapshots"));
+    }
+
+    /**
+     * Checks a name.
+     *
+     * @throws CommandException if it is none that a snapshot can have
+     */
+    public static void checkName(String name) {
+        if (!name.matches(NAME)) {
+            throw new CommandException(
+                    ErrorCode.INVALID_ARGUMENT,
+                    "'%s' is no name for a snapshot; letters, digits, and . _ - inside make one."
+                            .formatted(name));
+        }
+    }
+
+    /**
+     * Where a snapshot is, and which: another one may take its name.
+     *
+     * @param key of the folder
+     * @param filled when a file was put there last, which is when it was made
+     */
+    public record Place(Path folder, Object key, FileTime filled) {
+        /** That of the snapshot in a folder, null if there is none. */
+        public static @Nullable Place of(Path folder) {
+            try {
+                BasicFileAttributes found = Files.readAttributes(folder, BasicFileAttributes.class);
+                Object key = found.fileKey();
+                return key == null ? null : new Place(folder, key, found.lastModifiedTime());
+            } catch (IOException e) {
+                return null;
+            }
+        }
+    }
+
+    /** Fills the folder of a snapshot. */
+    @FunctionalInterface
+    public interface Work<E extends Exception> {
+        /**
+         * Does it.
+         *
+         * @param folder where the snapshot is to be; it does not exist yet
+         */
+        void fill(Path folder) throws E, IOException, InterruptedException;
+    }
+
+    /**
+     * Makes a snapshot.
+     *
+     * @throws FileAlreadyExistsException if there is one of that name
+     */
+    public <E extends Exception> void make(String name, Work<E> work)
+            throws E, IOException, InterruptedException {
+        checkName(name);
+        Path target = root.resolve(name);
+        if (Files.exists(target)) {
+            throw new FileAlreadyExistsException(name);
+        }
+        Path folder = WorkFolder.make(DurableFiles.createFolders(root), NEW);
+        try {
+            Path part = folder.resolve(name);
+            work.fill(part);
+            DurableFiles.syncFolder(part);
+            // Fails if somebody else has made one meanwhile: a folder never replaces a full one.
+            DurableFiles.move(part, target);
+        } finally {
+            CacheFolder.delete(folder);
+        }
+    }
+
+    /**
+     * Puts another snapshot in the place of one, at once. VMs that have begun there go on.
+     *
+     * @throws CommandException if there is none of that name
+     * @throws IOException if the file system cannot do that
+     */
+    public <E extends Exception> void replace(String name, Work<E> work)
+            throws E, IOException, InterruptedException {
+        Path old = folder(name);
+        Path folder = WorkFolder.make(root, NEW);
+        try {
+            Path part = folder.resolve(name);
+            work.fill(part);
+            DurableFiles.syncFolder(part);
+            Names.exchange(part.toString(), old.toString());
+            DurableFiles.syncFolder(root);
+        } catch (LinuxException e) {
+            throw new IOException(e.getMessage(), e);
+        } finally {
+            CacheFolder.delete(folder);
+        }
+    }
+
+    /**
+     * Has a snapshot that nobody else sees, and that is deleted afterwards.
+     *
+     * @param name what messages call it
+     */
+    public <E extends Exception> void borrow(String name, Work<E> work)
+            throws E, IOException, InterruptedException {
+        Path folder = WorkFolder.make(DurableFiles.createFolders(root), NEW);
+        try {
+            work.fill(folder.resolve(name));
+        } finally {
+            CacheFolder.delete(folder);
+        }
+    }
+
+    /** All names, in order. */
+    public List<String> names() {
+        if (!Files.isDirectory(root)) {
+            return List.of();
+        }
+        try (var files = Files.list(root)) {
+            return files.map(file -> file.getFileName().toString())
+                    .filter(name -> name.matches(NAME))
+                    .sorted()
+                    .toList();
+        } catch (IOException e) {
+            throw new CommandException(
+                    ErrorCode.HOST_FAILURE,
+                    "the folder of snapshots %s cannot be read: %s."
+                            .formatted(root, e.getMessage()),
+                    e);
+        }
+    }
+
+    /** Whether there is a snapshot of this name, damaged or not. */
+    public boolean has(String name) {
+        return name.matches(NAME) && Files.exists(root.resolve(name), LinkOption.NOFOLLOW_LINKS);
+    }
+
+    /**
+     * Where a snapshot is.
+     *
+     * @throws CommandException if there is none of that name
+     */
+    public Path folder(String name) {
+        checkName(name);
+        Path folder = root.resolve(name);
+        if (!has(name)) {
+            throw new CommandException(
+                    ErrorCode.BAD_IMAGE,
+                    "there is no snapshot '%s'; 'queztl snapshot ls' lists those that are."
+                            .formatted(name));
+        }
+        return folder;
+    }
+
+    /**
+     * Deletes a snapshot. VMs that have begun there go on: they have its files open.
+     *
+     * @throws CommandException if there is none of that name, or it cannot be deleted
+     */
+    public void remove(String name) {
+        Path folder = folder(name);
+        try {
+            WorkFolder.discard(folder, OLD);
+        } catch (IOException e) {
+            throw new CommandException(
+                    ErrorCode.HOST_FAILURE,
+                    "the snapshot '%s' cannot be deleted: %s.".formatted(name, e.getMessage()),
+                    e);
+        }
+    }
+
+    /** Bytes that a snapshot takes on the disk: holes take none. */
+    public long bytes(String name) {
+        return bytes(root.resolve(name));
+    }
+
+    static long bytes(Path folder) {
+        return sizes(folder).values().stream().mapToLong(Long::longValue).sum();
+    }
+
+    /**
+     * The same without those files that others have, too, and that were counted before.
+     *
+     * @param counted the keys of files; those of this one are added
+     */
+    public long bytes(String name, Set<Object> counted) {
+        long bytes = 0;
+        for (Map.Entry<String, Long> file : sizes(name).entrySet()) {
+            Object key = key(root.resolve(name).resolve(file.getKey()));
+            if (key == null || counted.add(key)) {
+                bytes += file.getValue();
+            }
+        }
+        return bytes;
+    }
+
+    private static @Nullable Object key(Path file) {
+        Place place = Place.of(file);
+        return place == null ? null : place.key();
+    }
+
+    /**
+     * For each snapshot that holds only what has changed since another one, that one: the one that
+     * its memory lies over. Those are left out of which the other one is no longer here.
+     */
+    public Map<String, String> parents() {
+        Map<Object, String> owners = new HashMap<>();
+        Map<String, Object> below = new HashMap<>();
+        for (String name : names()) {
+            List<Path> files;
+            try {
+                files = SavedMachine.in(root.resolve(name)).memoryFiles();
+            } catch (IOException e) {
+                continue; // damaged, or deleted meanwhile
+            }
+            Object own = key(files.getLast());
+            Object other = files.size() == 1 ? null : key(files.get(files.size() - 2));
+            if (own != null) {
+                owners.put(own, name);
+            }
+            if (other != null) {
+                below.put(name, other);
+            }
+        }
+        Map<String, String> parents = new HashMap<>();
+        below.forEach((name, key) -> {
+            String parent = owners.get(key);
+            if (parent != null) {
+                parents.put(name, parent);
+            }
+        });
+        return parents;
+    }
+
+    /** The same of each of its files, by name. */
+    public SortedMap<String, Long> sizes(String name) {
+        return sizes(root.resolve(name));
+    }
+
+    static SortedMap<String, Long> sizes(Path folder) {
+        SortedMap<String, Long> sizes = new TreeMap<>();
+        try (var files = Files.list(folder)) {
+            files.forEach(file -> sizes.put(file.getFileName().toString(), data(file)));
+        } catch (IOException e) {
+            // It is being deleted.
+        }
+        return sizes;
+    }
+
+    private static long data(Path file) {
+        try (HostFile open = HostFile.open(file.toString(), true)) {
+            long bytes = 0;
+            for (long at = open.nextData(0); at >= 0; ) {
+                long hole = open.nextHole(at);
+                if (hole <= at) {
+                    return open.length();
+                }
+                bytes += hole - at;
+                at = open.nextData(hole);
+            }
+            return bytes;
+        } catch (LinuxException e) {
+            return 0;
+        }
+    }
+}

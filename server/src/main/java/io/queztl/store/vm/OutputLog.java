@@ -1,0 +1,133 @@
+package io.queztl.store.vm;
+
+import io.queztl.base.process.AttachedInput;
+import io.queztl.base.process.HostIo;
+import java.io.Closeable;
+import java.io.IOException;
+import java.io.OutputStream;
+import java.nio.ByteBuffer;
+import java.nio.channels.FileChannel;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
+import java.time.Instant;
+import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * What the command of a VM that is kept prints, each piece with its time and its stream ({@code
+ * docs/formats/vms.md}). No frame goes over the end of a MiB, so that the file's beginning can
+ * become a hole. Several threads may write, others read meanwhile.
+ */
+public final class OutputLog implements Closeable {
+    /** A frame never goes beyond one, and holes are made of whole ones. */
+    static final int BLOCK = 1 << 20;
+
+    static final int HEADER = 16;
+
+    /** The longest piece in a frame. */
+    static final int MAX = 1 << 16;
+
+    /** What a frame has. */
+    public enum Kind {
+        /** Nothing: the next one is in the next block. */
+        NONE,
+        OUTPUT,
+        ERRORS
+    }
+
+    /**
+     * A piece.
+     *
+     * @param time when it was printed
+     * @param data what
+     */
+    public record Frame(Kind kind, Instant time, byte[] data) {}
+
+    private final FileChannel file;
+    private long at; // guarded by this
+
+    private OutputLog(FileChannel file, long at) {
+        this.file = file;
+        this.at = at;
+    }
+
+    /** Where the one of a VM is, if it has one. */
+    public static Path file(StoredVm vm) {
+        return vm.folder().resolve("output");
+    }
+
+    /** Has a VM keep what its command prints, from its first run on. */
+    public static void begin(StoredVm vm) throws IOException {
+        Files.createFile(file(vm));
+    }
+
+    /** Opens the one of a VM to go on; null if it has none. */
+    public static @Nullable OutputLog of(StoredVm vm) throws IOException {
+        Path path = file(vm);
+        if (!Files.exists(path)) {
+            return null;
+        }
+        // Behind the last whole frame: a process may have been killed within one.
+        long end = 0;
+        try (OutputReader reader = new OutputReader(path)) {
+            while (reader.next() != null) {
+                end = reader.position();
+            }
+        }
+        CappedLog.watch(path);
+        FileChannel file = FileChannel.open(path, StandardOpenOption.WRITE);
+        file.truncate(end);
+        return new OutputLog(file, end);
+    }
+
+    private synchronized void write(Kind kind, byte[] bytes, int start, int length)
+            throws IOException {
+        if (at % BLOCK + HEADER + length > BLOCK) {
+            at = (at / BLOCK + 1) * BLOCK;
+        }
+        Instant now = Instant.now();
+        ByteBuffer frame = ByteBuffer.allocate(HEADER + length);
+        frame.putInt(kind.ordinal()).putInt(length);
+        frame.putLong(TimeUnit.SECONDS.toNanos(now.getEpochSecond()) + now.getNano());
+        frame.put(bytes, start, length).flip();
+        while (frame.hasRemaining()) {
+            at += file.write(frame, at);
+        }
+    }
+
+    /** A stream of the command, which others hear, too. */
+    private OutputStream stream(Kind kind, OutputStream also) {
+        return new OutputStream() {
+            @Override
+            public void write(int b) throws IOException {
+                write(new byte[] {(byte) b}, 0, 1);
+            }
+
+            @Override
+            public void write(byte[] bytes, int start, int length) throws IOException {
+                for (int done = 0; done < length; done += MAX) {
+                    OutputLog.this.write(kind, bytes, start + done, Math.min(MAX, length - done));
+                }
+                also.write(bytes, start, length);
+                also.flush();
+            }
+        };
+    }
+
+    /** The streams of a VM whose command others attach to. */
+    public HostIo streams(HostIo io) {
+        return new HostIo(
+                new AttachedInput(),
+                stream(Kind.OUTPUT, io.out()),
+                io.err(),
+                null,
+                io.standard(),
+                stream(Kind.ERRORS, io.err()));
+    }
+
+    @Override
+    public void close() throws IOException {
+        file.close();
+    }
+}

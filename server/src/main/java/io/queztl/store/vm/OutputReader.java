@@ -1,0 +1,95 @@
+package io.queztl.store.vm;
+
+import io.queztl.linux.HostFile;
+import io.queztl.linux.LinuxException;
+import java.io.Closeable;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.channels.FileChannel;
+import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
+import java.time.Instant;
+import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
+
+/** Reads an {@link OutputLog}, also while it is written. */
+public final class OutputReader implements Closeable {
+    private final FileChannel file;
+    private final ByteBuffer buffer = ByteBuffer.allocate(OutputLog.HEADER + OutputLog.MAX);
+    private long at;
+
+    /** From the first frame on that is still there. */
+    public OutputReader(Path path) throws IOException {
+        try (HostFile whole = HostFile.open(path.toString(), true)) {
+            long data = whole.nextData(0);
+            at = data <= 0 ? 0 : data / OutputLog.BLOCK * OutputLog.BLOCK;
+        } catch (LinuxException e) {
+            throw new IOException(e.getMessage(), e);
+        }
+        file = FileChannel.open(path, StandardOpenOption.READ);
+    }
+
+    /** Where the next frame is, or will be. */
+    public long position() {
+        return at;
+    }
+
+    /** Goes on from there, which was a {@link #position}. */
+    public void position(long position) {
+        at = position;
+    }
+
+    /** The next frame; null if there is none yet. */
+    public OutputLog.@Nullable Frame next() throws IOException {
+        for (; ; ) {
+            long next = (at / OutputLog.BLOCK + 1) * OutputLog.BLOCK;
+            int kind = 0;
+            int length = 0;
+            if (next - at >= OutputLog.HEADER) {
+                if (!read(OutputLog.HEADER)) {
+                    return null;
+                }
+                kind = buffer.getInt(0);
+                length = buffer.getInt(4);
+            }
+            if (kind <= 0
+                    || kind >= OutputLog.Kind.values().length
+                    || length < 0
+                    || length > OutputLog.MAX) {
+                if (file.size() <= next) {
+                    return null;
+                }
+                at = next;
+                continue;
+            }
+            if (!read(OutputLog.HEADER + length)) {
+                return null;
+            }
+            long nanos = buffer.getLong(8);
+            byte[] data = new byte[length];
+            buffer.get(OutputLog.HEADER, data);
+            at += OutputLog.HEADER + length;
+            long second = TimeUnit.SECONDS.toNanos(1);
+            return new OutputLog.Frame(
+                    OutputLog.Kind.values()[kind],
+                    Instant.ofEpochSecond(nanos / second, nanos % second),
+                    data);
+        }
+    }
+
+    /** Whether there are so many bytes, which are in the buffer then. */
+    private boolean read(int bytes) throws IOException {
+        buffer.clear().limit(bytes);
+        while (buffer.hasRemaining()) {
+            if (file.read(buffer, at + buffer.position()) < 0) {
+                return false;
+            }
+        }
+        return true;
+    }
+
+    @Override
+    public void close() throws IOException {
+        file.close();
+    }
+}

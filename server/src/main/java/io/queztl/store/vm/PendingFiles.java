@@ -1,0 +1,134 @@
+package io.queztl.store.vm;
+
+import io.queztl.api.spec.Guest;
+import io.queztl.api.spec.VmSpec;
+import io.queztl.base.CommandException;
+import io.queztl.base.ErrorCode;
+import io.queztl.base.json.Json;
+import io.queztl.base.json.RecordJson;
+import io.queztl.images.disk.ImageFormat;
+import io.queztl.linux.DurableFiles;
+import io.queztl.vmm.config.DeviceConfig;
+import io.queztl.vmm.config.DiskConfig;
+import java.io.IOException;
+import java.io.InputStream;
+import java.io.OutputStream;
+import java.nio.channels.Channels;
+import java.nio.channels.FileChannel;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+
+/**
+ * Files that are put into a VM while it does not run: tar archives, which the guest unpacks at its
+ * next start, before its command. They are one after the other on a disk for that run.
+ */
+public final class PendingFiles {
+    /** What the guest knows the disk by. */
+    public static final String SERIAL = "queztl-files";
+
+    /** Where an archive may begin: what the guest reads at once. */
+    public static final int BLOCK = 1 << 16;
+
+    private static final String DISK = "files";
+    private static final String LIST = "files.json";
+
+    /**
+     * An archive on the disk.
+     *
+     * @param path of the folder where it is unpacked
+     * @param start in blocks of 64 KiB
+     * @param length in such blocks
+     */
+    public record Archive(String path, long start, long length) {}
+
+    /** All of them, in order. */
+    public record Archives(List<Archive> archives) {}
+
+    private PendingFiles() {}
+
+    /**
+     * Adds an archive.
+     *
+     * @param path of a folder in the guest, which is made if it is not there
+     * @param tar all of it
+     * @throws CommandException if the VM runs, or the host cannot keep it
+     */
+    public static void add(StoredVm vm, String path, InputStream tar) {
+        if (!path.startsWith("/") || path.indexOf('\0') >= 0) {
+            throw new CommandException(
+                    ErrorCode.INVALID_ARGUMENT, "'%s' is no absolute path.".formatted(path));
+        }
+        try (VmLock _ = VmLock.take(vm);
+                FileChannel disk =
+                        FileChannel.open(
+                                vm.folder().resolve(DISK),
+                                StandardOpenOption.CREATE,
+                                StandardOpenOption.WRITE)) {
+            List<Archive> all = new ArrayList<>(list(vm));
+            long start = all.isEmpty() ? 0 : all.getLast().start() + all.getLast().length();
+            disk.truncate(start * BLOCK);
+            disk.position(start * BLOCK);
+            OutputStream out = Channels.newOutputStream(disk);
+            long bytes = tar.transferTo(out);
+            // Two blocks of zeroes end an archive; some programs leave them out.
+            long length = (bytes + 1024 + BLOCK - 1) / BLOCK;
+            out.write(new byte[(int) (length * BLOCK - bytes)]);
+            all.add(new Archive(path, start, length));
+            disk.force(true);
+            DurableFiles.write(
+                    vm.folder().resolve(LIST),
+                    Json.write(RecordJson.PLAIN.write(new Archives(all))));
+        } catch (IOException e) {
+            throw new CommandException(
+                    ErrorCode.HOST_FAILURE,
+                    "the files for the VM '%s' cannot be kept: %s."
+                            .formatted(vm.title(), e.getMessage()),
+                    e);
+        }
+    }
+
+    /** What there is for the next start. */
+    public static List<Archive> list(StoredVm vm) throws IOException {
+        Path list = vm.folder().resolve(LIST);
+        if (!Files.exists(list)) {
+            return List.of();
+        }
+        try {
+            return Json.parse(Files.readString(list)) instanceof Map<?, ?> members
+                    ? RecordJson.PLAIN.read(Archives.class, members).archives()
+                    : List.of();
+        } catch (Json.SyntaxException | RecordJson.ShapeException e) {
+            throw new IOException("%s is damaged".formatted(list), e);
+        }
+    }
+
+    /** The same VM, whose guest unpacks them. */
+    public static VmSpec addTo(VmSpec spec, StoredVm vm) throws IOException {
+        List<Archive> archives = list(vm);
+        if (archives.isEmpty() || !(spec.guest() instanceof Guest.Image image)) {
+            return spec;
+        }
+        List<DeviceConfig> devices = new ArrayList<>(spec.devices());
+        devices.add(
+                new DiskConfig(
+                        vm.folder().resolve(DISK).toString(),
+                        ImageFormat.RAW,
+                        true,
+                        SERIAL,
+                        false,
+                        false,
+                        false));
+        return spec.with(
+                spec.name(), image.with(image.surroundings().unpacking(archives)), devices);
+    }
+
+    /** They are on the VM's own disk now. */
+    public static void done(StoredVm vm) throws IOException {
+        DurableFiles.delete(vm.folder().resolve(LIST));
+        Files.deleteIfExists(vm.folder().resolve(DISK));
+    }
+}

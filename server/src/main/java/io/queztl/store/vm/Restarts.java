@@ -1,0 +1,54 @@
+package io.queztl.store.vm;
+
+import io.queztl.api.spec.Restart;
+import io.queztl.base.CommandException;
+import io.queztl.base.DebugLog;
+import java.io.IOException;
+
+/**
+ * How often a VM's restart policy has started it since a user last did.
+ *
+ * @param run the number of the last run that the policy has started
+ * @param count of the runs in a row that it has started, that one included
+ */
+public record Restarts(long run, int count) {
+    private static final String FILE = "restarts.json";
+
+    /** Whether a VM has ended and its restart policy is about to start it again. */
+    public static boolean pending(StoredVm vm) {
+        try {
+            VmMetadata facts = vm.facts();
+            VmRun last = facts.restart().equals(Restart.NO) || vm.running() ? null : vm.run();
+            Integer status = last == null ? null : last.status();
+            return last != null
+                    && status != null
+                    && facts.restart().applies(status, !facts.wanted(), last.failures());
+        } catch (CommandException e) {
+            return false; // it is damaged, or being deleted
+        }
+    }
+
+    /** The count for a VM's last run; 0 if a user has started that. */
+    public static int count(StoredVm vm) {
+        try {
+            VmRun last = vm.run();
+            Restarts kept = VmFile.read(vm.folder().resolve(FILE), Restarts.class);
+            if (last != null && kept.run == last.number() + 1) {
+                return kept.count - 1; // the next run is being started
+            }
+            return last != null && kept.run == last.number() ? kept.count : 0;
+        } catch (IOException | CommandException e) {
+            return 0; // it has never been restarted, or the host has lost power since
+        }
+    }
+
+    /** Counts the run that the policy starts now; a full disk does not keep it from starting. */
+    public static void note(StoredVm vm, VmRun last) {
+        try {
+            VmFile.writeForNow(
+                    vm.folder().resolve(FILE), new Restarts(last.number() + 1, count(vm) + 1));
+        } catch (IOException e) {
+            DebugLog.ended(Restarts.class, "the count of a VM's restarts", e);
+        }
+    }
+}

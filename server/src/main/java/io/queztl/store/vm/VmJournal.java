@@ -1,0 +1,171 @@
+package io.queztl.store.vm;
+
+import io.queztl.base.CommandException;
+import io.queztl.base.json.Json;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.channels.Channels;
+import java.nio.channels.FileChannel;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
+import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
+import java.nio.file.StandardOpenOption;
+import java.time.Instant;
+import java.util.LinkedHashMap;
+import java.util.Map;
+import java.util.Objects;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * What has happened to the VMs of a store, a JSON object a line, by whoever did it. Once the file
+ * is long another one begins, and the one before stays until that is long, too.
+ */
+public final class VmJournal {
+    private static final String FILE = "events";
+    private static final String EARLIER = "events.old";
+    private static final long LONG = 1 << 20;
+
+    private final Path root;
+
+    VmJournal(Path root) {
+        this.root = root;
+    }
+
+    /** Notes an event; that it cannot be is no reason for it not to happen. */
+    void note(String event, StoredVm vm, @Nullable Integer status) {
+        note(event, vm, status, attributes(vm));
+    }
+
+    /**
+     * The labels and the image of a VM. Each event carries them, since the VM may be deleted by the
+     * time that a client filters by them.
+     */
+    static Map<String, Object> attributes(StoredVm vm) {
+        Map<String, Object> attributes = new LinkedHashMap<>();
+        try {
+            attributes.put("labels", vm.facts().labels());
+            // A container has the name of its image as its client wrote it.
+            Path container = vm.folder().resolve("container.json");
+            Object image =
+                    Files.exists(container)
+                            ? member(Json.parse(Files.readString(container)), "Image")
+                            : member(
+                                    member(Json.parse(Files.readString(vm.description())), "guest"),
+                                    "image");
+            if (image instanceof String name) {
+                attributes.put("image", name);
+            }
+        } catch (IOException | Json.SyntaxException | CommandException e) {
+            // The events of a damaged VM are noted, too.
+        }
+        return attributes;
+    }
+
+    private static @Nullable Object member(@Nullable Object object, String name) {
+        return object instanceof Map<?, ?> members ? members.get(name) : null;
+    }
+
+    /** Notes an event with the {@link #attributes} that its VM had before. */
+    void note(String event, StoredVm vm, @Nullable Integer status, Map<String, Object> attributes) {
+        Map<String, Object> members = new LinkedHashMap<>();
+        members.put("time", Instant.now().toString());
+        members.put("event", event);
+        members.put("id", vm.id());
+        members.put("name", vm.title());
+        if (status != null) {
+            members.put("status", status);
+        }
+        members.putAll(attributes);
+        Path file = root.resolve(FILE);
+        try {
+            if (Files.exists(file) && Files.size(file) > LONG) {
+                Files.move(file, root.resolve(EARLIER), StandardCopyOption.REPLACE_EXISTING);
+            }
+            try (FileChannel channel =
+                    FileChannel.open(file, StandardOpenOption.CREATE, StandardOpenOption.APPEND)) {
+                // One write, so that lines of several processes stay lines.
+                int _ =
+                        channel.write(
+                                ByteBuffer.wrap(
+                                        (Json.write(members) + "\n")
+                                                .getBytes(StandardCharsets.UTF_8)));
+            }
+        } catch (IOException e) {
+            // The VM counts.
+        }
+    }
+
+    /**
+     * Passes on events, from the oldest that is there, and those to come.
+     *
+     * @param line takes each, as a line of JSON
+     * @param more asked between looks whether to go on
+     */
+    public void follow(Consumer<String> line, More more) throws IOException, InterruptedException {
+        copy(root.resolve(EARLIER), 0, line);
+        long at = 0;
+        Object key = null;
+        do {
+            Path file = root.resolve(FILE);
+            Object now = Files.exists(file) ? key(file) : null;
+            if (key != null && !Objects.equals(now, key)) {
+                copy(root.resolve(EARLIER), at, line);
+                at = 0;
+            }
+            key = now;
+            at = copy(file, at, line);
+        } while (more.goOn());
+    }
+
+    /** The same without those from before a moment. */
+    public void follow(Instant from, Consumer<String> line, More more)
+            throws IOException, InterruptedException {
+        // Each begins with its time.
+        String first = "{\"time\":\"" + from;
+        follow(
+                each -> {
+                    if (each.compareTo(first) >= 0) {
+                        line.accept(each);
+                    }
+                },
+                more);
+    }
+
+    /** Whether somebody who follows events wants more. */
+    @FunctionalInterface
+    public interface More {
+        /** Waits a moment; false for no more. */
+        boolean goOn() throws InterruptedException;
+    }
+
+    private static @Nullable Object key(Path file) {
+        try {
+            return Files.getAttribute(file, "unix:ino");
+        } catch (IOException e) {
+            return null;
+        }
+    }
+
+    /** Passes on whole lines from a position; returns where the next begins. */
+    private static long copy(Path file, long from, Consumer<String> line) throws IOException {
+        long at = from;
+        try (FileChannel channel = FileChannel.open(file, StandardOpenOption.READ)) {
+            channel.position(from);
+            byte[] bytes = Channels.newInputStream(channel).readAllBytes();
+            int start = 0;
+            for (int i = 0; i < bytes.length; i++) {
+                if (bytes[i] == '\n') {
+                    line.accept(new String(bytes, start, i - start, StandardCharsets.UTF_8));
+                    start = i + 1;
+                }
+            }
+            at += start;
+        } catch (NoSuchFileException e) {
+            return 0;
+        }
+        return at;
+    }
+}

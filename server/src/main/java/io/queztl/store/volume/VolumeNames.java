@@ -1,0 +1,92 @@
+package io.queztl.store.volume;
+
+import io.queztl.base.files.Home;
+import java.nio.file.Files;
+import java.nio.file.InvalidPathException;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The member {@code volume} of a share in a VM description. It names the volume, so that the VM
+ * finds it after the data folder has moved.
+ */
+public final class VolumeNames {
+    private static final String VOLUME = "volume";
+    private static final String FOLDER = "folder";
+
+    private VolumeNames() {}
+
+    /** The JSON of a list of devices, with the name added to each share that is a volume. */
+    public static @Nullable Object added(@Nullable Object devices) {
+        return changed(devices, true);
+    }
+
+    /**
+     * The JSON of a list of devices, with each volume's present folder in place of its name. A
+     * description without names gets the volume of the same name if its own folder is gone.
+     */
+    public static @Nullable Object resolved(@Nullable Object devices) {
+        return changed(devices, false);
+    }
+
+    private static @Nullable Object changed(@Nullable Object devices, boolean add) {
+        if (!(devices instanceof List<?> list)) {
+            return devices;
+        }
+        List<@Nullable Object> all = new ArrayList<>();
+        for (Object device : list) {
+            if (device instanceof Map<?, ?> members && members.containsKey("tag")) {
+                Map<Object, Object> share = new LinkedHashMap<>(members);
+                if (add) {
+                    addName(share);
+                } else {
+                    resolve(share);
+                }
+                all.add(share);
+            } else {
+                all.add(device);
+            }
+        }
+        return all;
+    }
+
+    private static void addName(Map<Object, Object> share) {
+        Path folder = folder(share);
+        String name = folder == null ? null : VolumeStore.nameAround(folder);
+        if (name != null && store().folder(name).equals(folder)) {
+            share.put(VOLUME, name);
+        }
+    }
+
+    private static void resolve(Map<Object, Object> share) {
+        if (share.get(VOLUME) instanceof String name && VolumeStore.isName(name)) {
+            share.remove(VOLUME);
+            share.put(FOLDER, store().folder(name).toString());
+            return;
+        }
+        Path folder = folder(share);
+        String name = folder == null ? null : VolumeStore.nameAround(folder);
+        if (folder != null && name != null && Files.notExists(folder)) {
+            Path now = store().folder(name);
+            if (folder.endsWith(name + "/_data") && Files.isDirectory(now)) {
+                share.put(FOLDER, now.toString());
+            }
+        }
+    }
+
+    private static @Nullable Path folder(Map<Object, Object> share) {
+        try {
+            return share.get(FOLDER) instanceof String text ? Path.of(text) : null;
+        } catch (InvalidPathException e) {
+            return null; // the reader of the description reports it
+        }
+    }
+
+    private static VolumeStore store() {
+        return VolumeStore.of(Home.current());
+    }
+}

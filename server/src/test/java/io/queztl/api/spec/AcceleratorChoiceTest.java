@@ -1,0 +1,59 @@
+package io.queztl.api.spec;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.junit.jupiter.api.Assertions.assertThrows;
+
+import io.queztl.base.CommandException;
+import io.queztl.base.ErrorCode;
+import io.queztl.runner.cpu.Instruments;
+import io.queztl.runner.cpu.SelectedAccelerator;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import org.junit.jupiter.api.Test;
+
+class AcceleratorChoiceTest {
+    @Test
+    void words_areThoseOfTheCommandLine() {
+        assertThat(List.of("auto", "kvm", "software"))
+                .map(AcceleratorChoice::parse)
+                .containsExactly(
+                        AcceleratorChoice.AUTO, AcceleratorChoice.KVM, AcceleratorChoice.SOFTWARE);
+        CommandException e =
+                assertThrows(CommandException.class, () -> AcceleratorChoice.parse("tcg"));
+        assertThat(e.code()).isEqualTo(ErrorCode.INVALID_ARGUMENT);
+        assertThat(e).hasMessageContaining("not 'tcg'");
+    }
+
+    @Test
+    void auto_saysWhyItTakesTheSoftwareCpu() {
+        DebugOptions all =
+                new DebugOptions(
+                        false,
+                        null,
+                        DebugOptions.Check.ALL,
+                        false,
+                        false,
+                        DebugOptions.NONE.counters());
+        VmSpec spec =
+                new VmSpec(
+                        null,
+                        new Guest.Stock(null, new Guest.Linux(null, false, false, false)),
+                        1,
+                        512 << 20,
+                        "max",
+                        AcceleratorChoice.AUTO,
+                        List.of(),
+                        Map.of(),
+                        null,
+                        false,
+                        false,
+                        false,
+                        all);
+        List<String> told = new ArrayList<>();
+        SelectedAccelerator processor =
+                SelectedAccelerator.of(spec, new Instruments(all.counters()), told::add);
+        assertThat(processor.accelerator().name()).isEqualTo("software");
+        assertThat(told).singleElement().asString().contains("--check").endsWith("look into it.");
+    }
+}

@@ -1,0 +1,45 @@
+package io.queztl.api.spec;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.queztl.base.process.ByteText;
+import java.nio.charset.Charset;
+import java.nio.charset.StandardCharsets;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+class UserTextTest {
+    private static final String TEXT = "A=caf\u00e9 \ud83d\ude00\r\n";
+
+    @ParameterizedTest
+    @ValueSource(strings = {"UTF-8", "UTF-16LE", "UTF-16BE", "UTF-32LE", "UTF-32BE"})
+    void byteOrderMark_choosesTheEncoding(String charset) throws Exception {
+        byte[] bytes = ("\ufeff" + TEXT).getBytes(Charset.forName(charset));
+        assertThat(UserText.decode(bytes)).isEqualTo(TEXT);
+        assertThat(UserText.decodeKeepingBytes(bytes)).isEqualTo(TEXT);
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"UTF-8", "UTF-16LE", "UTF-16BE"})
+    void noMark_isRecognised(String charset) throws Exception {
+        assertThat(UserText.decode(TEXT.getBytes(Charset.forName(charset)))).isEqualTo(TEXT);
+        assertThat(UserText.decode(new byte[0])).isEmpty();
+    }
+
+    @Test
+    void latin1_isRefusedOrKept() throws Exception {
+        byte[] bytes = "caf\u00e9!".getBytes(StandardCharsets.ISO_8859_1);
+        assertThatThrownBy(() -> UserText.decode(bytes))
+                .hasMessage("not valid UTF-8 at byte 3; save it as UTF-8");
+        assertThat(ByteText.bytes(UserText.decodeKeepingBytes(bytes))).isEqualTo(bytes);
+    }
+
+    @Test
+    void truncatedUtf16_isRefused() {
+        byte[] bytes = {(byte) 0xff, (byte) 0xfe, 'A', 0, 'B'};
+        assertThatThrownBy(() -> UserText.decodeKeepingBytes(bytes))
+                .hasMessageStartingWith("not valid UTF-16LE at byte 4");
+    }
+}

@@ -1,0 +1,248 @@
+package io.queztl.guests.oci;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.queztl.api.spec.Digest;
+import io.queztl.api.spec.ImageReference;
+import io.queztl.base.CommandException;
+import io.queztl.base.files.CacheFolder;
+import io.queztl.base.files.Home;
+import io.queztl.guests.registry.RetryPolicy;
+import io.queztl.images.disk.ImageFormat;
+import io.queztl.vmm.config.DiskConfig;
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Base64;
+import java.util.Collections;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Random;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+
+/** Pushes to registries that take images, refuse them, or break. */
+@Timeout(300)
+class ImagePushTest {
+    private static final int CONTENT_BYTES = 3 << 20;
+    private static final RetryPolicy PATIENCE =
+            new RetryPolicy(Duration.ofMinutes(1), Duration.ofMillis(5), Duration.ofSeconds(2), 3);
+
+    /** Bytes that are no text. */
+    private static final Map<String, byte[]> ATTRIBUTES =
+            Map.of("security.capability", new byte[] {1, 0, 0, 2, (byte) 0x80, (byte) 0xff, 0, 9});
+
+    @TempDir Path folder = Path.of("");
+    private final List<String> told = Collections.synchronizedList(new ArrayList<>());
+    private UploadRegistry registry;
+    private ImageStore store;
+    private ImageStore.Image image;
+
+    @BeforeEach
+    void open() throws IOException {
+        registry = new UploadRegistry();
+        store = store(folder);
+        byte[] random = new byte[CONTENT_BYTES];
+        new Random(7).nextBytes(random);
+        byte[] archive =
+                FakeImages.tar("bin/x", Base64.getEncoder().encodeToString(random), ATTRIBUTES);
+        Path layer = Files.write(folder.resolve("layer.tar"), archive);
+        String config =
+                """
+                {"os":"linux","architecture":"amd64","config":{"Cmd":["/bin/x"]},
+                "history":[{"created_by":"a"},{"created_by":"b","empty_layer":true}],
+                "rootfs":{"type":"layers","diff_ids":["%s"]}}\
+                """
+                        .formatted(Digest.of(archive));
+        image =
+                store.make(
+                        config.getBytes(StandardCharsets.UTF_8), List.of(layer), reference("app"));
+    }
+
+    private static ImageStore store(Path folder) {
+        return new ImageStore(
+                new CacheFolder(folder),
+                new Home(Map.of("HOME", "/nonexistent")),
+                PATIENCE,
+                line -> {});
+    }
+
+    private ImageReference reference(String repository) {
+        return ImageReference.parse(registry.host() + "/" + repository + ":1");
+    }
+
+    private ImagePush.Pushed push(String repository) {
+        return new ImagePush(
+                        new CacheFolder(folder),
+                        new Home(Map.of("HOME", "/nonexistent")),
+                        PATIENCE,
+                        told::add,
+                        null)
+                .push(
+                        image,
+                        reference(repository),
+                        (layer, status, done, size) -> told.add(status));
+    }
+
+    @AfterEach
+    void close() throws IOException {
+        registry.close();
+    }
+
+    private long parts() {
+        return registry.requests.stream().filter(each -> each.startsWith("PATCH")).count();
+    }
+
+    private void assertPulled(String repository, ImagePush.Pushed pushed) throws IOException {
+        ImageStore.Image pulled = store(folder.resolve("other")).pull(reference(repository));
+        assertThat(pulled.digest()).isEqualTo(pushed.digest());
+        assertThat(pulled.config().words(List.of())).containsExactly("/bin/x");
+        assertThat(pulled.bytes()).isEqualTo(image.bytes());
+        String disk = pulled.disk().toString();
+        try (DiskFolder files =
+                DiskFolder.open(
+                        new DiskConfig(disk, ImageFormat.RAW, true, "", false, false, false))) {
+            assertThat(Objects.requireNonNull(files.find("/bin/x")).attributes())
+                    .containsExactlyEntriesOf(ATTRIBUTES);
+        }
+    }
+
+    @Test
+    void image_isPulledAsItWas_andSentOnce() throws Exception {
+        ImagePush.Pushed pushed = push("app");
+        assertPulled("app", pushed);
+        assertThat(told).contains("Preparing", "Pushing", "Pushed");
+        told.clear();
+        long before = parts();
+        assertThat(push("app")).isEqualTo(pushed);
+        assertThat(parts()).isEqualTo(before);
+        assertThat(told).containsExactly("Layer already exists");
+    }
+
+    /** An earlier version has pushed the image without its attributes. */
+    @Test
+    void layerOfOldVersion_isPackedAgain() throws Exception {
+        ImagePush.Pushed pushed = push("app");
+        Path packed = image.disk().resolveSibling("packed.properties");
+        Files.writeString(packed, Files.readString(packed).replace("version=2", ""));
+        told.clear();
+        assertThat(push("app")).isEqualTo(pushed);
+        assertThat(told).containsExactly("Preparing", "Layer already exists");
+    }
+
+    @Test
+    void largeRequestsThatAreRefused_areMadeSmaller() throws Exception {
+        registry.most = 1000;
+        assertThatThrownBy(() -> push("app")).hasMessageContaining("raise its limit");
+        registry.most = 1 << 20;
+        long before = parts();
+        assertPulled("app", push("app"));
+        assertThat(parts()).isGreaterThan(before + 3);
+    }
+
+    @Test
+    void brokenConnection_goesOnWhereItStopped() throws Exception {
+        registry.cutAfter = 1 << 20;
+        assertPulled("app", push("app"));
+        assertThat(told).anyMatch(line -> line.contains("trying again"));
+        long sent =
+                registry.requests.stream()
+                        .filter(each -> each.startsWith("PATCH"))
+                        .mapToLong(each -> Long.parseLong(each.replaceFirst(".* ", "")))
+                        .skip(1)
+                        .limit(1)
+                        .sum();
+        assertThat(sent).isBetween(1L << 20, 4L << 20);
+    }
+
+    @ParameterizedTest
+    @CsvSource({"201 Created", "204 No Content"})
+    void partWithAnother2xx_isTaken(String status) throws Exception {
+        registry.taken = status;
+        assertPulled("app", push("app"));
+    }
+
+    @ParameterizedTest
+    @CsvSource({"416 Range", "202 Accepted"})
+    void brokenConnectionToRegistryWithoutParts_beginsAgain(String status) throws Exception {
+        registry.cutAfter = 1 << 20;
+        registry.laterParts = status;
+        assertPulled("app", push("app"));
+    }
+
+    @Test
+    void mount_asksForBothScopes() throws Exception {
+        registry.tokens = true;
+        push("app");
+        assertPulled("copy", push("copy"));
+        assertThat(told).contains("Mounted from app");
+    }
+
+    @ParameterizedTest
+    @CsvSource({"401 Who", "403 Denied"})
+    void refusedMount_isUploaded(String status) throws Exception {
+        push("app");
+        registry.mounts = status;
+        assertPulled("copy", push("copy"));
+        assertThat(told).doesNotContain("Mounted from app");
+    }
+
+    @Test
+    void olderRegistry_getsItsOwnTypes() throws Exception {
+        registry.old = true;
+        assertPulled("app", push("app"));
+        assertThat(new String(registry.files.get("app/manifests/1"), StandardCharsets.UTF_8))
+                .contains("vnd.docker.distribution.manifest.v2+json")
+                .doesNotContain("oci");
+    }
+
+    @Test
+    void pulledImage_keepsItsLayersInItsRegistry() throws Exception {
+        ImagePush.Pushed pushed = push("app");
+        Path other = folder.resolve("other");
+        image = store(other).pull(reference("app"));
+        store(other).name(image, reference("copy"));
+        long before = parts();
+        ImagePush.Pushed copy =
+                new ImagePush(
+                                new CacheFolder(other),
+                                new Home(Map.of("HOME", "/nonexistent")),
+                                PATIENCE,
+                                told::add,
+                                null)
+                        .push(
+                                image,
+                                reference("copy"),
+                                (layer, status, done, size) -> told.add(status));
+        assertThat(copy).isEqualTo(pushed);
+        assertThat(parts()).isEqualTo(before);
+        assertThat(told).contains("Mounted from app");
+        assertPulled("copy", pushed);
+    }
+
+    @ParameterizedTest
+    @CsvSource({
+        "401 Who, wants a login",
+        "403 No, does not let this user write",
+        "404 None, takes no images for app",
+        "500 Broken, HTTP status 500"
+    })
+    void refusals_areASentence(String status, String sentence) {
+        registry.refusal = status;
+        assertThatThrownBy(() -> push("app"))
+                .isInstanceOf(CommandException.class)
+                .hasMessageStartingWith("the image " + reference("app") + " cannot be pushed: ")
+                .hasMessageContaining(sentence)
+                .hasMessageEndingWith(".");
+    }
+}

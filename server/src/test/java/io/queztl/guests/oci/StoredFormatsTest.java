@@ -1,0 +1,86 @@
+package io.queztl.guests.oci;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.queztl.api.spec.ImageReference;
+import io.queztl.base.files.CacheFolder;
+import io.queztl.base.files.Home;
+import io.queztl.images.disk.DiskImage;
+import io.queztl.images.disk.ImageFormat;
+import io.queztl.images.disk.ImageOptions;
+import io.queztl.images.disk.Images;
+import io.queztl.images.ext4.Ext4Reader;
+import io.queztl.images.partition.DiskSlice;
+import io.queztl.vmm.config.DiskConfig;
+import java.io.IOException;
+import java.io.InputStream;
+import java.io.RandomAccessFile;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.zip.ZipEntry;
+import java.util.zip.ZipInputStream;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/**
+ * What users have stored opens: {@code stored-1.zip} has an image and a kept disk as commit c127351
+ * wrote them (docs/formats). Its entries are {@code PATH@SIZE@OFFSET}, a piece of a file each, for
+ * most of the disks is holes.
+ */
+class StoredFormatsTest {
+    private static final String KEPT = "stored by version 1\n";
+
+    @TempDir Path folder = Path.of("");
+
+    @BeforeEach
+    void unpack() throws IOException {
+        InputStream stored = StoredFormatsTest.class.getResourceAsStream("stored-1.zip");
+        try (ZipInputStream zip = new ZipInputStream(Objects.requireNonNull(stored))) {
+            ZipEntry entry;
+            while ((entry = zip.getNextEntry()) != null) {
+                String[] parts = entry.getName().split("@");
+                Path path = folder.resolve(parts[0]);
+                Files.createDirectories(path.getParent());
+                try (RandomAccessFile file = new RandomAccessFile(path.toFile(), "rw")) {
+                    file.setLength(Long.parseLong(parts[1]));
+                    file.seek(Long.parseLong(parts[2]));
+                    file.write(zip.readAllBytes());
+                }
+            }
+        }
+    }
+
+    private static void assertKept(DiskImage disk) throws IOException {
+        Ext4Reader files = Ext4Reader.open(new DiskSlice(disk, 0, disk.size()));
+        assertThat(files.read("/etc/kept", 100)).isEqualTo(KEPT.getBytes(StandardCharsets.UTF_8));
+    }
+
+    @Test
+    void imageStore_isUsedWithoutItsRegistry() throws IOException {
+        ImageStore store = new ImageStore(new CacheFolder(folder), new Home(Map.of()), line -> {});
+        List<ImageStore.Image> all = store.list();
+        assertThat(all).hasSize(1);
+        ImageStore.Image image = store.obtain(ImageReference.parse(all.getFirst().reference()));
+        assertThat(image.config().words(List.of())).containsExactly("/bin/x", "y");
+        try (DiskImage disk = Images.open(image.disk(), ImageFormat.RAW, ImageOptions.READ_ONLY)) {
+            assertKept(disk);
+        }
+    }
+
+    @Test
+    void keptDisk_opensAndIsWhole() throws IOException {
+        Map<String, String> environment =
+                Map.of("XDG_DATA_HOME", folder.resolve("data").toString());
+        DiskConfig config = RootDisk.kept("work", new Home(environment));
+        try (DiskImage disk =
+                Images.open(config.location(), config.format(), ImageOptions.WRITABLE)) {
+            assertThat(Images.check(disk)).containsOnly(0);
+            assertKept(disk);
+        }
+    }
+}

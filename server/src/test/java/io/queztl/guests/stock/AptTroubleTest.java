@@ -1,0 +1,37 @@
+package io.queztl.guests.stock;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.nio.file.Path;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+
+/** What apt prints, and the cause and advice that are made of it. */
+class AptTroubleTest {
+    private static final AptException SILENT = new AptException("silent", "nothing");
+
+    @ParameterizedTest
+    @CsvSource(
+            delimiter = '|',
+            quoteCharacter = '"',
+            value = {
+                "W: Failed to fetch http://deb.debian.org/debian/dists/x/InRelease  Temporary failure"
+                        + " resolving 'deb.debian.org' | deb.debian.org cannot be reached",
+                "E: Could not connect to mirror.example:80 (192.0.2.1), connection timed out"
+                        + " | mirror.example:80 cannot be reached",
+                "W: Failed to fetch http://x/  Unable to connect to proxy.example:3128:"
+                        + " | proxy.example:3128 cannot be reached",
+                "E: Failed to fetch http://x/y.deb  407  Proxy Authentication Required"
+                        + " | apt's proxy refuses",
+                "E: You don't have enough free space in /c/q/apt1/. | there is no room left in /c/q",
+                "W: Problem unlinking - write (28: No space left on device)"
+                        + " | there is no room left in /c/q",
+                "E: The repository 'http://x trixie InRelease' is not signed."
+                        + " | apt says: The repository 'http://x trixie InRelease' is not signed.",
+                "Reading package lists... | silent",
+            })
+    void output_becomesACause(String output, String cause) {
+        String text = "Get:1 http://x trixie InRelease\n" + output + "\nReading package lists...\n";
+        assertThat(AptTrouble.of(text, Path.of("/c/q/apt1"), SILENT)).hasMessageStartingWith(cause);
+    }
+}

@@ -1,0 +1,220 @@
+package io.queztl.guests.stock;
+
+import static java.nio.charset.StandardCharsets.US_ASCII;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.queztl.base.CommandException;
+import io.queztl.base.files.CacheFolder;
+import io.queztl.base.files.Home;
+import io.queztl.testkit.Prerequisites;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Kernels as different releases pack them, by the host's apt from a repository in a folder. */
+class StockGuestTest {
+    @TempDir Path folder;
+    private DebRepository packages;
+    private final List<String> progress = new ArrayList<>();
+
+    @BeforeEach
+    void needsApt() {
+        Prerequisites.require(
+                Files.isExecutable(Path.of("/usr/bin/apt-get")),
+                "there is no apt-get on this host");
+        packages = new DebRepository(folder);
+    }
+
+    private void publish(String name, String depends, String compression, Map<String, byte[]> files)
+            throws IOException {
+        packages.publish(name, depends, compression, files);
+    }
+
+    private StockGuest obtain(StockGuest.Flavour flavour) throws IOException {
+        return StockGuest.obtain(
+                new CacheFolder(folder.resolve("cache")), sources(), flavour, progress::add);
+    }
+
+    private AptSources sources() throws IOException {
+        return AptSources.of(new Home(Map.of(AptSources.VARIABLE, packages.sources().toString())));
+    }
+
+    private void publishBusybox() throws Exception {
+        publish("busybox-static", "", ".xz", Map.of("usr/bin/busybox", bytes("busybox")));
+    }
+
+    private static byte[] bytes(String text) {
+        return text.getBytes(US_ASCII);
+    }
+
+    private static List<String> names(StockGuest guest, List<String> driver) {
+        return StockModules.files(guest.modules(), List.of(driver)).stream()
+                .map(file -> file.getFileName().toString())
+                .toList();
+    }
+
+    /** Modules below /lib, as they are; the bus is a module with modules of its own. */
+    @Test
+    void debian12_modulesAreLoadedBehindWhatTheyNeed() throws Exception {
+        publishBusybox();
+        publish("linux-image-cloud-amd64", "linux-image-6.1.0-9-cloud-amd64 (= 1)", "", Map.of());
+        String modules = "lib/modules/6.1.0-9-cloud-amd64/";
+        Map<String, byte[]> files = new LinkedHashMap<>();
+        files.put("boot/vmlinuz-6.1.0-9-cloud-amd64", bytes("kernel"));
+        files.put(modules + "modules.builtin", bytes("kernel/fs/ext4/ext4.ko\n"));
+        files.put(modules + "kernel/virtio_pci.ko", DebFile.module("virtio,new-helper"));
+        files.put(modules + "kernel/new_helper.ko", DebFile.module(""));
+        files.put(modules + "kernel/virtio.ko", DebFile.module(""));
+        files.put(modules + "kernel/virtio-rng.ko", DebFile.module("virtio"));
+        files.put(modules + "kernel/virtio_blk.ko", DebFile.module("virtio"));
+        files.put(modules + "kernel/other.ko", DebFile.module(""));
+        publish("linux-image-6.1.0-9-cloud-amd64", "kmod, linux-base (>= 4)", ".xz", files);
+
+        StockGuest guest = obtain(StockGuest.Flavour.CLOUD);
+        assertThat(guest.release()).isEqualTo("6.1.0-9-cloud-amd64");
+        assertThat(guest.kernel()).hasContent("kernel");
+        assertThat(guest.busybox()).hasContent("busybox");
+        assertThat(names(guest, StockModules.ENTROPY))
+                .containsExactly("virtio.ko", "new_helper.ko", "virtio_pci.ko", "virtio_rng.ko");
+        assertThat(names(guest, StockModules.DISK)).endsWith("virtio_blk.ko");
+        assertThat(guest.modules().resolve("other.ko")).doesNotExist();
+        assertThatThrownBy(() -> names(guest, StockModules.SHARE))
+                .isInstanceOf(CommandException.class)
+                .hasMessageContaining("no driver 9p");
+
+        progress.clear();
+        assertThat(obtain(StockGuest.Flavour.CLOUD)).isEqualTo(guest);
+        assertThat(progress).isEmpty();
+    }
+
+    /** As fetched by versions without an index of modules: no package is there any more. */
+    @Test
+    void cacheOfAnEarlierVersion_isUsedAgain() throws Exception {
+        StockGuest cloud = earlier(StockGuest.Flavour.CLOUD, "debian");
+        assertThat(progress).isEmpty();
+        assertThat(names(cloud, StockModules.ENTROPY))
+                .containsExactly("virtio.ko", "virtio_pci.ko", "virtio_rng.ko");
+        assertThat(names(cloud, StockModules.DISK)).endsWith("virtio_blk.ko");
+        assertThatThrownBy(() -> names(cloud, StockModules.SHARE))
+                .hasMessageContaining("no driver 9p");
+        assertThat(obtain(StockGuest.Flavour.CLOUD)).isEqualTo(cloud);
+
+        // Its kernel has the file system of disks as a module, which was not kept.
+        StockGuest generic = earlier(StockGuest.Flavour.GENERIC, "debian-generic");
+        assertThat(progress).last().asString().contains("going on with the one from before");
+        assertThat(names(generic, StockModules.SHARE)).endsWith("9p.ko", "9pnet_virtio.ko");
+        publishBusybox();
+        publish("linux-image-amd64", "linux-image-6.1.0-10-amd64 (= 1)", "", Map.of());
+        publish(
+                "linux-image-6.1.0-10-amd64",
+                "kmod",
+                ".xz",
+                Map.of("boot/vmlinuz-6.1.0-10-amd64", bytes("newer")));
+        assertThat(obtain(StockGuest.Flavour.GENERIC).kernel()).hasContent("newer");
+    }
+
+    private StockGuest earlier(StockGuest.Flavour flavour, String name) throws IOException {
+        Path cache = folder.resolve("cache/" + name + sources().key());
+        Path modules = Files.createDirectories(cache.resolve("modules-6.1.0-9"));
+        for (String driver : StockModules.drivers()) {
+            boolean there =
+                    !StockModules.FILE_SYSTEM.contains(driver)
+                            && (flavour == StockGuest.Flavour.GENERIC
+                                    || !StockModules.SHARE.contains(driver));
+            if (there) {
+                String file = driver.replace("virtio_rng", "virtio-rng") + ".ko";
+                Files.write(modules.resolve(file), DebFile.module("virtio"));
+            }
+        }
+        Files.write(modules.resolve("virtio.ko"), DebFile.module(""));
+        Files.writeString(cache.resolve("vmlinuz-6.1.0-9"), "kernel");
+        Files.writeString(cache.resolve("busybox"), "busybox");
+        Files.writeString(
+                cache.resolve("stock.properties"),
+                """
+                release=6.1.0-9
+                kernel=vmlinuz-6.1.0-9
+                kernel.bytes=6
+                modules=modules-6.1.0-9
+                busybox=busybox
+                busybox.bytes=7
+                """);
+        StockGuest guest = obtain(flavour);
+        assertThat(guest.kernel()).hasContent("kernel");
+        return guest;
+    }
+
+    /** Modules below /usr/lib, compressed; the bus is built in. */
+    @Test
+    void debian13_compressedModulesAreUnpacked_whatIsBuiltInIsTakenAsGiven() throws Exception {
+        publishBusybox();
+        publish("linux-image-amd64", "linux-image-6.12.1+deb13-amd64 (= 1)", "", Map.of());
+        String modules = "usr/lib/modules/6.12.1+deb13-amd64/";
+        Map<String, byte[]> files = new LinkedHashMap<>();
+        files.put("boot/vmlinuz-6.12.1+deb13-amd64", bytes("kernel"));
+        files.put(
+                modules + "modules.builtin",
+                bytes(
+                        "kernel/drivers/virtio/virtio_pci.ko\nkernel/drivers/char/virtio_console.ko\n"));
+        files.put(modules + "kernel/net/9p/9pnet.ko.xz", DebFile.module("netfs"));
+        files.put(modules + "kernel/fs/9p/9p.ko.xz", DebFile.module("netfs,9pnet"));
+        files.put(modules + "kernel/net/9p/9pnet_virtio.ko.xz", DebFile.module("9pnet"));
+        files.put(modules + "kernel/fs/netfs/netfs.ko.xz", DebFile.module(""));
+        publish("linux-image-6.12.1+deb13-amd64", "kmod", ".xz", files);
+
+        StockGuest guest = obtain(StockGuest.Flavour.GENERIC);
+        assertThat(names(guest, StockModules.SHARE))
+                .containsExactly("netfs.ko", "9pnet.ko", "9p.ko", "9pnet_virtio.ko");
+        assertThat(guest.modules().resolve("9p.ko"))
+                .hasBinaryContent(DebFile.module("netfs,9pnet"));
+        assertThat(names(guest, StockModules.CONSOLE)).isEmpty();
+    }
+
+    /** Kernel and modules in packages of their own, all of it compressed with zstd. */
+    @Test
+    void ubuntu_modulesAreInOtherPackages() throws Exception {
+        publishBusybox();
+        publish("linux-image-virtual", "linux-image-6.8.0-31-generic", "", Map.of());
+        publish(
+                "linux-image-6.8.0-31-generic",
+                "kmod, linux-base (>= 4.5), linux-modules-6.8.0-31-generic",
+                ".zst",
+                Map.of("boot/vmlinuz-6.8.0-31-generic", bytes("kernel")));
+        String modules = "lib/modules/6.8.0-31-generic/";
+        publish(
+                "linux-modules-6.8.0-31-generic",
+                "",
+                ".zst",
+                Map.of(
+                        modules + "modules.builtin",
+                        bytes("kernel/drivers/virtio/virtio_pci.ko\n"),
+                        modules + "kernel/virtio_net.ko.zst",
+                        DebFile.module("net_failover"),
+                        modules + "kernel/net_failover.ko.zst",
+                        DebFile.module("")));
+
+        StockGuest guest = obtain(StockGuest.Flavour.CLOUD);
+        assertThat(guest.release()).isEqualTo("6.8.0-31-generic");
+        assertThat(names(guest, StockModules.NETWORK))
+                .containsExactly("net_failover.ko", "virtio_net.ko");
+    }
+
+    @Test
+    void sourcesWithoutAKernel_areNamedAsTheCause() throws Exception {
+        publishBusybox();
+        assertThatThrownBy(() -> obtain(StockGuest.Flavour.CLOUD))
+                .isInstanceOf(CommandException.class)
+                .hasMessage(
+                        "Debian's kernel cannot be fetched: no source of this host's apt has the"
+                                + " package linux-image-cloud-amd64; name a file with Debian's"
+                                + " sources in QUEZTL_APT_SOURCES, or name a kernel with --kernel.");
+    }
+}

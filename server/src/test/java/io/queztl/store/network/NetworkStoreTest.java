@@ -1,0 +1,88 @@
+package io.queztl.store.network;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.queztl.base.CommandException;
+import io.queztl.base.files.Home;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Map;
+import org.jspecify.annotations.Nullable;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+
+class NetworkStoreTest {
+    @TempDir Path home = Path.of("");
+
+    private NetworkStore store() {
+        return NetworkStore.of(new Home(Map.of("XDG_DATA_HOME", home.toString())));
+    }
+
+    private static NetworkRequest wanted(
+            String name, @Nullable String subnet, @Nullable String gateway) {
+        return new NetworkRequest(name, subnet, gateway, true, Map.of("a", "b"));
+    }
+
+    @Test
+    void network_isKept_andFoundByNameAndIdAndItsBeginning() {
+        assertThat(store().list()).isEmpty();
+        Network made = store().create(wanted("lab", "172.20.0.9/16", "172.20.7.1"));
+        assertThat(made.subnet()).isEqualTo("172.20.0.0/16");
+        assertThat(made.gateway()).isEqualTo("172.20.7.1");
+        for (String word : List.of("lab", made.id(), made.id().substring(0, 12))) {
+            assertThat(store().get(word)).as(word).isEqualTo(made);
+        }
+        assertThat(store().find("la")).isNull();
+        assertThat(store().find("../lab")).isNull();
+        store().remove(made);
+        assertThat(store().list()).isEmpty();
+        assertThatThrownBy(() -> store().get("lab")).hasMessageContaining("no network 'lab'");
+    }
+
+    @Test
+    void networks_haveAddressesOfTheirOwn() {
+        Network first = store().create(NetworkRequest.named("a"));
+        Network second = store().create(NetworkRequest.named("b"));
+        assertThat(first.subnet()).startsWith("10.89.").endsWith(".0/24");
+        assertThat(first.gateway()).isEqualTo(first.subnet().replace(".0/24", ".1"));
+        assertThat(second.subnet()).isNotEqualTo(first.subnet());
+        assertThatThrownBy(() -> store().create(wanted("c", "10.0.0.0/8", null)))
+                .hasMessageContaining("the network 'a' has addresses of 10.0.0.0/8 already");
+        assertThat(store().list()).containsExactly(first, second);
+    }
+
+    @ParameterizedTest
+    @CsvSource(
+            delimiter = '|',
+            textBlock =
+                    """
+                    user | 10.1.0.0/24    |            | means something else
+                    a/b  | 10.1.0.0/24    |            | is no name
+                    a    | 10.1.0.0       |            | no block of IPv4 addresses
+                    a    | 10.1.0.256/24  |            | no IPv4 address
+                    a    | fd00::/64      |            | no block of IPv4 addresses
+                    a    | 10.1.0.0/31    |            | 8 to 30 bits
+                    a    | 10.1.0.0/24    | 10.1.1.1   | is no address of 10.1.0.0/24
+                    a    | 10.1.0.0/24    | 10.1.0.255 | is no address of 10.1.0.0/24
+                    """)
+    void whatMakesNoNetwork_isRefusedWithASentence(
+            String name, String subnet, @Nullable String gateway, String answer) {
+        assertThatThrownBy(() -> store().create(wanted(name, subnet, gateway)))
+                .isInstanceOf(CommandException.class)
+                .hasMessageContaining(answer)
+                .hasMessageEndingWith(".");
+        assertThat(store().list()).isEmpty();
+    }
+
+    @Test
+    void damagedFile_isToldOf() throws Exception {
+        store().create(NetworkRequest.named("a"));
+        Files.writeString(home.resolve("queztl/networks/a.json"), "{}");
+        assertThat(store().damaged().get("a")).contains("a.json");
+        assertThatThrownBy(() -> store().get("a")).hasMessageContaining("a.json");
+    }
+}

@@ -1,0 +1,250 @@
+package io.queztl.vmm.builder;
+
+import io.queztl.devices.StandardDevices;
+import io.queztl.devices.legacy.ResetControl;
+import io.queztl.devices.pci.PciHostBridge;
+import io.queztl.devices.power.AcpiPm;
+import io.queztl.linux.LinuxException;
+import io.queztl.machine.cpu.Accelerator;
+import io.queztl.machine.cpu.AcceleratorException;
+import io.queztl.machine.cpu.CpuModel;
+import io.queztl.machine.cpu.Vcpu;
+import io.queztl.machine.memory.Backing;
+import io.queztl.machine.memory.GuestMemory;
+import io.queztl.vmm.acpi.AcpiMachine;
+import io.queztl.vmm.acpi.AcpiTables;
+import io.queztl.vmm.boot.BootEntry;
+import io.queztl.vmm.boot.BootLoader;
+import io.queztl.vmm.config.FirmwareConfig;
+import io.queztl.vmm.config.MemorySize;
+import io.queztl.vmm.config.PanicConfig;
+import io.queztl.vmm.config.VmConfig;
+import io.queztl.vmm.config.VmException;
+import io.queztl.vmm.config.WatchdogConfig;
+import io.queztl.vmm.layout.Layout;
+import io.queztl.vmm.snapshot.SavedMachine;
+import java.io.IOException;
+import java.io.OutputStream;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Puts a machine together: a {@link Board}, what boots it, and its devices. If a step fails, what
+ * the earlier ones opened is closed again.
+ */
+public final class MachineBuilder {
+    private final VmConfig config;
+    private final Accelerator accelerator;
+    private OutputStream console = OutputStream.nullOutputStream();
+    private OutputStream second = OutputStream.nullOutputStream();
+    private OutputStream firmwareDebug = OutputStream.nullOutputStream();
+    private NetworkFinder finder = NetworkFinder.NONE;
+    private @Nullable Consumer<String> trace;
+    private @Nullable SavedMachine saved;
+
+    /** Builds what {@code config} says, its CPUs made by {@code accelerator}. */
+    public MachineBuilder(VmConfig config, Accelerator accelerator) {
+        this.config = config;
+        this.accelerator = accelerator;
+    }
+
+    /**
+     * Begins to build a machine that goes on from where one was saved.
+     *
+     * @param config of the machine that was saved
+     * @param accelerator as for that one, or another that has its CPU model
+     * @param overlays a folder for what the machine writes to its disks; it may be deleted once the
+     *     machine is built
+     * @throws IOException if a disk cannot be used, with a sentence if it is damaged
+     */
+    public static MachineBuilder restore(
+            SavedMachine machine, VmConfig config, Accelerator accelerator, Path overlays)
+            throws IOException {
+        VmConfig own = config.withDevices(machine.devices(config.devices(), overlays));
+        return new MachineBuilder(own, accelerator).from(machine);
+    }
+
+    /** Where the first serial port and the debug console print; closed by its owner. */
+    public MachineBuilder console(OutputStream out) {
+        console = out;
+        return this;
+    }
+
+    /** Where the second serial port prints; closed by its owner. */
+    public MachineBuilder second(OutputStream out) {
+        second = out;
+        return this;
+    }
+
+    /** Where firmware's debug port prints; closed by its owner. */
+    public MachineBuilder firmwareDebug(OutputStream out) {
+        firmwareDebug = out;
+        return this;
+    }
+
+    /** Who knows the named networks that the VM is to be in. */
+    public MachineBuilder networks(NetworkFinder networks) {
+        finder = networks;
+        return this;
+    }
+
+    /** Prints a line after each instruction of each vCPU. */
+    public MachineBuilder trace(Consumer<String> printer) {
+        trace = printer;
+        return this;
+    }
+
+    /**
+     * Has the machine go on from where it was saved, instead of booting. The configuration must be
+     * that of the saved one. Its state is read when it starts, or is saved again.
+     */
+    public MachineBuilder from(SavedMachine machine) {
+        saved = machine;
+        return this;
+    }
+
+    /**
+     * Checks what only accelerator and host can tell.
+     *
+     * @throws VmException if one of them cannot give what {@code config} asks for
+     */
+    public static void check(VmConfig config, Accelerator accelerator) {
+        try {
+            CpuModel _ = accelerator.cpuModel(config.cpuModel());
+        } catch (IllegalArgumentException e) {
+            List<String> models = accelerator.cpuModels().stream().map(CpuModel::name).toList();
+            throw new VmException(
+                    VmException.Code.CONFIGURATION,
+                    "there is no CPU model '%s'; choose one of %s with --cpu."
+                            .formatted(config.cpuModel(), String.join(", ", models)),
+                    e);
+        }
+        OptionalDevices.check(config);
+        HostMemory host = HostMemory.available();
+        if (config.memoryBytes() > host.bytes()) {
+            throw new VmException(
+                    VmException.Code.HOST,
+                    "%s %dM of memory, a guest of %s does not fit; give it less."
+                            .formatted(
+                                    host.limited()
+                                            ? "this process's control group, or container, may use"
+                                            : "the host has",
+                                    host.bytes() >> 20,
+                                    MemorySize.format(config.memoryBytes())));
+        }
+    }
+
+    /** What the user should know before a VM runs that passed the check; empty if nothing. */
+    public static String warning(VmConfig config) {
+        return HostMemory.available().trouble(config.memoryBytes());
+    }
+
+    /**
+     * Builds the machine, its vCPUs not started yet.
+     *
+     * @throws VmException if accelerator or host cannot give what is asked for
+     * @throws io.queztl.vmm.boot.BootException if the kernel cannot be booted
+     */
+    public VirtualMachine build() {
+        check(config, accelerator);
+        Closer closer = new Closer();
+        try {
+            return build(closer);
+        } catch (AcceleratorException e) {
+            closer.close();
+            throw new VmException(VmException.Code.HOST, String.valueOf(e.getMessage()), e);
+        } catch (LinuxException | OutOfMemoryError e) {
+            closer.close();
+            boolean limited = e instanceof LinuxException l && l.errno() == LinuxException.EFBIG;
+            throw new VmException(
+                    VmException.Code.HOST,
+                    (limited
+                                    ? "a guest of %s needs a larger 'ulimit -f'; raise it, or give"
+                                            + " the guest less."
+                                    : "the host has not enough memory left for a guest of %s; give"
+                                            + " it less.")
+                            .formatted(MemorySize.format(config.memoryBytes())),
+                    e);
+        } catch (RuntimeException e) {
+            closer.close();
+            throw e;
+        }
+    }
+
+    private VirtualMachine build(Closer closer) {
+        FirmwareConfig wanted = config.firmware();
+        FirmwareDevices firmware = wanted == null ? null : new FirmwareDevices(wanted, closer);
+        SavedMachine origin = saved;
+        GuestMemory memory =
+                origin == null ? memory(firmware, new Backing.Fresh()) : memory(firmware, origin);
+        Board board = new Board(config, accelerator, memory, finder, closer);
+        AcpiMachine machine =
+                new AcpiMachine(config.cpus(), Chipset.SERIAL_PORTS, false, true)
+                        .with(
+                                !config.devices(WatchdogConfig.class).isEmpty(),
+                                !config.devices(PanicConfig.class).isEmpty());
+        if (firmware != null) {
+            firmware.watch(board.peripherals.disks());
+        } else if (origin == null) {
+            load(machine, board);
+        }
+        Chipset chipset = new Chipset(board);
+        AcpiPm power = chipset.addTimersAndPower();
+        addPci(board, firmware, machine);
+        chipset.addSerialPort(console, firmware != null);
+        chipset.addSerialPort(second, firmware != null);
+        if (config.debugConsole()) {
+            chipset.addDebugConsole("debug-console", Layout.DEBUG_CONSOLE_PORT, console);
+        }
+        if (firmware != null && firmware.debug()) {
+            chipset.addDebugConsole("firmware-debug", Layout.FIRMWARE_DEBUG_PORT, firmwareDebug);
+        }
+        board.complete();
+        return new VirtualMachine(board, power::press, accelerator, trace, origin);
+    }
+
+    private GuestMemory memory(@Nullable FirmwareDevices firmware, Backing backing) {
+        return firmware == null
+                ? new GuestMemory(config.memoryBytes(), GuestMemory.LOW_RAM_LIMIT, 0, backing)
+                : firmware.memory(config.memoryBytes(), backing);
+    }
+
+    private GuestMemory memory(@Nullable FirmwareDevices firmware, SavedMachine origin) {
+        try {
+            return memory(firmware, origin.memory());
+        } catch (IOException | IllegalArgumentException e) {
+            throw origin.unusable(e);
+        }
+    }
+
+    private void addPci(Board board, @Nullable FirmwareDevices firmware, AcpiMachine machine) {
+        // The reset register lies among the configuration ports: the bridge passes it on.
+        ResetControl reset = new ResetControl(() -> board.reset(new Outcome.Reset()));
+        PciHostBridge bridge =
+                firmware == null
+                        ? new PciHostBridge(board.mmio, board.ports, reset, Layout.ECAM)
+                        : firmware.bridge(board, reset);
+        board.ports.add(Layout.PCI_CONFIG_PORT, PciHostBridge.PORTS, bridge.ports());
+        PciSlots slots = new PciSlots(board, bridge);
+        StandardDevices.add(board.memory, slots);
+        OptionalDevices devices = new OptionalDevices(board, slots, console);
+        devices.add(saved);
+        if (firmware == null) {
+            board.mmio.add(Layout.ECAM, PciHostBridge.ECAM_WINDOW, bridge.ecam());
+            slots.assignAddresses();
+        } else {
+            firmware.add(board, bridge, machine, devices.disks().bootOrder());
+        }
+        board.parts.add("reset", reset);
+        board.parts.add("pci", bridge);
+    }
+
+    private void load(AcpiMachine machine, Board board) {
+        long rsdp = AcpiTables.write(board.memory, machine);
+        BootEntry entry = BootLoader.load(config.bootRequest().withRsdp(rsdp), board.memory);
+        Vcpu boot = board.cpus.getFirst();
+        boot.restore(entry.toCpuState(boot.state()));
+    }
+}

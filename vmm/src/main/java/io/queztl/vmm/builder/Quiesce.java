@@ -1,0 +1,115 @@
+package io.queztl.vmm.builder;
+
+import io.queztl.devices.virtio.VirtioDevice;
+import io.queztl.vmm.config.VmException;
+import java.util.List;
+import java.util.concurrent.TimeUnit;
+import java.util.function.BooleanSupplier;
+import java.util.function.LongConsumer;
+import org.jspecify.annotations.Nullable;
+
+/** The whole machine stands, until this is closed: vCPUs, time and devices. */
+final class Quiesce implements AutoCloseable {
+    /** How long a device has at first to end what it is at. */
+    private static final long FIRST_NANOS = TimeUnit.MILLISECONDS.toNanos(5);
+
+    private final VirtualMachine machine;
+    private final List<VirtioDevice> devices;
+
+    /** Before its start the devices stand, and nobody may have them go on. */
+    private final BooleanSupplier started;
+
+    private final LongConsumer stood;
+    private VirtualMachine.Hold hold;
+
+    /**
+     * Returns when it stands. Devices end what they are at while the guest runs; if one takes long,
+     * all go on, and it is tried again with more patience.
+     *
+     * @param started whether the machine is
+     * @param stood told how many nanoseconds the guest stood
+     * @param nanos how long to try, roughly
+     * @throws VmException if that was not enough
+     */
+    Quiesce(
+            VirtualMachine machine,
+            List<VirtioDevice> devices,
+            BooleanSupplier started,
+            LongConsumer stood,
+            long nanos)
+            throws InterruptedException {
+        this.machine = machine;
+        this.devices = devices;
+        this.started = started;
+        this.stood = stood;
+        long start = System.nanoTime();
+        for (long patience = FIRST_NANOS; ; patience *= 2) {
+            VirtioDevice busy = drainDevices(patience);
+            if (busy == null) {
+                hold = holdDrained();
+                // The guest may have reset one meanwhile, and set it to work again.
+                busy = pauseDevices();
+                if (busy == null) {
+                    return;
+                }
+                close();
+            } else {
+                resumeDevices();
+            }
+            if (System.nanoTime() - start > nanos) {
+                throw new VmException(
+                        VmException.Code.HOST,
+                        "the machine cannot be saved while %s is at work; try again."
+                                .formatted(busy.name()));
+            }
+            TimeUnit.NANOSECONDS.sleep(patience);
+        }
+    }
+
+    private VirtualMachine.Hold holdDrained() throws InterruptedException {
+        try {
+            return machine.hold();
+        } catch (InterruptedException e) {
+            resumeDevices();
+            throw e;
+        }
+    }
+
+    /** Has all devices end what they are at; returns one that does not in time, or null. */
+    private @Nullable VirtioDevice drainDevices(long nanos) {
+        if (!started.getAsBoolean()) {
+            return null;
+        }
+        long deadline = System.nanoTime() + nanos;
+        return devices.stream()
+                .filter(device -> !device.drain(Math.max(0, deadline - System.nanoTime())))
+                .findFirst()
+                .orElse(null);
+    }
+
+    /** Has all devices stand; returns one that does not at once, or null. */
+    private @Nullable VirtioDevice pauseDevices() {
+        if (!started.getAsBoolean()) {
+            return null;
+        }
+        return devices.stream()
+                .filter(device -> !device.pause(FIRST_NANOS))
+                .findFirst()
+                .orElse(null);
+    }
+
+    private void resumeDevices() {
+        if (started.getAsBoolean()) {
+            devices.forEach(VirtioDevice::resume);
+        }
+    }
+
+    @Override
+    public void close() {
+        resumeDevices();
+        // As soon as the vCPUs may go on, this thread may have to wait for a CPU.
+        long nanos = hold.nanos();
+        hold.close();
+        stood.accept(nanos);
+    }
+}
