@@ -1,9 +1,10 @@
 package io.queztl;
 
 import io.queztl.api.spec.Guest;
-import io.queztl.api.spec.VmRequest;
 import io.queztl.api.spec.VmSpec;
 import io.queztl.base.CommandException;
+import io.queztl.base.files.Home;
+import io.queztl.node.VmRequest;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
@@ -210,7 +211,7 @@ public final class VmBuilder {
                                 limits,
                                 maxCpus,
                                 maxMemory)
-                        .spec(kernelOptions)
+                        .spec(Home.current(), kernelOptions)
                         .named(name);
         if (kernel == null && initrd == null) {
             return spec;

@@ -5,7 +5,6 @@ import io.queztl.api.control.ExecClient;
 import io.queztl.api.control.Operation;
 import io.queztl.api.control.Operations;
 import io.queztl.api.spec.Restart;
-import io.queztl.api.spec.VmRequest;
 import io.queztl.api.spec.VmSpec;
 import io.queztl.api.spec.VmSpecJson;
 import io.queztl.base.CommandException;
@@ -16,6 +15,7 @@ import io.queztl.base.process.InputSource;
 import io.queztl.docker.request.GuestOutput;
 import io.queztl.docker.request.Limit;
 import io.queztl.node.Ends;
+import io.queztl.node.VmRequest;
 import io.queztl.node.Vms;
 import io.queztl.store.vm.LogReader;
 import io.queztl.store.vm.StoredVm;
@@ -104,7 +104,7 @@ final class VmRoutes {
         VmSpec spec =
                 body.get("spec") instanceof Map<?, ?> whole && body.size() == 1
                         ? VmSpecJson.read(Json.write(whole), "'spec'")
-                        : VmRequest.read(body).spec();
+                        : VmRequest.read(body).spec(Home.current());
         String key = exchange.request().getHeaders().get("Idempotency-Key");
         if (key != null) {
             if (key.isEmpty() || key.length() > Limit.IDEMPOTENCY_KEY_CHARACTERS.value()) {

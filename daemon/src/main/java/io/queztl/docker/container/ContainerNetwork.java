@@ -1,11 +1,12 @@
 package io.queztl.docker.container;
 
-import io.queztl.api.spec.NetOptions;
 import io.queztl.api.spec.PublishedPorts;
+import io.queztl.base.files.Home;
 import io.queztl.devices.net.MacAddress;
 import io.queztl.devices.net.user.PortForward;
 import io.queztl.docker.http.DockerException;
 import io.queztl.docker.http.Fields;
+import io.queztl.node.SpecResolver;
 import io.queztl.store.network.Network;
 import io.queztl.vmm.config.DeviceConfig;
 import io.queztl.vmm.config.NetConfig;
@@ -82,7 +83,11 @@ final class ContainerNetwork {
                                 + " name it with --network.");
             }
             devices.add(
-                    addressed(Objects.requireNonNull(NetOptions.parse("user")), ofDefault, true));
+                    addressed(
+                            Objects.requireNonNull(
+                                    new SpecResolver(Home.current()).network("user")),
+                            ofDefault,
+                            true));
         }
         for (Map.Entry<String, Fields> each : joined.entrySet()) {
             Network network = NetworkRoutes.get(each.getKey());

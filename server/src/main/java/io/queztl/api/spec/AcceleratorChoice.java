@@ -12,6 +12,9 @@ public enum AcceleratorChoice {
     /** The host's CPU, under KVM. */
     KVM;
 
+    /** What every front end uses unless the user chooses. */
+    public static final AcceleratorChoice DEFAULT = SOFTWARE;
+
     /**
      * Reads what users write.
      *

@@ -2,10 +2,12 @@ package io.queztl.api.spec;
 
 import static io.queztl.base.CommandException.usage;
 
-import io.queztl.devices.net.user.UserNetworkOptions;
+import io.queztl.base.CommandException;
+import io.queztl.base.ErrorCode;
 import io.queztl.vmm.config.BalloonConfig;
 import io.queztl.vmm.config.DeviceConfig;
 import io.queztl.vmm.config.Limits;
+import io.queztl.vmm.config.Membership;
 import io.queztl.vmm.config.NetConfig;
 import io.queztl.vmm.config.ShareConfig;
 import io.queztl.vmm.config.VmConfig;
@@ -98,30 +100,26 @@ public record VmSpec(
                 Maximum.NONE);
     }
 
-    /**
-     * What {@code queztl run IMAGE} makes unless it is told more: a VM with a network in user mode.
-     *
-     * @param tty as in all
-     * @param interactive the same
-     */
+    /** Returns a builder for a VM that boots {@code guest}. */
+    public static VmSpecBuilder builder(Guest guest) {
+        return new VmSpecBuilder(guest);
+    }
+
+    /** Returns a builder that starts from this spec. */
+    public VmSpecBuilder toBuilder() {
+        return new VmSpecBuilder(this);
+    }
+
+    /** Returns the VM of a plain {@code queztl run IMAGE}, which has a user-mode network. */
     public static VmSpec of(
             Guest.Image image, int cpus, long memoryBytes, boolean tty, boolean interactive) {
-        NetConfig network =
-                new NetConfig(new NetConfig.UserLink(UserNetworkOptions.DEFAULT), null, 0, null);
-        return new VmSpec(
-                null,
-                image,
-                cpus,
-                memoryBytes,
-                VmConfig.DEFAULT_CPU_MODEL,
-                AcceleratorChoice.SOFTWARE,
-                List.of(network),
-                Map.of(),
-                null,
-                tty,
-                interactive,
-                false,
-                DebugOptions.NONE);
+        return builder(image)
+                .cpus(cpus)
+                .memoryBytes(memoryBytes)
+                .userNetwork()
+                .tty(tty)
+                .interactive(interactive)
+                .build();
     }
 
     /** Checks what concerns several components; the others check themselves. */
@@ -189,106 +187,112 @@ public record VmSpec(
         });
     }
 
-    /** The same VM under another name, with another guest and other devices. */
+    /** Returns a copy with another name, guest and devices. */
     public VmSpec with(
             @Nullable String otherName, Guest otherGuest, List<DeviceConfig> otherDevices) {
-        return change(otherName, otherGuest, cpus, memoryBytes, otherDevices, inspection, limits);
+        return toBuilder().name(otherName).guest(otherGuest).devices(otherDevices).build();
     }
 
-    /** The same VM under another name; null for any that is free. */
+    /** Returns a copy with another name; null for any free name. */
     public VmSpec named(@Nullable String otherName) {
-        return with(otherName, guest, devices);
+        return toBuilder().name(otherName).build();
     }
 
-    /** The same VM with more folders of the host, at these paths of its guest by their tags. */
+    /** Returns a copy with more shared folders; {@code paths} replaces {@link #mounts}. */
     public VmSpec sharing(List<ShareConfig> shares, Map<String, String> paths) {
         List<DeviceConfig> all = new ArrayList<>(devices);
         all.addAll(shares);
-        return new VmSpec(
-                name,
-                guest,
-                cpus,
-                memoryBytes,
-                cpuModel,
-                accelerator,
-                all,
-                paths,
-                patience,
-                tty,
-                interactive,
-                restarts,
-                inspection,
-                limits,
-                maximum);
+        return toBuilder().devices(all).mounts(paths).build();
     }
 
-    /** The same VM with another guest. */
+    /** Returns a copy with another guest. */
     public VmSpec booting(Guest other) {
-        return with(name, other, devices);
+        return toBuilder().guest(other).build();
     }
 
     /**
-     * The same VM, saved before, its vCPUs run by something else. They stay what the guest has
-     * seen, so it is no matter which models there are.
+     * Returns a copy of a saved VM's spec for another accelerator. The vCPUs keep the features that
+     * the guest has seen, so that accelerator need not know the CPU model.
      */
     public VmSpec restoredUnder(AcceleratorChoice other) {
-        return new VmSpec(
-                name,
-                guest,
-                cpus,
-                memoryBytes,
-                VmConfig.DEFAULT_CPU_MODEL,
-                other,
-                devices,
-                mounts,
-                patience,
-                tty,
-                interactive,
-                restarts,
-                inspection,
-                limits,
-                maximum);
+        return toBuilder().cpuModel(VmConfig.DEFAULT_CPU_MODEL).accelerator(other).build();
     }
 
-    /** The same VM, of whose insides something else is to be seen. */
+    /** Returns a copy with other debug options. */
     public VmSpec with(DebugOptions other) {
-        return change(name, guest, cpus, memoryBytes, devices, other, limits);
+        return toBuilder().debug(other).build();
     }
 
-    /** The same VM with other limits. */
+    /** Returns a copy with other limits. */
     public VmSpec with(Limits other) {
-        return change(name, guest, cpus, memoryBytes, devices, inspection, other);
+        return toBuilder().limits(other).build();
     }
 
-    /** The same VM, which begins with other CPUs and memory. */
+    /** Returns a copy that starts with other CPUs and memory. */
     public VmSpec with(int otherCpus, long otherMemory) {
-        return change(name, guest, otherCpus, otherMemory, devices, inspection, limits);
+        return toBuilder().cpus(otherCpus).memoryBytes(otherMemory).build();
     }
 
-    private VmSpec change(
-            @Nullable String otherName,
-            Guest otherGuest,
-            int otherCpus,
-            long otherMemory,
-            List<DeviceConfig> otherDevices,
-            DebugOptions otherInspection,
-            Limits otherLimits) {
-        return new VmSpec(
-                otherName,
-                otherGuest,
-                otherCpus,
-                otherMemory,
-                cpuModel,
-                accelerator,
-                otherDevices,
-                mounts,
-                patience,
-                tty,
-                interactive,
-                restarts,
-                otherInspection,
-                otherLimits,
-                maximum);
+    /** The named networks that the VM joins. */
+    public List<Membership> networks() {
+        List<Membership> all = new ArrayList<>();
+        for (DeviceConfig device : devices) {
+            all.addAll(networks(device));
+        }
+        return all;
+    }
+
+    private static List<Membership> networks(DeviceConfig device) {
+        return device instanceof NetConfig net && net.link() instanceof NetConfig.UserLink user
+                ? user.networks()
+                : List.of();
+    }
+
+    /**
+     * Returns a copy that also joins a network, through its first user-mode interface or a new one.
+     *
+     * @throws CommandException if the VM is in that network already
+     */
+    public VmSpec withNetwork(Membership added) {
+        if (networks().stream().anyMatch(each -> each.network().equals(added.network()))) {
+            throw new CommandException(
+                    ErrorCode.CONFLICT,
+                    "the VM is in the network '%s' already.".formatted(added.network()));
+        }
+        List<DeviceConfig> all = new ArrayList<>(devices);
+        for (int i = 0; i < all.size(); i++) {
+            if (all.get(i) instanceof NetConfig net
+                    && net.link() instanceof NetConfig.UserLink user) {
+                List<Membership> joined = new ArrayList<>(user.networks());
+                joined.add(added);
+                all.set(i, net.in(joined));
+                return toBuilder().devices(all).build();
+            }
+        }
+        return toBuilder().network(added).build();
+    }
+
+    /**
+     * Returns a copy that does not join a network.
+     *
+     * @throws CommandException if the VM is not in that network
+     */
+    public VmSpec withoutNetwork(String network) {
+        List<DeviceConfig> all = new ArrayList<>(devices);
+        boolean found = false;
+        for (int i = 0; i < all.size(); i++) {
+            List<Membership> joined = new ArrayList<>(networks(all.get(i)));
+            if (all.get(i) instanceof NetConfig net
+                    && joined.removeIf(each -> each.network().equals(network))) {
+                all.set(i, net.in(joined));
+                found = true;
+            }
+        }
+        if (!found) {
+            throw new CommandException(
+                    ErrorCode.CONFLICT, "the VM is not in the network '%s'.".formatted(network));
+        }
+        return toBuilder().devices(all).build();
     }
 
     /** The devices of one kind, in order. */

@@ -2,11 +2,11 @@ package io.queztl.api.spec;
 
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
+import io.queztl.base.files.Home;
 import io.queztl.base.json.Json;
 import io.queztl.base.json.RecordJson;
 import io.queztl.devices.net.MacAddress;
 import io.queztl.devices.net.user.UserNetworkOptions;
-import io.queztl.store.volume.VolumeNames;
 import io.queztl.vmm.config.FileFailure;
 import io.queztl.vmm.config.Limits;
 import io.queztl.vmm.config.VmConfig;
@@ -84,21 +84,41 @@ public final class VmSpecJson {
 
     private VmSpecJson() {}
 
-    /** The text, on one line. It is ASCII, so that bytes of the host that are no UTF-8 survive. */
+    /** Stopgap until every caller passes a Home. */
     public static String write(VmSpec spec) {
+        return write(spec, Home.current());
+    }
+
+    /** Stopgap until every caller passes a Home. */
+    public static Map<String, @Nullable Object> members(VmSpec spec) {
+        return members(spec, Home.current());
+    }
+
+    /** Stopgap until every caller passes a Home. */
+    public static VmSpec read(Path file) {
+        return read(file, Home.current());
+    }
+
+    /** Stopgap until every caller passes a Home. */
+    public static VmSpec read(String text, String source) {
+        return read(text, source, Home.current());
+    }
+
+    /** The text, on one line. It is ASCII, so that bytes of the host that are no UTF-8 survive. */
+    public static String write(VmSpec spec, Home home) {
         StringBuilder text = new StringBuilder();
-        for (char c : Json.write(members(spec)).toCharArray()) {
+        for (char c : Json.write(members(spec, home)).toCharArray()) {
             text.append(c < 0x7f ? String.valueOf(c) : "\\u%04x".formatted((int) c));
         }
         return text.toString();
     }
 
     /** The members of the object. */
-    public static Map<String, @Nullable Object> members(VmSpec spec) {
+    public static Map<String, @Nullable Object> members(VmSpec spec, Home home) {
         Map<String, @Nullable Object> members = new LinkedHashMap<>();
         members.put(VERSION_NAME, VERSION);
         members.putAll(JSON.write(spec));
-        members.computeIfPresent(DEVICES, (name, devices) -> VolumeNames.added(devices));
+        members.computeIfPresent(DEVICES, (name, devices) -> VolumeNames.added(devices, home));
         return members;
     }
 
@@ -107,7 +127,7 @@ public final class VmSpecJson {
      *
      * @throws CommandException if it is none, or asks for what no VM can have
      */
-    public static VmSpec read(Path file) {
+    public static VmSpec read(Path file, Home home) {
         try (InputStream in = Files.newInputStream(file)) {
             byte[] bytes = in.readNBytes(MAX_BYTES + 1);
             if (bytes.length > MAX_BYTES) {
@@ -115,7 +135,7 @@ public final class VmSpecJson {
                         ErrorCode.INVALID_ARGUMENT,
                         "%s has more than 16 MiB, and describes no VM.".formatted(file));
             }
-            return read(UserText.decode(bytes), file.toString());
+            return read(UserText.decode(bytes), file.toString(), home);
         } catch (UserText.EncodingException e) {
             throw wrong(file.toString(), "it is " + e.getMessage());
         } catch (IOException e) {
@@ -132,7 +152,7 @@ public final class VmSpecJson {
      * @param source what the text is called in messages
      * @throws CommandException if it is none, or asks for what no VM can have
      */
-    public static VmSpec read(String text, String source) {
+    public static VmSpec read(String text, String source, Home home) {
         Object json;
         try {
             json = Json.parse(text);
@@ -142,7 +162,17 @@ public final class VmSpecJson {
         if (!(json instanceof Map<?, ?> members)) {
             throw wrong(source, "it must be a JSON object");
         }
-        Map<?, ?> components = components(members, source);
+        return read(members, source, home);
+    }
+
+    /**
+     * Reads the members of a parsed JSON object.
+     *
+     * @param source what error messages call the object
+     * @throws CommandException if they are not a valid VM description
+     */
+    public static VmSpec read(Map<?, ?> members, String source, Home home) {
+        Map<?, ?> components = components(members, source, home);
         try {
             return JSON.read(VmSpec.class, components);
         } catch (RecordJson.ShapeException
@@ -154,7 +184,7 @@ public final class VmSpecJson {
     }
 
     /** All members but the version, which comes first: of another one nothing else can be said. */
-    private static Map<?, ?> components(Map<?, ?> members, String source) {
+    private static Map<?, ?> components(Map<?, ?> members, String source, Home home) {
         Object version = members.get(VERSION_NAME);
         if (version instanceof Long number && number > VERSION) {
             throw wrong(
@@ -167,7 +197,8 @@ public final class VmSpecJson {
         }
         Map<Object, Object> components = new LinkedHashMap<>(members);
         components.remove(VERSION_NAME);
-        components.computeIfPresent(DEVICES, (name, devices) -> VolumeNames.resolved(devices));
+        components.computeIfPresent(
+                DEVICES, (name, devices) -> VolumeNames.resolved(devices, home));
         return components;
     }
 

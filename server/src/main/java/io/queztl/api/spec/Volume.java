@@ -3,15 +3,8 @@ package io.queztl.api.spec;
 import static io.queztl.base.CommandException.usage;
 
 import io.queztl.base.CommandException;
-import io.queztl.base.ErrorCode;
-import io.queztl.base.files.Home;
 import io.queztl.base.process.ByteText;
-import io.queztl.linux.HostFolder;
-import io.queztl.linux.LinuxException;
-import io.queztl.store.volume.VolumeStore;
 import io.queztl.vmm.config.ShareConfig;
-import java.nio.file.Files;
-import java.nio.file.InvalidPathException;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -19,6 +12,8 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.function.Function;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -47,33 +42,46 @@ public record Volume(
         return new Volume(folder, path, writable, copy, newSubpath.isEmpty() ? null : newSubpath);
     }
 
+    /** A folder or file of the host at a path of the guest. */
+    public static Volume of(Path folder, String path, boolean writable) {
+        if (!path.startsWith("/")) {
+            throw usage(
+                    "cannot mount %s at '%s': the path must start with /.".formatted(folder, path));
+        }
+        checkBelowRoot(path);
+        return new Volume(folder, path, writable, true, null);
+    }
+
+    private static void checkBelowRoot(String path) {
+        if (Path.of("/", path.replaceAll("[^/.]", "x")).normalize().getNameCount() == 0) {
+            throw usage("--volume: the guest's root is its disk; name a path below it.");
+        }
+    }
+
     /**
-     * Reads several.
+     * Checks that no two volumes have the same path in the guest.
      *
-     * @throws CommandException if one is something else, or two have the same path
+     * @throws CommandException if two have
      */
-    public static List<Volume> parse(List<String> texts) {
-        List<Volume> volumes = new ArrayList<>();
+    public static void checkDistinct(List<Volume> volumes) {
         Set<String> paths = new HashSet<>();
-        for (String text : texts) {
-            Volume volume = parse(text);
+        for (Volume volume : volumes) {
             if (!paths.add(volume.path.replaceAll("/+", "/").replaceAll("(.)/$", "$1"))) {
                 throw usage(
                         "--volume: two folders are to be at %s; choose another path for one."
                                 .formatted(volume.path));
             }
-            volumes.add(volume);
         }
-        return volumes;
     }
 
     /**
      * Reads {@code FOLDER:/PATH[:OPTION,...]}, where FOLDER may be a file, or the name of a volume.
      * The options are {@code ro}, {@code rw}, {@code nocopy} and {@code subpath=PATH}.
      *
-     * @throws CommandException if it is something else, or there is no such folder or file
+     * @param sources resolves FOLDER to a path of the host
+     * @throws CommandException if the syntax is wrong
      */
-    public static Volume parse(String text) {
+    public static Volume parse(String text, Function<String, Path> sources) {
         int colon = text.lastIndexOf(":/");
         if (colon < 1) {
             throw usage(
@@ -100,12 +108,8 @@ public record Volume(
             }
             path = path.substring(0, options);
         }
-        if (Path.of("/", path.replaceAll("[^/.]", "x")).normalize().getNameCount() == 0) {
-            throw usage("--volume: the guest's root is its disk; name a path below it.");
-        }
-        String name = text.substring(0, colon);
-        VolumeStore.Kept kept = VolumeStore.of(Home.current()).find(name);
-        return new Volume(kept == null ? folder(name) : kept.folder(), path, writable, copy, null)
+        checkBelowRoot(path);
+        return new Volume(sources.apply(text.substring(0, colon)), path, writable, copy, null)
                 .beneath(subpath);
     }
 
@@ -115,7 +119,7 @@ public record Volume(
      *
      * @throws CommandException if it is something else
      */
-    public static String ofMount(String text) {
+    public static String ofMount(String text, Predicate<String> volumeExists) {
         Map<String, String> values = new HashMap<>();
         for (String part : text.split(",", -1)) {
             String[] words = part.split("=", 2);
@@ -142,7 +146,7 @@ public record Volume(
                     "--mount takes type=bind,source=FOLDER,target=/PATH[,readonly], or type=volume and the name of one, not '%s'."
                             .formatted(text));
         }
-        if (type.equals("volume") && VolumeStore.of(Home.current()).find(source) == null) {
+        if (type.equals("volume") && !volumeExists.test(source)) {
             throw usage(
                     "--mount: there is no volume '%s'; make it with 'queztl volume create', or name a folder by type=bind,source=FOLDER."
                             .formatted(source));
@@ -159,34 +163,6 @@ public record Volume(
             options.add(SUBPATH + values.get("volume-subpath"));
         }
         return source + ":" + target + (options.isEmpty() ? "" : ":" + String.join(",", options));
-    }
-
-    private static Path folder(String name) {
-        if (ByteText.hasBytes(name)) {
-            try {
-                return HostFolder.pathOf(ByteText.bytes(name));
-            } catch (LinuxException e) {
-                throw new CommandException(
-                        ErrorCode.HOST_FAILURE,
-                        "--volume: the folder cannot be opened: %s.".formatted(e.getMessage()),
-                        e);
-            }
-        }
-        try {
-            Path folder = Path.of(name);
-            if (Files.isDirectory(folder) || Files.isRegularFile(folder)) {
-                return folder;
-            }
-            throw new CommandException(
-                    ErrorCode.HOST_FAILURE,
-                    Files.exists(folder)
-                            ? "--volume: %s is neither folder nor file; only those can be shared."
-                                    .formatted(name)
-                            : "--volume: there is no folder or file %s; make it first, or a volume with 'queztl volume create'."
-                                    .formatted(name));
-        } catch (InvalidPathException e) {
-            throw usage("--volume: '%s' is no path; name a folder.".formatted(name));
-        }
     }
 
     /** The devices that bring them to the guest, in the order of the list. */

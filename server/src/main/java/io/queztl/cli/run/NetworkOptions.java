@@ -1,10 +1,11 @@
 package io.queztl.cli.run;
 
-import io.queztl.api.spec.NetOptions;
 import io.queztl.api.spec.PublishedPorts;
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
+import io.queztl.base.files.Home;
 import io.queztl.devices.net.user.PortForward;
+import io.queztl.node.SpecResolver;
 import io.queztl.vmm.config.Membership;
 import io.queztl.vmm.config.NetConfig;
 import java.util.ArrayList;
@@ -72,7 +73,7 @@ final class NetworkOptions {
         List<NetConfig> configs = new ArrayList<>();
         boolean connected = byDefault || !ports.isEmpty() || !places.isEmpty();
         for (String net : nets.isEmpty() && connected ? List.of("user") : nets) {
-            NetConfig config = NetOptions.parse(kind(net));
+            NetConfig config = new SpecResolver(Home.current()).network(kind(net));
             if (config != null) {
                 configs.add(places.isEmpty() ? config : config.reaching(places));
             }

@@ -4,11 +4,13 @@ import io.queztl.api.spec.VmSpec;
 import io.queztl.api.spec.Volume;
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
+import io.queztl.base.files.Home;
 import io.queztl.base.json.Json;
 import io.queztl.base.process.HostIo;
 import io.queztl.base.process.Progress;
 import io.queztl.cli.Cli;
 import io.queztl.cli.snapshot.RestoreCommand;
+import io.queztl.node.SpecResolver;
 import io.queztl.runner.ExitStatus;
 import io.queztl.runner.KeptRun;
 import io.queztl.runner.RunEnd;
@@ -125,7 +127,7 @@ public final class PoolCommand implements Callable<Integer> {
 
     private VmSpec vm(String image) {
         FileAsImage.refuse(image);
-        List<Volume> volumes = Volume.parse(folders);
+        List<Volume> volumes = new SpecResolver(Home.current()).volumes(folders);
         return PoolKey.vm(
                 image,
                 cpus,

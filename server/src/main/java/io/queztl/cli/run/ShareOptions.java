@@ -1,6 +1,8 @@
 package io.queztl.cli.run;
 
 import io.queztl.api.spec.Volume;
+import io.queztl.base.files.Home;
+import io.queztl.node.SpecResolver;
 import io.queztl.vmm.config.ShareConfig;
 import io.queztl.vmm.config.VmException;
 import java.util.ArrayList;
@@ -63,8 +65,8 @@ final class ShareOptions {
         List<Volume> parsed = volumes;
         if (parsed == null) {
             List<String> all = new ArrayList<>(volumeTexts);
-            mountTexts.forEach(mount -> all.add(Volume.ofMount(mount)));
-            parsed = Volume.parse(all);
+            mountTexts.forEach(mount -> all.add(new SpecResolver(Home.current()).mount(mount)));
+            parsed = new SpecResolver(Home.current()).volumes(all);
             volumes = parsed;
         }
         return parsed;

@@ -4,7 +4,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.queztl.base.CommandException;
+import io.queztl.base.files.Home;
 import io.queztl.devices.net.user.UserNetworkOptions;
+import io.queztl.node.SpecResolver;
 import io.queztl.vmm.config.DeviceConfig;
 import io.queztl.vmm.config.NetConfig;
 import java.util.List;
@@ -58,7 +60,8 @@ class HostGatewayTest {
                                         List.of(),
                                         List.of(
                                                 Objects.requireNonNull(
-                                                        NetOptions.parse("user,net=10.1.0.0/24")))))
+                                                        new SpecResolver(Home.current())
+                                                                .network("user,net=10.1.0.0/24")))))
                 .startsWith("add_host '10.1.0.2 pc'");
     }
 }

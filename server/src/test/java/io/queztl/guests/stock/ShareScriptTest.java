@@ -66,7 +66,12 @@ class ShareScriptTest {
     @Test
     void mountOptions_reachTheShare() {
         String mount = "type=bind,src=%s,dst=/x,volume-nocopy,volume-subpath=a/b".formatted(home);
-        ShareConfig share = Volume.shares(List.of(Volume.parse(Volume.ofMount(mount)))).getFirst();
+        ShareConfig share =
+                Volume.shares(
+                                List.of(
+                                        Volume.parse(
+                                                Volume.ofMount(mount, name -> true), name -> home)))
+                        .getFirst();
         assertThat(share.fill()).isEqualTo(Fill.NEVER);
         assertThat(share.target()).isEqualTo(home.resolve("a/b"));
     }
@@ -74,7 +79,7 @@ class ShareScriptTest {
     @Test
     void subpathThatLeavesTheVolume_isRefused() {
         for (String subpath : List.of("..", "a/../../b", "/etc")) {
-            List<Volume> volumes = List.of(Volume.parse(home + ":/x").beneath(subpath));
+            List<Volume> volumes = List.of(Volume.parse(home + ":/x", Path::of).beneath(subpath));
             assertThatThrownBy(() -> Volume.shares(volumes)).hasMessageContaining("subpath");
         }
     }

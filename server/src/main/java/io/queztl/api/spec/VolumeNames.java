@@ -1,4 +1,4 @@
-package io.queztl.store.volume;
+package io.queztl.api.spec;
 
 import io.queztl.base.files.Home;
 import java.nio.file.Files;
@@ -14,26 +14,26 @@ import org.jspecify.annotations.Nullable;
  * The member {@code volume} of a share in a VM description. It names the volume, so that the VM
  * finds it after the data folder has moved.
  */
-public final class VolumeNames {
+final class VolumeNames {
     private static final String VOLUME = "volume";
     private static final String FOLDER = "folder";
 
     private VolumeNames() {}
 
     /** The JSON of a list of devices, with the name added to each share that is a volume. */
-    public static @Nullable Object added(@Nullable Object devices) {
-        return changed(devices, true);
+    static @Nullable Object added(@Nullable Object devices, Home home) {
+        return changed(devices, true, home);
     }
 
     /**
      * The JSON of a list of devices, with each volume's present folder in place of its name. A
      * description without names gets the volume of the same name if its own folder is gone.
      */
-    public static @Nullable Object resolved(@Nullable Object devices) {
-        return changed(devices, false);
+    static @Nullable Object resolved(@Nullable Object devices, Home home) {
+        return changed(devices, false, home);
     }
 
-    private static @Nullable Object changed(@Nullable Object devices, boolean add) {
+    private static @Nullable Object changed(@Nullable Object devices, boolean add, Home home) {
         if (!(devices instanceof List<?> list)) {
             return devices;
         }
@@ -42,9 +42,9 @@ public final class VolumeNames {
             if (device instanceof Map<?, ?> members && members.containsKey("tag")) {
                 Map<Object, Object> share = new LinkedHashMap<>(members);
                 if (add) {
-                    addName(share);
+                    addName(share, home);
                 } else {
-                    resolve(share);
+                    resolve(share, home);
                 }
                 all.add(share);
             } else {
@@ -54,24 +54,24 @@ public final class VolumeNames {
         return all;
     }
 
-    private static void addName(Map<Object, Object> share) {
+    private static void addName(Map<Object, Object> share, Home home) {
         Path folder = folder(share);
-        String name = folder == null ? null : VolumeStore.nameAround(folder);
-        if (name != null && store().folder(name).equals(folder)) {
+        String name = folder == null ? null : VolumePaths.nameAround(folder);
+        if (name != null && VolumePaths.folder(home, name).equals(folder)) {
             share.put(VOLUME, name);
         }
     }
 
-    private static void resolve(Map<Object, Object> share) {
-        if (share.get(VOLUME) instanceof String name && VolumeStore.isName(name)) {
+    private static void resolve(Map<Object, Object> share, Home home) {
+        if (share.get(VOLUME) instanceof String name && VolumePaths.isName(name)) {
             share.remove(VOLUME);
-            share.put(FOLDER, store().folder(name).toString());
+            share.put(FOLDER, VolumePaths.folder(home, name).toString());
             return;
         }
         Path folder = folder(share);
-        String name = folder == null ? null : VolumeStore.nameAround(folder);
+        String name = folder == null ? null : VolumePaths.nameAround(folder);
         if (folder != null && name != null && Files.notExists(folder)) {
-            Path now = store().folder(name);
+            Path now = VolumePaths.folder(home, name);
             if (folder.endsWith(name + "/_data") && Files.isDirectory(now)) {
                 share.put(FOLDER, now.toString());
             }
@@ -84,9 +84,5 @@ public final class VolumeNames {
         } catch (InvalidPathException e) {
             return null; // the reader of the description reports it
         }
-    }
-
-    private static VolumeStore store() {
-        return VolumeStore.of(Home.current());
     }
 }

@@ -1,19 +1,24 @@
-package io.queztl.api.spec;
+package io.queztl.node;
 
+import io.queztl.api.spec.ContainerSetup;
+import io.queztl.api.spec.FirstBoot;
+import io.queztl.api.spec.Guest;
+import io.queztl.api.spec.ImageOverrides;
+import io.queztl.api.spec.PublishedPorts;
+import io.queztl.api.spec.VmSpec;
+import io.queztl.api.spec.VmSpecBuilder;
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
+import io.queztl.base.files.Home;
 import io.queztl.base.json.RecordJson;
 import io.queztl.base.process.ShellText;
 import io.queztl.guests.debian.DebianImage;
-import io.queztl.vmm.config.AgentConfig;
-import io.queztl.vmm.config.DeviceConfig;
 import io.queztl.vmm.config.DiskConfig;
 import io.queztl.vmm.config.Limits;
 import io.queztl.vmm.config.MemorySize;
 import io.queztl.vmm.config.NetConfig;
 import io.queztl.vmm.config.VmConfig;
 import io.queztl.vmm.config.VmException;
-import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -94,8 +99,8 @@ public record VmRequest(
      * @throws CommandException if something makes no sense
      * @throws VmException the same
      */
-    public VmSpec spec() {
-        return spec(null);
+    public VmSpec spec(Home home) {
+        return spec(home, null);
     }
 
     /**
@@ -103,37 +108,30 @@ public record VmRequest(
      *
      * @param kernelOptions added to the kernel's command line, or null
      */
-    public VmSpec spec(@Nullable String kernelOptions) {
-        List<DeviceConfig> devices = new ArrayList<>();
-        disks.forEach(disk -> devices.add(DiskConfig.parse(disk)));
+    public VmSpec spec(Home home, @Nullable String kernelOptions) {
+        SpecResolver resolver = new SpecResolver(home);
+        VmSpecBuilder spec =
+                VmSpec.builder(guest(new Guest.Linux(kernelOptions, false, false, false)));
+        disks.forEach(disk -> spec.device(DiskConfig.parse(disk)));
         for (String net : nets.isEmpty() ? List.of("user") : nets) {
-            NetConfig config = NetOptions.parse(net);
+            NetConfig config = resolver.network(net);
             if (config != null) {
-                devices.add(allow.isEmpty() ? config : config.reaching(allow));
+                spec.device(allow.isEmpty() ? config : config.reaching(allow));
             }
         }
-        PublishedPorts.publish(devices, PublishedPorts.parse(ports));
-        List<Volume> shared = Volume.parse(volumes);
-        devices.addAll(Volume.shares(shared));
-        devices.add(new AgentConfig());
-        return new VmSpec(
-                null,
-                guest(new Guest.Linux(kernelOptions, false, false, false)),
-                cpus,
-                MemorySize.parse(memory),
-                VmConfig.DEFAULT_CPU_MODEL,
-                AcceleratorChoice.SOFTWARE,
-                devices,
-                Volume.paths(shared),
-                null,
-                tty,
-                tty,
-                false,
-                DebugOptions.NONE,
-                limits == null ? Limits.NONE : Limits.NONE.parse(limits),
-                new VmSpec.Maximum(
-                        maxCpus == null ? 0 : maxCpus,
-                        maxMemory == null ? 0 : MemorySize.parse(maxMemory)));
+        return spec.publish(PublishedPorts.parse(ports))
+                .volumes(resolver.volumes(volumes))
+                .agent()
+                .cpus(cpus)
+                .memoryBytes(MemorySize.parse(memory))
+                .tty(tty)
+                .interactive(tty)
+                .limits(limits == null ? Limits.NONE : Limits.NONE.parse(limits))
+                .maximum(
+                        new VmSpec.Maximum(
+                                maxCpus == null ? 0 : maxCpus,
+                                maxMemory == null ? 0 : MemorySize.parse(maxMemory)))
+                .build();
     }
 
     private Guest guest(Guest.Linux linux) {

@@ -1,0 +1,115 @@
+package io.queztl.node;
+
+import static io.queztl.base.CommandException.usage;
+
+import io.queztl.api.spec.Volume;
+import io.queztl.base.CommandException;
+import io.queztl.base.ErrorCode;
+import io.queztl.base.files.Home;
+import io.queztl.base.files.RuntimeFolder;
+import io.queztl.base.process.ByteText;
+import io.queztl.linux.HostFolder;
+import io.queztl.linux.LinuxException;
+import io.queztl.store.network.NetworkStore;
+import io.queztl.store.volume.VolumeStore;
+import io.queztl.vmm.config.NetConfig;
+import java.nio.file.Files;
+import java.nio.file.InvalidPathException;
+import java.nio.file.Path;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/** Looks up the networks, volumes and folders that a user names, for the parts of a VM's spec. */
+public final class SpecResolver {
+    private final Home home;
+
+    /** A resolver for the stores of {@code home}. */
+    public SpecResolver(Home home) {
+        this.home = home;
+    }
+
+    /**
+     * Parses a network interface, given by its kind or by the name of a network.
+     *
+     * @param text in {@link NetConfig#SYNTAX}
+     * @return null for {@code none}
+     * @throws CommandException if the network does not exist
+     */
+    public @Nullable NetConfig network(String text) {
+        String name = text.split(",", 2)[0];
+        if (NetworkStore.isName(name)) {
+            requireNetwork(name);
+            return NetConfig.named(text);
+        }
+        return NetConfig.parse(text, () -> RuntimeFolder.of(home).path().resolve("switches"));
+    }
+
+    /**
+     * Checks that a named network exists.
+     *
+     * @throws CommandException if it does not
+     */
+    public void requireNetwork(String name) {
+        if (NetworkStore.of(home).find(name) == null) {
+            throw usage(
+                    "there is no network '%s'; 'queztl network create %s' makes it, and --net takes %s, too."
+                            .formatted(name, name, NetConfig.KINDS));
+        }
+    }
+
+    /**
+     * Parses volumes in the syntax of {@link Volume#parse}.
+     *
+     * @throws CommandException if the syntax is wrong, a source does not exist, or two volumes have
+     *     the same path
+     */
+    public List<Volume> volumes(List<String> texts) {
+        List<Volume> volumes =
+                texts.stream().map(text -> Volume.parse(text, this::source)).toList();
+        Volume.checkDistinct(volumes);
+        return volumes;
+    }
+
+    /** Translates the syntax of {@code --mount} into that of {@link #volumes}. */
+    public String mount(String text) {
+        return Volume.ofMount(text, name -> VolumeStore.of(home).find(name) != null);
+    }
+
+    /**
+     * Returns the folder of the volume with this name, or else the folder or file with this path.
+     *
+     * @throws CommandException if none of them exists
+     */
+    public Path source(String name) {
+        var volume = VolumeStore.of(home).find(name);
+        return volume == null ? folder(name) : volume.folder();
+    }
+
+    private static Path folder(String name) {
+        if (ByteText.hasBytes(name)) {
+            try {
+                return HostFolder.pathOf(ByteText.bytes(name));
+            } catch (LinuxException e) {
+                throw new CommandException(
+                        ErrorCode.HOST_FAILURE,
+                        "--volume: the folder cannot be opened: %s.".formatted(e.getMessage()),
+                        e);
+            }
+        }
+        try {
+            Path folder = Path.of(name);
+            if (Files.isDirectory(folder) || Files.isRegularFile(folder)) {
+                return folder;
+            }
+            throw new CommandException(
+                    ErrorCode.HOST_FAILURE,
+                    Files.exists(folder)
+                            ? "--volume: %s is neither folder nor file; only those can be shared."
+                                    .formatted(name)
+                            : "--volume: there is no folder or file %s; make it first, or a volume with 'queztl volume create'."
+                                    .formatted(name));
+        } catch (InvalidPathException e) {
+            throw usage("--volume: '%s' is no path; name a folder.".formatted(name));
+        }
+    }
+}
