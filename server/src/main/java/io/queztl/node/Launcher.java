@@ -24,6 +24,7 @@ import io.queztl.store.vm.StoredVm;
 import io.queztl.store.vm.VmDamage;
 import io.queztl.store.vm.VmLock;
 import io.queztl.store.vm.VmStore;
+import java.io.ByteArrayOutputStream;
 import java.io.FileInputStream;
 import java.io.IOException;
 import java.io.InputStream;
@@ -31,6 +32,7 @@ import java.io.OutputStream;
 import java.io.PrintStream;
 import java.nio.channels.Channels;
 import java.nio.channels.FileChannel;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
@@ -41,6 +43,7 @@ import java.util.OptionalInt;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -74,7 +77,66 @@ public final class Launcher {
     /** Who hears of it, too, when the guest of this process has started; null for nobody. */
     private static volatile @Nullable Runnable told;
 
-    private Launcher() {}
+    private final Home home;
+    private final @Nullable Long parent;
+    private final boolean quiet;
+
+    /** Starts runners with the folders and the environment of {@code home}. */
+    public Launcher(Home home) {
+        this(home, null, false);
+    }
+
+    private Launcher(Home home, @Nullable Long parent, boolean quiet) {
+        this.home = home;
+        this.parent = parent;
+        this.quiet = quiet;
+    }
+
+    /** Returns a launcher whose VMs end when the process {@code pid} does. */
+    public Launcher withParent(long pid) {
+        return new Launcher(home, pid, quiet);
+    }
+
+    /** Returns a launcher that reports warnings, but not the steps of a start. */
+    public Launcher quiet() {
+        return new Launcher(home, parent, true);
+    }
+
+    /**
+     * Starts a stored VM under its own name, and returns that name.
+     *
+     * @param progress receives lines for standard error
+     * @throws CommandException if the VM or its command does not start
+     */
+    public String start(StoredVm vm, Consumer<String> progress)
+            throws IOException, InterruptedException {
+        ByteArrayOutputStream said = new ByteArrayOutputStream();
+        PrintStream err = new PrintStream(said, true, StandardCharsets.UTF_8);
+        int status = start(new HostIo(HostIo.NONE.in(), HostIo.NONE.out(), err, null), vm);
+        String text = said.toString(StandardCharsets.UTF_8).strip();
+        if (status != 0) {
+            throw new CommandException(
+                    ErrorCode.ofExitStatus(status), text.replaceFirst("(?s).*queztl: ", ""));
+        }
+        text.lines().forEach(progress);
+        return vm.title();
+    }
+
+    /** Starts a stored VM that has no name yet; {@code name} is null for any free one. */
+    public String startAs(StoredVm vm, @Nullable String name, Consumer<String> progress)
+            throws IOException, InterruptedException {
+        VmStore store = VmStore.of(home);
+        List<String> running = RuntimeFolder.of(home).names();
+        return start(
+                name == null ? store.nameAnyhow(vm, running::contains) : store.name(vm, name),
+                progress);
+    }
+
+    /** Starts a VM that is not stored, and returns its name. */
+    public String startTransient(VmSpec spec, Consumer<String> progress)
+            throws IOException, InterruptedException {
+        return ProgramVms.start(spec);
+    }
 
     /** Whether this is the process in the background. */
     public static boolean isHere() {
@@ -380,9 +442,9 @@ public final class Launcher {
      */
     public static HostIo streams(HostIo io, boolean open) {
         Terminal.leaveSession();
-        Long parent = Long.getLong(PARENT);
-        if (parent != null) {
-            ProcessHandle.of(parent)
+        Long pid = Long.getLong(PARENT);
+        if (pid != null) {
+            ProcessHandle.of(pid)
                     .map(ProcessHandle::onExit)
                     .orElseGet(() -> CompletableFuture.completedFuture(null))
                     .thenRun(() -> System.exit(PARENT_GONE));
