@@ -29,6 +29,7 @@ module io.queztl.server {
 
     exports io.queztl.api;
     exports io.queztl.api.control;
+    exports io.queztl.api.resource;
     exports io.queztl.api.spec;
     exports io.queztl.base;
     exports io.queztl.base.files;

@@ -3,6 +3,7 @@ package io.queztl.e2e;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.sun.net.httpserver.HttpServer;
+import io.queztl.api.resource.VolumeInfo;
 import io.queztl.base.files.CacheFolder;
 import io.queztl.base.files.Home;
 import io.queztl.guests.oci.ImageStore;
@@ -163,7 +164,7 @@ class PowerCutTest extends OwnFoldersFixture {
             assertBusybox(image.disk().toString(), ImageFormat.RAW);
             found.add("IMAGE " + image.reference().replaceAll(".*/|:latest", ""));
         }
-        for (VolumeStore.Kept volume : VolumeStore.of(new Home(environment)).list()) {
+        for (VolumeInfo volume : VolumeStore.of(new Home(environment)).list()) {
             assertThat(volume.damage()).as(volume.name()).isNull();
             found.add("VOLUME " + volume.name());
         }

@@ -1,5 +1,6 @@
 package io.queztl.node;
 
+import io.queztl.api.resource.VolumeInfo;
 import io.queztl.api.spec.VmSpec;
 import io.queztl.api.spec.VmSpecJson;
 import io.queztl.base.CommandException;
@@ -69,12 +70,12 @@ public final class VolumeUse {
     }
 
     /** The names of the persistent VMs that use a volume, else a phrase for any other VM. */
-    public List<String> by(VolumeStore.Kept volume) {
+    public List<String> by(VolumeInfo volume) {
         List<String> names = persistent(volume);
         return names.isEmpty() && volumes.isLocked(volume) ? List.of(RUNNING) : names;
     }
 
-    private List<String> persistent(VolumeStore.Kept volume) {
+    private List<String> persistent(VolumeInfo volume) {
         List<String> names = new ArrayList<>();
         for (StoredVm vm : vms.unsorted()) {
             if (uses(vm, volume.name())) {
@@ -108,7 +109,7 @@ public final class VolumeUse {
      *
      * @throws CommandException with {@link ExitStatus#REFUSED} if a VM uses it
      */
-    public void remove(VolumeStore.Kept volume) {
+    public void remove(VolumeInfo volume) {
         List<String> names = persistent(volume);
         if (!names.isEmpty()) {
             throw new CommandException(

@@ -3,6 +3,7 @@ package io.queztl.node;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.queztl.api.resource.VolumeInfo;
 import io.queztl.api.spec.Restart;
 import io.queztl.base.files.Home;
 import io.queztl.base.files.LockFile;
@@ -131,7 +132,7 @@ class StoreDamageTest {
 
     @Test
     void lockedVolume_isNotDeletedUntilItsLastUserLetsGo() {
-        VolumeStore.Kept volume = VolumeStore.of(new Home(environment())).create("v", Map.of());
+        VolumeInfo volume = VolumeStore.of(new Home(environment())).create("v", Map.of());
         VolumeUse use = VolumeUse.of(new Home(environment()));
         try (LockFile _ = VolumeStore.use(volume.folder())) {
             try (LockFile _ = VolumeStore.use(volume.folder().resolve("below"))) {
@@ -146,7 +147,7 @@ class StoreDamageTest {
 
     @Test
     void descriptionWithThePathOfAnEarlierDataFolder_stillProtectsItsVolume() {
-        VolumeStore.Kept volume = VolumeStore.of(new Home(environment())).create("v", Map.of());
+        VolumeInfo volume = VolumeStore.of(new Home(environment())).create("v", Map.of());
         create(
                 "a",
                 "{\"version\":1,\"devices\":[{\"kind\":\"share\",\"folder\":\"/old/queztl/volumes/v/_data\",\"tag\":\"t\",\"writable\":true}]}");

@@ -1,5 +1,6 @@
 package io.queztl.docker.container;
 
+import io.queztl.api.resource.NetworkInfo;
 import io.queztl.api.spec.PublishedPorts;
 import io.queztl.base.files.Home;
 import io.queztl.devices.net.MacAddress;
@@ -7,7 +8,6 @@ import io.queztl.devices.net.user.PortForward;
 import io.queztl.docker.http.DockerException;
 import io.queztl.docker.http.Fields;
 import io.queztl.node.SpecResolver;
-import io.queztl.store.network.Network;
 import io.queztl.vmm.config.DeviceConfig;
 import io.queztl.vmm.config.NetConfig;
 import java.util.ArrayList;
@@ -90,7 +90,7 @@ final class ContainerNetwork {
                             true));
         }
         for (Map.Entry<String, Fields> each : joined.entrySet()) {
-            Network network = NetworkRoutes.get(each.getKey());
+            NetworkInfo network = NetworkRoutes.get(each.getKey());
             NetConfig card =
                     NetConfig.named(network.name())
                             .in(

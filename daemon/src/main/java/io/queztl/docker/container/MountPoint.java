@@ -1,5 +1,6 @@
 package io.queztl.docker.container;
 
+import io.queztl.api.resource.VolumeInfo;
 import io.queztl.base.files.Home;
 import io.queztl.docker.http.DockerException;
 import io.queztl.docker.http.Fields;
@@ -162,7 +163,7 @@ record MountPoint(
     Map<String, Object> describe() {
         String propagation =
                 options.stream().filter(PROPAGATIONS::contains).findFirst().orElse("rprivate");
-        VolumeStore.Kept volume = isBind() ? null : VolumeStore.of(Home.current()).find(source);
+        VolumeInfo volume = isBind() ? null : VolumeStore.of(Home.current()).find(source);
         Map<String, Object> members = new LinkedHashMap<>();
         members.put("Type", isBind() ? "bind" : "volume");
         members.put("Name", isBind() ? "" : source);

@@ -1,5 +1,6 @@
 package io.queztl.docker.container;
 
+import io.queztl.api.resource.VolumeInfo;
 import io.queztl.base.files.Home;
 import io.queztl.docker.http.DockerException;
 import io.queztl.guests.oci.DiskFolder;
@@ -52,7 +53,7 @@ final class MountedFiles {
 
     MountedFiles(Container container) throws DockerException, IOException {
         for (MountPoint point : container.mounts()) {
-            VolumeStore.Kept volume = VolumeStore.of(Home.current()).find(point.source());
+            VolumeInfo volume = VolumeStore.of(Home.current()).find(point.source());
             Path source = volume == null ? Path.of(point.source()) : volume.folder();
             // A volume is filled at the first start; until then its files are those on the disk.
             if (source.isAbsolute()

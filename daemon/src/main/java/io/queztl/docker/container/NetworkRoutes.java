@@ -1,5 +1,7 @@
 package io.queztl.docker.container;
 
+import io.queztl.api.resource.NetworkInfo;
+import io.queztl.api.resource.NetworkRequest;
 import io.queztl.base.CommandException;
 import io.queztl.base.files.Home;
 import io.queztl.devices.net.NetworkMember;
@@ -12,8 +14,6 @@ import io.queztl.docker.http.HttpExchange;
 import io.queztl.docker.http.Routes;
 import io.queztl.docker.image.StoredImages;
 import io.queztl.node.NetworkUse;
-import io.queztl.store.network.Network;
-import io.queztl.store.network.NetworkRequest;
 import io.queztl.store.network.NetworkStore;
 import io.queztl.vmm.config.Membership;
 import java.io.IOException;
@@ -58,7 +58,7 @@ public final class NetworkRoutes {
 
     /** The id of a network of that name, whether it is there or not. */
     static String id(String name) {
-        Network network = usable(name);
+        NetworkInfo network = usable(name);
         return network != null
                 ? network.id()
                 : StoredImages.id(("network " + name).getBytes(StandardCharsets.UTF_8))
@@ -66,7 +66,7 @@ public final class NetworkRoutes {
     }
 
     /** The network of a name or id; null if there is none, or it is damaged. */
-    static @Nullable Network usable(String word) {
+    static @Nullable NetworkInfo usable(String word) {
         try {
             return store().find(word);
         } catch (CommandException e) {
@@ -74,12 +74,12 @@ public final class NetworkRoutes {
         }
     }
 
-    private static Network get(HttpExchange call) throws DockerException {
+    private static NetworkInfo get(HttpExchange call) throws DockerException {
         return get(call.name("id"));
     }
 
-    static Network get(String word) throws DockerException {
-        Network network = store().find(word);
+    static NetworkInfo get(String word) throws DockerException {
+        NetworkInfo network = store().find(word);
         if (network == null) {
             throw new DockerException(
                     DockerException.MISSING, "network %s not found".formatted(word));
@@ -88,7 +88,7 @@ public final class NetworkRoutes {
     }
 
     /** The address of a container in a network; empty if it is not in there now. */
-    static String address(Network network, Container container) {
+    static String address(NetworkInfo network, Container container) {
         String name = container.id().substring(0, 12);
         String title = container.vm().title().toLowerCase(Locale.ROOT);
         for (NetworkMember member : store().members(network)) {
@@ -139,7 +139,7 @@ public final class NetworkRoutes {
         return members;
     }
 
-    private static Map<String, Object> describe(Network network) {
+    private static Map<String, Object> describe(NetworkInfo network) {
         Map<String, Object> members =
                 describe(
                         network.name(),
@@ -185,7 +185,7 @@ public final class NetworkRoutes {
                 filters.values("dangling").isEmpty()
                         ? Set.of()
                         : NetworkUse.of(Home.current()).named();
-        for (Network each : store().list()) {
+        for (NetworkInfo each : store().list()) {
             boolean dangles = !used.contains(each.name());
             if (fits(filters, each.name(), each.id(), BRIDGE, each.labels())
                     && filters.any("type", "custom"::equals)
@@ -221,7 +221,7 @@ public final class NetworkRoutes {
                 return;
             }
         }
-        Network network = get(word);
+        NetworkInfo network = get(word);
         Map<String, Object> members = describe(network);
         Map<String, Object> there = new LinkedHashMap<>();
         for (Container each : containers.list()) {
@@ -246,7 +246,7 @@ public final class NetworkRoutes {
         call.json(200, members);
     }
 
-    static String bits(Network network) {
+    static String bits(NetworkInfo network) {
         return network.subnet().replaceFirst(".*/", "");
     }
 
@@ -267,7 +267,7 @@ public final class NetworkRoutes {
             call.warn(
                     "--subnet (IPAM.Config) is applied only once: a network has one subnet; create a network for each.");
         }
-        Network made =
+        NetworkInfo made =
                 store().create(
                                 new NetworkRequest(
                                         name,
@@ -291,7 +291,7 @@ public final class NetworkRoutes {
                 return;
             }
         }
-        Network network = get(call);
+        NetworkInfo network = get(call);
         if (!store().members(network).isEmpty()) {
             throw new DockerException(
                     DockerException.CONFLICT,
@@ -307,7 +307,7 @@ public final class NetworkRoutes {
         Instant until = filters.until();
         List<String> done = new ArrayList<>();
         Set<String> used = NetworkUse.of(Home.current()).named();
-        for (Network each : store().list()) {
+        for (NetworkInfo each : store().list()) {
             if (!used.contains(each.name())
                     && each.created().isBefore(until)
                     && filters.labels(each.labels())
@@ -318,7 +318,7 @@ public final class NetworkRoutes {
         call.json(200, Map.of("NetworksDeleted", done));
     }
 
-    private static boolean removed(Network network) {
+    private static boolean removed(NetworkInfo network) {
         try {
             store().remove(network);
             return true;
@@ -329,7 +329,7 @@ public final class NetworkRoutes {
 
     /** Deletes those with labels, once their containers are gone. */
     public static void reap(Map<String, String> labels) {
-        for (Network each : store().list()) {
+        for (NetworkInfo each : store().list()) {
             if (each.labels().entrySet().containsAll(labels.entrySet())) {
                 boolean _ = removed(each);
             }
@@ -337,7 +337,7 @@ public final class NetworkRoutes {
     }
 
     /** How a container is in a network, as clients say it in two places. */
-    static Membership membership(Network network, Fields endpoint) throws DockerException {
+    static Membership membership(NetworkInfo network, Fields endpoint) throws DockerException {
         return ContainerLinks.with(
                 new Membership(
                         network.name(),
@@ -347,7 +347,7 @@ public final class NetworkRoutes {
     }
 
     private void connect(HttpExchange call) throws DockerException, IOException {
-        Network network = get(call);
+        NetworkInfo network = get(call);
         Fields body = new Fields(call.json());
         Container container = containers.get(body.text("Container"));
         String _ =
@@ -358,7 +358,7 @@ public final class NetworkRoutes {
     }
 
     private void disconnect(HttpExchange call) throws DockerException, IOException {
-        Network network = get(call);
+        NetworkInfo network = get(call);
         Container container = containers.get(new Fields(call.json()).text("Container"));
         NetworkUse.of(Home.current()).disconnect(container.id(), network.name());
         call.nothing(200);

@@ -1,12 +1,12 @@
 package io.queztl.docker.container;
 
+import io.queztl.api.resource.NetworkInfo;
 import io.queztl.docker.http.Ages;
 import io.queztl.docker.http.Defaults;
 import io.queztl.docker.http.DockerException;
 import io.queztl.docker.http.Fields;
 import io.queztl.docker.image.StoredImages;
 import io.queztl.node.Vms;
-import io.queztl.store.network.Network;
 import io.queztl.store.vm.Restarts;
 import io.queztl.store.vm.VmRun;
 import io.queztl.vmm.config.Membership;
@@ -172,7 +172,7 @@ final class Views {
             all.put(builtIn, endpoint);
         }
         for (Membership each : container.networks()) {
-            Network network = find(each.network());
+            NetworkInfo network = find(each.network());
             String address =
                     addresses && network != null ? NetworkRoutes.address(network, container) : "";
             Map<String, @Nullable Object> endpoint =
@@ -201,13 +201,13 @@ final class Views {
         return all;
     }
 
-    private static @Nullable Network find(String word) {
+    private static @Nullable NetworkInfo find(String word) {
         return NetworkRoutes.usable(word);
     }
 
     private static Map<String, @Nullable Object> endpoint(
-            String id, String address, @Nullable Network network) {
-        Network in = address.isEmpty() ? null : network;
+            String id, String address, @Nullable NetworkInfo network) {
+        NetworkInfo in = address.isEmpty() ? null : network;
         Map<String, @Nullable Object> endpoint = Defaults.ENDPOINT.complete(Map.of());
         endpoint.put("NetworkID", id);
         endpoint.put("EndpointID", in == null ? "" : id);

@@ -1,5 +1,6 @@
 package io.queztl.docker.container;
 
+import io.queztl.api.resource.VolumeInfo;
 import io.queztl.base.CommandException;
 import io.queztl.base.files.Home;
 import io.queztl.docker.DiskUsage;
@@ -40,7 +41,7 @@ public final class VolumeRoutes {
 
     /** Deletes a volume, unless it is gone or a VM uses it. */
     static void removeIfUnused(String name) {
-        VolumeStore.Kept volume = store().find(name);
+        VolumeInfo volume = store().find(name);
         if (volume != null) {
             removed(volume);
         }
@@ -49,7 +50,7 @@ public final class VolumeRoutes {
     /** All volumes with their sizes, for {@code docker system df}. */
     public static List<Map<String, @Nullable Object>> usage() throws IOException {
         List<Map<String, @Nullable Object>> all = new ArrayList<>();
-        for (VolumeStore.Kept each : store().list()) {
+        for (VolumeInfo each : store().list()) {
             all.add(describe(each));
             all.getLast()
                     .put(
@@ -79,7 +80,7 @@ public final class VolumeRoutes {
         return VolumeUse.of(Home.current());
     }
 
-    private static Map<String, @Nullable Object> describe(VolumeStore.Kept volume) {
+    private static Map<String, @Nullable Object> describe(VolumeInfo volume) {
         Map<String, @Nullable Object> members = new LinkedHashMap<>();
         members.put("Name", volume.name());
         members.put("Driver", "local");
@@ -96,8 +97,8 @@ public final class VolumeRoutes {
         return members;
     }
 
-    private static VolumeStore.Kept get(HttpExchange call) throws DockerException {
-        VolumeStore.Kept volume = store().find(call.name("name"));
+    private static VolumeInfo get(HttpExchange call) throws DockerException {
+        VolumeInfo volume = store().find(call.name("name"));
         if (volume == null) {
             throw new DockerException(
                     DockerException.MISSING, "get %s: no such volume".formatted(call.name("name")));
@@ -108,7 +109,7 @@ public final class VolumeRoutes {
     private static void list(HttpExchange call) throws DockerException, IOException {
         Filters filters = Filters.of(call, "name", "label", "dangling", "driver");
         List<Map<String, @Nullable Object>> all = new ArrayList<>();
-        for (VolumeStore.Kept each : store().list()) {
+        for (VolumeInfo each : store().list()) {
             boolean wanted =
                     filters.any("name", each.name()::contains)
                             && filters.any("driver", "local"::equals)
@@ -158,7 +159,7 @@ public final class VolumeRoutes {
         boolean all = filters.values("all").stream().anyMatch(word -> word.matches("true|1"));
         List<String> done = new ArrayList<>();
         long reclaimed = 0;
-        for (VolumeStore.Kept each : store().list()) {
+        for (VolumeInfo each : store().list()) {
             if ((all || isAnonymous(each))
                     && filters.labels(each.labels())
                     && each.damage() == null
@@ -174,12 +175,12 @@ public final class VolumeRoutes {
     }
 
     /** Those that Queztl has named before it set the label have a random UUID without dashes. */
-    private static boolean isAnonymous(VolumeStore.Kept volume) {
+    private static boolean isAnonymous(VolumeInfo volume) {
         return volume.labels().containsKey(ANONYMOUS)
                 || volume.name().matches("[0-9a-f]{12}4[0-9a-f]{3}[89ab][0-9a-f]{15}");
     }
 
-    private static boolean removed(VolumeStore.Kept volume) {
+    private static boolean removed(VolumeInfo volume) {
         try {
             use().remove(volume);
             return true;
@@ -190,7 +191,7 @@ public final class VolumeRoutes {
 
     /** Deletes those with labels, once their containers are gone. */
     public static void reap(Map<String, String> labels) {
-        for (VolumeStore.Kept each : store().list()) {
+        for (VolumeInfo each : store().list()) {
             if (each.labels().entrySet().containsAll(labels.entrySet())) {
                 boolean _ = removed(each);
             }

@@ -1,9 +1,9 @@
 package io.queztl.api.spec;
 
+import io.queztl.api.resource.NetworkInfo;
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
 import io.queztl.base.files.Home;
-import io.queztl.store.network.Network;
 import io.queztl.store.network.NetworkStore;
 import io.queztl.vmm.config.DeviceConfig;
 import io.queztl.vmm.config.NetConfig;
@@ -48,7 +48,7 @@ public final class HostGateway {
     static String address(List<DeviceConfig> devices) {
         for (DeviceConfig device : devices) {
             if (device instanceof NetConfig net && net.link() instanceof NetConfig.UserLink user) {
-                Network network =
+                NetworkInfo network =
                         user.networks().isEmpty()
                                 ? null
                                 : NetworkStore.of(Home.current())

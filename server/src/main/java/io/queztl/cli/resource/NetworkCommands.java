@@ -1,5 +1,7 @@
 package io.queztl.cli.resource;
 
+import io.queztl.api.resource.NetworkInfo;
+import io.queztl.api.resource.NetworkRequest;
 import io.queztl.base.files.Home;
 import io.queztl.base.json.Json;
 import io.queztl.base.process.HostIo;
@@ -10,8 +12,6 @@ import io.queztl.devices.net.NetworkMember;
 import io.queztl.devices.net.Subnet;
 import io.queztl.node.NetworkUse;
 import io.queztl.runner.ExitStatus;
-import io.queztl.store.network.Network;
-import io.queztl.store.network.NetworkRequest;
 import io.queztl.store.network.NetworkStore;
 import io.queztl.store.vm.VmFile;
 import io.queztl.vmm.config.Membership;
@@ -118,7 +118,7 @@ public final class NetworkCommands extends CommandGroup {
         @Override
         public Integer call() {
             PrintStream out = io.lines();
-            List<Network> all = store().list();
+            List<NetworkInfo> all = store().list();
             Map<String, String> damaged = store().damaged();
             if (form.quiet) {
                 all.forEach(network -> out.println(network.name()));
@@ -130,7 +130,7 @@ public final class NetworkCommands extends CommandGroup {
                 out.println(Json.write(lines));
             } else {
                 out.printf(FORMAT, "NAME", "ADDRESSES", "OUTSIDE");
-                for (Network each : all) {
+                for (NetworkInfo each : all) {
                     out.printf(FORMAT, each.name(), each.subnet(), each.internal() ? "no" : "yes");
                 }
                 damaged.forEach((name, reason) -> out.printf(FORMAT, name, "damaged", reason));
@@ -165,7 +165,7 @@ public final class NetworkCommands extends CommandGroup {
         public Integer call() {
             List<Map<String, @Nullable Object>> all = new ArrayList<>();
             for (String name : names) {
-                Network network = store().get(name);
+                NetworkInfo network = store().get(name);
                 Map<String, @Nullable Object> known = VmFile.members(network);
                 known.put("members", store().members(network).stream().map(Inspect::of).toList());
                 all.add(known);
@@ -240,7 +240,7 @@ public final class NetworkCommands extends CommandGroup {
         @Override
         public Integer call() throws IOException {
             // It may have been deleted meanwhile.
-            Network found = store().find(network);
+            NetworkInfo found = store().find(network);
             String name = found == null ? network : found.name();
             NetworkUse.of(Home.current()).disconnect(vm, name);
             return ExitStatus.OK;
@@ -275,7 +275,7 @@ public final class NetworkCommands extends CommandGroup {
                             io.lines().println(name);
                             return;
                         }
-                        Network network = store().get(name);
+                        NetworkInfo network = store().get(name);
                         store().remove(network);
                         io.lines().println(network.name());
                     });
@@ -303,7 +303,7 @@ public final class NetworkCommands extends CommandGroup {
         @Override
         public Integer call() {
             Set<String> named = NetworkUse.of(Home.current()).named();
-            for (Network network : store().list()) {
+            for (NetworkInfo network : store().list()) {
                 if (!named.contains(network.name()) && store().members(network).isEmpty()) {
                     store().remove(network);
                     io.lines().println(network.name());

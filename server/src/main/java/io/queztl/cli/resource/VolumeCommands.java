@@ -1,5 +1,6 @@
 package io.queztl.cli.resource;
 
+import io.queztl.api.resource.VolumeInfo;
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
 import io.queztl.base.files.Home;
@@ -52,7 +53,7 @@ public final class VolumeCommands extends CommandGroup {
         return VolumeStore.of(Home.current());
     }
 
-    private static Map<String, Object> members(VolumeStore.Kept volume) {
+    private static Map<String, Object> members(VolumeInfo volume) {
         Map<String, Object> members = new LinkedHashMap<>();
         members.put("name", volume.name());
         members.put("folder", volume.folder().toString());
@@ -106,7 +107,7 @@ public final class VolumeCommands extends CommandGroup {
         @Override
         public Integer call() {
             PrintStream out = io.lines();
-            List<VolumeStore.Kept> all = store().list();
+            List<VolumeInfo> all = store().list();
             if (form.quiet) {
                 all.forEach(volume -> out.println(volume.name()));
             } else if (form.json) {
@@ -199,11 +200,11 @@ public final class VolumeCommands extends CommandGroup {
         @Override
         public Integer call() throws IOException {
             VolumeUse use = VolumeUse.of(Home.current());
-            List<VolumeStore.Kept> free =
+            List<VolumeInfo> free =
                     store().list().stream()
                             .filter(each -> each.damage() == null && use.by(each).isEmpty())
                             .toList();
-            String names = String.join(", ", free.stream().map(VolumeStore.Kept::name).toList());
+            String names = String.join(", ", free.stream().map(VolumeInfo::name).toList());
             if (free.isEmpty()) {
                 return ExitStatus.OK;
             }
@@ -211,7 +212,7 @@ public final class VolumeCommands extends CommandGroup {
                     && !PruneCommand.isSure(io, "This deletes " + names + " with all in them.")) {
                 return ExitStatus.REFUSED;
             }
-            for (VolumeStore.Kept volume : free) {
+            for (VolumeInfo volume : free) {
                 try {
                     use.remove(volume);
                     io.lines().println(volume.name());

@@ -1,9 +1,9 @@
 package io.queztl.runner.start;
 
+import io.queztl.api.resource.NetworkInfo;
 import io.queztl.base.files.Home;
 import io.queztl.devices.net.Endpoint;
 import io.queztl.devices.net.NetworkMember;
-import io.queztl.store.network.Network;
 import io.queztl.store.network.NetworkStore;
 import io.queztl.vmm.builder.NetworkFinder;
 import io.queztl.vmm.config.Membership;
@@ -30,7 +30,7 @@ public final class NetworkAccess implements NetworkFinder {
     @Override
     public Endpoint join(Membership wanted) throws IOException {
         NetworkStore store = NetworkStore.of(home);
-        Network network = store.find(wanted.network());
+        NetworkInfo network = store.find(wanted.network());
         if (network == null) {
             throw new IOException(
                     "the network '%s' was deleted; 'queztl network create' makes one"

@@ -2,6 +2,8 @@ package io.queztl.store.network;
 
 import static io.queztl.base.CommandException.usage;
 
+import io.queztl.api.resource.NetworkInfo;
+import io.queztl.api.resource.NetworkRequest;
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
 import io.queztl.base.files.CacheFolder;
@@ -80,7 +82,7 @@ public final class NetworkStore {
      * @throws CommandException if it makes no sense, its name is taken, or its addresses are those
      *     of another one
      */
-    public Network create(NetworkRequest wanted) {
+    public NetworkInfo create(NetworkRequest wanted) {
         checkName(wanted.name());
         return locked(
                 "the network cannot be kept",
@@ -95,8 +97,8 @@ public final class NetworkStore {
                     Subnet subnet = subnet(wanted.subnet());
                     byte[] id = new byte[ID_BYTES];
                     new SecureRandom().nextBytes(id);
-                    Network network =
-                            new Network(
+                    NetworkInfo network =
+                            new NetworkInfo(
                                     HexFormat.of().formatHex(id),
                                     wanted.name(),
                                     Instant.now(),
@@ -131,7 +133,7 @@ public final class NetworkStore {
     }
 
     private Subnet subnet(@Nullable String wanted) {
-        List<Network> all = list();
+        List<NetworkInfo> all = list();
         List<Subnet> used = all.stream().map(each -> Subnet.parse(each.subnet())).toList();
         if (wanted == null) {
             Subnet free = FreeSubnets.next(used);
@@ -183,8 +185,8 @@ public final class NetworkStore {
     }
 
     /** All networks by name, without the damaged ones. */
-    public List<Network> list() {
-        List<Network> all = new ArrayList<>();
+    public List<NetworkInfo> list() {
+        List<NetworkInfo> all = new ArrayList<>();
         for (String name : names()) {
             try {
                 all.add(parse(name));
@@ -241,8 +243,8 @@ public final class NetworkStore {
         }
     }
 
-    private Network parse(String name) throws IOException {
-        Network network = VmFile.read(file(name), Network.class);
+    private NetworkInfo parse(String name) throws IOException {
+        NetworkInfo network = VmFile.read(file(name), NetworkInfo.class);
         try {
             if (network.name().equals(name)
                     && network.id().matches("[0-9a-f]{64}")
@@ -255,7 +257,7 @@ public final class NetworkStore {
         throw new IOException("its name, id or gateway is wrong");
     }
 
-    private @Nullable Network read(String name) {
+    private @Nullable NetworkInfo read(String name) {
         try {
             return parse(name);
         } catch (NoSuchFileException e) {
@@ -275,12 +277,13 @@ public final class NetworkStore {
      * @param word its name, its id, or a beginning of that which no other has
      * @return null if there is none
      */
-    public @Nullable Network find(String word) {
-        Network named = NAME.matcher(word).matches() ? read(word) : null;
+    public @Nullable NetworkInfo find(String word) {
+        NetworkInfo named = NAME.matcher(word).matches() ? read(word) : null;
         if (named != null || !word.matches("[0-9a-f]{4,64}")) {
             return named;
         }
-        List<Network> found = list().stream().filter(each -> each.id().startsWith(word)).toList();
+        List<NetworkInfo> found =
+                list().stream().filter(each -> each.id().startsWith(word)).toList();
         return found.size() == 1 ? found.getFirst() : null;
     }
 
@@ -289,8 +292,8 @@ public final class NetworkStore {
      *
      * @throws CommandException if there is none
      */
-    public Network get(String word) {
-        Network network = find(word);
+    public NetworkInfo get(String word) {
+        NetworkInfo network = find(word);
         if (network == null) {
             throw new CommandException(
                     ErrorCode.NOT_FOUND,
@@ -305,7 +308,7 @@ public final class NetworkStore {
      *
      * @throws CommandException if a VM is in it
      */
-    public void remove(Network network) {
+    public void remove(NetworkInfo network) {
         List<NetworkMember> members = members(network);
         if (!members.isEmpty()) {
             throw new CommandException(
@@ -327,7 +330,7 @@ public final class NetworkStore {
     }
 
     /** The VMs that are in a network now, as they say themselves: nobody else knows. */
-    public List<NetworkMember> members(Network network) {
+    public List<NetworkMember> members(NetworkInfo network) {
         try {
             return RollCall.of(folder(network));
         } catch (IOException e) {
@@ -340,7 +343,7 @@ public final class NetworkStore {
     }
 
     /** What a VM has to know of a network to be in it. */
-    public NamedNetwork place(Network network) {
+    public NamedNetwork place(NetworkInfo network) {
         List<Subnet> others =
                 list().stream()
                         .filter(each -> !each.id().equals(network.id()))
@@ -356,7 +359,7 @@ public final class NetworkStore {
     }
 
     /** Where its VMs meet; the path of a socket may not be long. */
-    private Path folder(Network network) {
+    private Path folder(NetworkInfo network) {
         return RuntimeFolder.of(home)
                 .path()
                 .resolve("networks")

@@ -1,5 +1,6 @@
 package io.queztl.store.volume;
 
+import io.queztl.api.resource.VolumeInfo;
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
 import io.queztl.base.files.CacheFolder;
@@ -9,7 +10,6 @@ import io.queztl.base.files.LockFile;
 import io.queztl.base.files.WorkFolder;
 import io.queztl.base.json.Json;
 import io.queztl.linux.DurableFiles;
-import io.queztl.runner.ExitStatus;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -46,32 +46,6 @@ public final class VolumeStore {
     private static final int MAX_BYTES = 16 << 20;
 
     private final Path root;
-
-    /**
-     * A volume.
-     *
-     * @param name what it is called
-     * @param folder that guests have
-     * @param created when
-     * @param labels of whoever made it, for whoever looks for it
-     * @param damage what is wrong with it, or null; a damaged one has no labels
-     */
-    public record Kept(
-            String name,
-            Path folder,
-            Instant created,
-            Map<String, String> labels,
-            @Nullable String damage) {
-        /** The labels stay as they are now. */
-        public Kept {
-            labels = Map.copyOf(labels);
-        }
-
-        /** One that is not damaged. */
-        public Kept(String name, Path folder, Instant created, Map<String, String> labels) {
-            this(name, folder, created, labels, null);
-        }
-    }
 
     private VolumeStore(Path root) {
         this.root = root;
@@ -147,7 +121,7 @@ public final class VolumeStore {
     }
 
     /** Whether a running VM uses a volume. */
-    public boolean isLocked(Kept volume) {
+    public boolean isLocked(VolumeInfo volume) {
         Path file = root.resolve(volume.name()).resolve(LOCK);
         if (!Files.isRegularFile(file)) {
             return false;
@@ -164,14 +138,14 @@ public final class VolumeStore {
      *
      * @throws CommandException if the name makes none, or it cannot be kept
      */
-    public Kept create(String name, Map<String, String> labels) {
+    public VolumeInfo create(String name, Map<String, String> labels) {
         if (!NAME.matcher(name).matches()) {
             throw new CommandException(
                     ErrorCode.INVALID_ARGUMENT,
                     "'%s' is no name for a volume: letters, digits, '.', '_' and '-', at most 128, a letter or digit first."
                             .formatted(name));
         }
-        Kept there = find(name);
+        VolumeInfo there = find(name);
         if (there != null) {
             return there;
         }
@@ -197,7 +171,7 @@ public final class VolumeStore {
                 CacheFolder.delete(work);
             }
         } catch (IOException e) {
-            Kept others = find(name);
+            VolumeInfo others = find(name);
             if (others != null) {
                 return others; // somebody was quicker
             }
@@ -207,14 +181,14 @@ public final class VolumeStore {
     }
 
     /** All volumes by name, including damaged ones. */
-    public List<Kept> list() {
+    public List<VolumeInfo> list() {
         if (!Files.isDirectory(root)) {
             return List.of();
         }
-        List<Kept> all = new ArrayList<>();
+        List<VolumeInfo> all = new ArrayList<>();
         try (Stream<Path> files = Files.list(root)) {
             for (Path file : files.toList()) {
-                Kept volume = find(String.valueOf(file.getFileName()));
+                VolumeInfo volume = find(String.valueOf(file.getFileName()));
                 if (volume != null) {
                     all.add(volume);
                 }
@@ -222,12 +196,12 @@ public final class VolumeStore {
         } catch (IOException e) {
             throw DataFolder.refused(root, "the volumes cannot be listed", e);
         }
-        all.sort(Comparator.comparing(Kept::name));
+        all.sort(Comparator.comparing(VolumeInfo::name));
         return all;
     }
 
     /** The volume of a name, which may be damaged; null if there is none. */
-    public @Nullable Kept find(String name) {
+    public @Nullable VolumeInfo find(String name) {
         if (!isName(name)) {
             return null;
         }
@@ -244,12 +218,13 @@ public final class VolumeStore {
                                             ? CacheFolder.reason(io)
                                             : e.getMessage());
             return Files.exists(folder, LinkOption.NOFOLLOW_LINKS)
-                    ? new Kept(name, folder(name), Instant.EPOCH, Map.of(), damage)
+                    ? new VolumeInfo(name, folder(name), Instant.EPOCH, Map.of(), damage)
                     : null;
         }
     }
 
-    private @Nullable Kept read(String name, Path folder) throws IOException, Json.SyntaxException {
+    private @Nullable VolumeInfo read(String name, Path folder)
+            throws IOException, Json.SyntaxException {
         Path file = folder.resolve(FACTS);
         if (Files.size(file) > MAX_BYTES
                 || !(Json.parse(Files.readString(file)) instanceof Map<?, ?> facts)) {
@@ -266,10 +241,10 @@ public final class VolumeStore {
         labels.forEach((key, value) -> texts.put(String.valueOf(key), String.valueOf(value)));
         Instant created = Instant.parse(String.valueOf(facts.get("created")));
         if (Files.isDirectory(folder(name))) {
-            return new Kept(name, folder(name), created, texts);
+            return new VolumeInfo(name, folder(name), created, texts, null);
         }
         return Files.exists(file)
-                ? new Kept(name, folder(name), created, Map.of(), DATA + " is missing")
+                ? new VolumeInfo(name, folder(name), created, Map.of(), DATA + " is missing")
                 : null;
     }
 
@@ -278,8 +253,8 @@ public final class VolumeStore {
      *
      * @throws CommandException if there is none
      */
-    public Kept get(String name) {
-        Kept volume = find(name);
+    public VolumeInfo get(String name) {
+        VolumeInfo volume = find(name);
         if (volume == null) {
             throw new CommandException(
                     ErrorCode.NOT_FOUND,
@@ -294,7 +269,7 @@ public final class VolumeStore {
      *
      * @throws CommandException with {@link ExitStatus#REFUSED} if a running VM uses it
      */
-    public void remove(Kept volume) {
+    public void remove(VolumeInfo volume) {
         Path home = root.resolve(volume.name());
         Path file = home.resolve(LOCK);
         try {

@@ -3,6 +3,8 @@ package io.queztl.store.network;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.queztl.api.resource.NetworkInfo;
+import io.queztl.api.resource.NetworkRequest;
 import io.queztl.base.CommandException;
 import io.queztl.base.files.Home;
 import java.nio.file.Files;
@@ -30,7 +32,7 @@ class NetworkStoreTest {
     @Test
     void network_isKept_andFoundByNameAndIdAndItsBeginning() {
         assertThat(store().list()).isEmpty();
-        Network made = store().create(wanted("lab", "172.20.0.9/16", "172.20.7.1"));
+        NetworkInfo made = store().create(wanted("lab", "172.20.0.9/16", "172.20.7.1"));
         assertThat(made.subnet()).isEqualTo("172.20.0.0/16");
         assertThat(made.gateway()).isEqualTo("172.20.7.1");
         for (String word : List.of("lab", made.id(), made.id().substring(0, 12))) {
@@ -45,8 +47,8 @@ class NetworkStoreTest {
 
     @Test
     void networks_haveAddressesOfTheirOwn() {
-        Network first = store().create(NetworkRequest.named("a"));
-        Network second = store().create(NetworkRequest.named("b"));
+        NetworkInfo first = store().create(NetworkRequest.named("a"));
+        NetworkInfo second = store().create(NetworkRequest.named("b"));
         assertThat(first.subnet()).startsWith("10.89.").endsWith(".0/24");
         assertThat(first.gateway()).isEqualTo(first.subnet().replace(".0/24", ".1"));
         assertThat(second.subnet()).isNotEqualTo(first.subnet());

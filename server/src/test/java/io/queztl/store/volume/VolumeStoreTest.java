@@ -3,6 +3,7 @@ package io.queztl.store.volume;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.queztl.api.resource.VolumeInfo;
 import io.queztl.base.files.Home;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -21,7 +22,7 @@ class VolumeStoreTest {
     @Test
     void volume_isKeptUntilItIsDeleted() throws Exception {
         assertThat(store().list()).isEmpty();
-        VolumeStore.Kept made = store().create("data", Map.of("a", "b"));
+        VolumeInfo made = store().create("data", Map.of("a", "b"));
         Path file = Files.writeString(made.folder().resolve("file"), "kept");
         assertThat(store().create("data", Map.of())).as("the same one").isEqualTo(made);
         assertThat(store().list()).containsExactly(made);

@@ -1,16 +1,14 @@
-package io.queztl.store.network;
+package io.queztl.api.resource;
 
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What is wanted of a new {@link Network}.
+ * The settings of a new network.
  *
- * @param name what it is to be called
- * @param subnet as in {@code 10.1.2.0/24}; null for one that is free
- * @param gateway one of its addresses; null for the first
- * @param internal its members reach each other, and nothing outside
- * @param labels anything
+ * @param subnet such as {@code 10.1.2.0/24}; null for a free one
+ * @param gateway an address of the subnet; null for the first
+ * @param internal its members reach each other, but nothing outside
  */
 public record NetworkRequest(
         String name,
@@ -18,12 +16,12 @@ public record NetworkRequest(
         @Nullable String gateway,
         boolean internal,
         Map<String, String> labels) {
-    /** The labels stay as they are now. */
+    /** Copies the labels. */
     public NetworkRequest {
         labels = Map.copyOf(labels);
     }
 
-    /** An everyday one. */
+    /** A request with default settings. */
     public static NetworkRequest named(String name) {
         return new NetworkRequest(name, null, null, false, Map.of());
     }

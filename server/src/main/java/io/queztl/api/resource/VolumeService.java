@@ -1,0 +1,41 @@
+package io.queztl.api.resource;
+
+import io.queztl.base.CommandException;
+import java.util.List;
+import java.util.Map;
+import org.jspecify.annotations.Nullable;
+
+/** The named volumes of a node. Failures are {@link CommandException}s. */
+public interface VolumeService {
+    /** Creates a volume. If it exists, returns it unchanged, as Docker does. */
+    VolumeInfo create(String name, Map<String, String> labels);
+
+    /** All volumes, including damaged ones, sorted by name. */
+    List<VolumeInfo> list();
+
+    /** Returns a volume, which may be damaged, or null if it does not exist. */
+    @Nullable VolumeInfo find(String name);
+
+    /**
+     * Returns a volume, which may be damaged.
+     *
+     * @throws CommandException if it does not exist
+     */
+    VolumeInfo get(String name);
+
+    /**
+     * The names of the persistent VMs that use a volume. If only other VMs use it, the list has the
+     * single entry "a running VM".
+     */
+    List<String> users(String name);
+
+    /** The undamaged volumes that no VM uses. */
+    List<VolumeInfo> unused();
+
+    /**
+     * Deletes a volume and its data.
+     *
+     * @throws CommandException if it does not exist, or a VM uses it
+     */
+    void remove(String name);
+}

@@ -1,0 +1,146 @@
+package io.queztl.node;
+
+import io.queztl.api.control.ControlClient;
+import io.queztl.api.control.Operation;
+import io.queztl.api.control.Operations;
+import io.queztl.api.resource.NetworkInfo;
+import io.queztl.api.resource.NetworkRequest;
+import io.queztl.api.resource.NetworkService;
+import io.queztl.api.spec.VmSpec;
+import io.queztl.api.spec.VmSpecJson;
+import io.queztl.base.CommandException;
+import io.queztl.base.files.Home;
+import io.queztl.devices.net.Subnet;
+import io.queztl.store.network.NetworkStore;
+import io.queztl.store.vm.StoredVm;
+import io.queztl.store.vm.VmLock;
+import io.queztl.vmm.config.Membership;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Set;
+import java.util.SortedMap;
+import java.util.function.UnaryOperator;
+import org.jspecify.annotations.Nullable;
+
+/** The named networks of this host, and the VMs that are connected to them. */
+public final class LocalNetworks implements NetworkService {
+    private final NetworkStore networks;
+    private final Vms vms;
+
+    /** The networks in the data folder of {@code home}. */
+    public LocalNetworks(Home home) {
+        networks = NetworkStore.of(home);
+        vms = Vms.of(home);
+    }
+
+    @Override
+    public NetworkInfo create(NetworkRequest request) {
+        return networks.create(request);
+    }
+
+    @Override
+    public List<NetworkInfo> list() {
+        return networks.list();
+    }
+
+    @Override
+    public SortedMap<String, String> damaged() {
+        return networks.damaged();
+    }
+
+    @Override
+    public @Nullable NetworkInfo find(String network) {
+        return networks.find(network);
+    }
+
+    @Override
+    public NetworkInfo get(String network) {
+        return networks.get(network);
+    }
+
+    @Override
+    public List<Member> members(NetworkInfo network) {
+        return networks.members(network).stream()
+                .map(member -> new Member(Subnet.text(member.address()), member.names()))
+                .toList();
+    }
+
+    @Override
+    public Set<String> referenced() {
+        Set<String> names = new HashSet<>();
+        for (StoredVm vm : vms.store().list()) {
+            try {
+                VmSpecJson.read(vm.description())
+                        .networks()
+                        .forEach(each -> names.add(each.network()));
+            } catch (CommandException e) {
+                // The VM is deleted or damaged, so it cannot join a network.
+            }
+        }
+        return names;
+    }
+
+    @Override
+    public List<NetworkInfo> unused() {
+        Set<String> referenced = referenced();
+        return list().stream()
+                .filter(each -> !referenced.contains(each.name()) && members(each).isEmpty())
+                .toList();
+    }
+
+    @Override
+    public String remove(String network) {
+        if (networks.removeDamaged(network)) {
+            return network;
+        }
+        NetworkInfo found = get(network);
+        networks.remove(found);
+        return found.name();
+    }
+
+    @Override
+    public @Nullable String connect(String vm, Membership request) {
+        Membership membership =
+                new Membership(
+                        get(request.network()).name(),
+                        request.aliases(),
+                        request.address(),
+                        request.links());
+        if (changeIfStopped(vm, spec -> spec.withNetwork(membership))) {
+            return null;
+        }
+        try (ControlClient client = vms.connect(vm)) {
+            return Operations.ask(
+                            client,
+                            new Operation.NetworkConnect(
+                                    membership.network(),
+                                    membership.aliases(),
+                                    membership.address(),
+                                    membership.links()))
+                    .address();
+        }
+    }
+
+    @Override
+    public void disconnect(String vm, String network) {
+        NetworkInfo found = find(network);
+        String name = found == null ? network : found.name();
+        if (!changeIfStopped(vm, spec -> spec.withoutNetwork(name))) {
+            try (ControlClient client = vms.connect(vm)) {
+                Operations.ask(client, new Operation.NetworkDisconnect(name));
+            }
+        }
+    }
+
+    /** Rewrites the description of a stopped VM. A running VM rewrites its own. */
+    private boolean changeIfStopped(String vm, UnaryOperator<VmSpec> change) {
+        StoredVm stored = vms.store().find(vm);
+        if (stored == null || stored.running()) {
+            return false;
+        }
+        try (VmLock lock = VmLock.take(stored)) {
+            lock.describe(VmSpecJson.write(change.apply(VmSpecJson.read(stored.description()))));
+        }
+        return true;
+    }
+}

@@ -1,0 +1,107 @@
+package io.queztl.node;
+
+import io.queztl.api.resource.VolumeInfo;
+import io.queztl.api.resource.VolumeService;
+import io.queztl.api.spec.VmSpecJson;
+import io.queztl.base.CommandException;
+import io.queztl.base.ErrorCode;
+import io.queztl.base.files.Home;
+import io.queztl.store.vm.StoredVm;
+import io.queztl.store.vm.VmStore;
+import io.queztl.store.volume.VolumeStore;
+import io.queztl.vmm.config.ShareConfig;
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.util.List;
+import java.util.Map;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The volumes of this host. A persistent VM uses those that its description names; every running VM
+ * also holds a shared lock on each of its volumes.
+ */
+public final class LocalVolumes implements VolumeService {
+    private static final String RUNNING = "a running VM";
+
+    private final VolumeStore volumes;
+    private final VmStore vms;
+
+    /** The volumes in the data folder of {@code home}. */
+    public LocalVolumes(Home home) {
+        volumes = VolumeStore.of(home);
+        vms = VmStore.of(home);
+    }
+
+    @Override
+    public VolumeInfo create(String name, Map<String, String> labels) {
+        return volumes.create(name, labels);
+    }
+
+    @Override
+    public List<VolumeInfo> list() {
+        return volumes.list();
+    }
+
+    @Override
+    public @Nullable VolumeInfo find(String name) {
+        return volumes.find(name);
+    }
+
+    @Override
+    public VolumeInfo get(String name) {
+        return volumes.get(name);
+    }
+
+    @Override
+    public List<String> users(String name) {
+        VolumeInfo volume = volumes.find(name);
+        List<String> names = persistentUsers(name);
+        return names.isEmpty() && volume != null && volumes.isLocked(volume)
+                ? List.of(RUNNING)
+                : names;
+    }
+
+    @Override
+    public List<VolumeInfo> unused() {
+        return list().stream()
+                .filter(volume -> volume.damage() == null && users(volume.name()).isEmpty())
+                .toList();
+    }
+
+    @Override
+    public void remove(String name) {
+        VolumeInfo volume = volumes.get(name);
+        List<String> users = persistentUsers(name);
+        if (!users.isEmpty()) {
+            throw new CommandException(
+                    ErrorCode.CONFLICT,
+                    "volume '%s' is in use by %s; delete the VM first."
+                            .formatted(name, String.join(", ", users)));
+        }
+        volumes.remove(volume);
+    }
+
+    private List<String> persistentUsers(String volume) {
+        return vms.unsorted().stream().filter(vm -> uses(vm, volume)).map(StoredVm::title).toList();
+    }
+
+    private static boolean uses(StoredVm vm, String volume) {
+        String text;
+        try {
+            text = Files.readString(vm.description(), StandardCharsets.ISO_8859_1);
+        } catch (IOException e) {
+            return false; // deleted meanwhile, or damaged so that it can never start
+        }
+        if (!text.contains(volume)) {
+            return false;
+        }
+        try {
+            return VmSpecJson.read(vm.description()).devices(ShareConfig.class).stream()
+                    .anyMatch(share -> volume.equals(VolumeStore.nameAround(share.folder())));
+        } catch (CommandException e) {
+            // A description that is truncated, or of a newer version, still protects what it names.
+            return text.contains("/" + volume + "/_data");
+        }
+    }
+}
