@@ -2,6 +2,7 @@ package io.queztl.e2e;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.queztl.base.files.Home;
 import io.queztl.base.process.ShellText;
 import io.queztl.cli.Cli;
 import java.io.ByteArrayInputStream;
@@ -69,7 +70,7 @@ class AgentTest {
     private static Queztl.Result inThisJvm(InputStream in, String... arguments) {
         ByteArrayOutputStream out = new ByteArrayOutputStream();
         ByteArrayOutputStream err = new ByteArrayOutputStream();
-        int status = Cli.run(in, out, err, arguments);
+        int status = Cli.run(new Home(System.getenv()), in, out, err, arguments);
         return new Queztl.Result(
                 status, out.toString(StandardCharsets.UTF_8), err.toString(StandardCharsets.UTF_8));
     }
@@ -188,6 +189,7 @@ class AgentTest {
         ByteArrayInputStream none = new ByteArrayInputStream(new byte[0]);
         int status =
                 Cli.run(
+                        new Home(System.getenv()),
                         none,
                         out,
                         OutputStream.nullOutputStream(),

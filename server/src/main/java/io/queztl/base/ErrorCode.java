@@ -14,6 +14,12 @@ public enum ErrorCode {
     /** The host lacks something: memory, disk space, a program, the network. */
     HOST_FAILURE(4),
 
+    /** The guest crashed: a triple fault. */
+    GUEST_CRASHED(5),
+
+    /** The guest reset itself: a reboot, a kernel panic or its watchdog. */
+    GUEST_RESET(6),
+
     /** The guest ended, but its command left no exit status. */
     NO_EXIT_STATUS(7),
 
@@ -25,6 +31,9 @@ public enum ErrorCode {
 
     /** The operation conflicts with the state of the VM or of another resource. */
     CONFLICT(12),
+
+    /** The guest's kernel panicked, and reported it through pvpanic. */
+    GUEST_PANICKED(13),
 
     /** A bug in Queztl. */
     INTERNAL(125),

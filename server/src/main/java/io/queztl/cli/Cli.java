@@ -1,13 +1,13 @@
 package io.queztl.cli;
 
 import io.queztl.api.spec.VmSpec;
-import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
-import io.queztl.base.QueztlVersion;
+import io.queztl.base.files.Home;
 import io.queztl.base.process.HostIo;
 import io.queztl.base.process.Progress;
 import io.queztl.cli.common.CommandGroup;
 import io.queztl.cli.common.Suggestion;
+import io.queztl.cli.common.Version;
 import io.queztl.cli.help.CommandList;
 import io.queztl.cli.image.ImageCommand;
 import io.queztl.cli.image.ImageStoreCommands;
@@ -22,11 +22,9 @@ import io.queztl.cli.run.RunHelp;
 import io.queztl.cli.snapshot.ForkCommand;
 import io.queztl.cli.snapshot.RestoreCommand;
 import io.queztl.cli.vm.VmCommands;
-import io.queztl.runner.ExitStatus;
+import io.queztl.runner.Failures;
 import io.queztl.runner.KeptRun;
 import io.queztl.runner.VmRunner;
-import io.queztl.vmm.boot.BootException;
-import io.queztl.vmm.config.VmException;
 import java.io.InputStream;
 import java.io.OutputStream;
 import java.io.PrintStream;
@@ -44,7 +42,7 @@ import picocli.CommandLine.Command;
         name = "queztl",
         description = "Runs virtual machines.",
         mixinStandardHelpOptions = true,
-        versionProvider = Cli.Version.class,
+        versionProvider = Version.class,
         footer = {
             "%n'queztl help COMMAND' says more of a command, 'queztl help run' of what a VM can have.",
             "%nTo start with:",
@@ -59,37 +57,26 @@ public final class Cli extends CommandGroup {
     private Cli() {}
 
     /** Runs one command with the streams of this process. */
-    public static int run(String... arguments) {
+    public static int run(Home home, String... arguments) {
         HostIo io = HostIo.ofProcess();
-        return io.checked(run(io, arguments));
+        return io.checked(run(home, io, arguments));
     }
 
-    /** Runs one command with streams that are no terminal. */
-    public static int run(InputStream in, OutputStream out, OutputStream err, String... arguments) {
+    /** Runs one command with streams that are not a terminal. */
+    public static int run(
+            Home home, InputStream in, OutputStream out, OutputStream err, String... arguments) {
         PrintStream lines = new PrintStream(err, true, StandardCharsets.UTF_8);
-        return run(new HostIo(in, out, lines, null), arguments);
+        return run(home, new HostIo(in, out, lines, null), arguments);
     }
 
-    static int run(HostIo io, String... arguments) {
-        // The first run after a build, which is recorded for the next ones, knows all classes.
-        Callable<Integer> quick = VmRunner.isRecorded() ? null : quick(io, arguments);
-        if (quick == null) {
-            return execute(io, arguments);
-        }
-        return guarded(io, quick);
-    }
-
-    /** Its status, or that of what it throws. */
-    public static int guarded(HostIo io, Callable<Integer> work) {
-        try {
-            return work.call();
-        } catch (Exception e) {
-            return report(io, e);
-        }
+    private static int run(Home home, HostIo io, String... arguments) {
+        // The training run of the AOT cache uses picocli, so that the cache has its classes.
+        Callable<Integer> quick = VmRunner.isRecorded() ? null : quick(home, io, arguments);
+        return quick == null ? execute(home, io, arguments) : Failures.guarded(io, quick);
     }
 
     /** What needs no library to be understood; null for all else. */
-    private static @Nullable Callable<Integer> quick(HostIo io, String... arguments) {
+    private static @Nullable Callable<Integer> quick(Home home, HostIo io, String... arguments) {
         if (ForkCommand.isCopy()) {
             return new ForkCommand(io);
         }
@@ -110,33 +97,38 @@ public final class Cli extends CommandGroup {
     }
 
     /** The command line with all commands. */
-    static CommandLine line(HostIo io) {
-        CommandLine line = withRun(io);
-        addOthers(line, io);
+    static CommandLine line(Home home, HostIo io) {
+        CommandLine line = withRun(home, io);
+        addOthers(line, home, io);
         return line;
     }
 
-    private static CommandLine withRun(HostIo io) {
+    private static CommandLine withRun(Home home, HostIo io) {
         CommandLine run = new CommandLine(new RunCommand(io));
         RunHelp.install(run);
         return new CommandLine(new Cli()).addSubcommand(run);
     }
 
-    private static void addOthers(CommandLine line, HostIo io) {
+    private static void addOthers(CommandLine line, Home home, HostIo io) {
         CommandLine images = new CommandLine(new ImageCommand(io));
         line.addSubcommand(ImageStoreCommands.addTo(images, io));
         line.addSubcommand(KernelCommands.line(io));
         line.addSubcommand(NetworkCommands.line(io));
         line.addSubcommand(VolumeCommands.line(io));
-        VmCommands.addTo(line, io);
+        VmCommands.addTo(line, home, io);
+        line.addSubcommand(PoolCommand.line(io));
+        line.addSubcommand(new DaemonCommand(io));
+        line.addSubcommand(new DoctorCommand(home, io));
+        line.addSubcommand(new WebCommand(io));
+        line.addSubcommand(new DockerCommand(io));
         CommandList.install(line);
     }
 
-    private static int execute(HostIo io, String... arguments) {
-        CommandLine line = withRun(io);
+    private static int execute(Home home, HostIo io, String... arguments) {
+        CommandLine line = withRun(home, io);
         if (arguments.length == 0 || !arguments[0].equals(RUN)) {
             // To know the options of all commands takes a quarter of a second.
-            addOthers(line, io);
+            addOthers(line, home, io);
         }
         line.setOut(new PrintWriter(io.out(), true, StandardCharsets.UTF_8));
         line.setErr(new PrintWriter(io.err(), true));
@@ -155,7 +147,7 @@ public final class Cli extends CommandGroup {
                                     meant == null ? ";" : "; " + meant,
                                     command));
         });
-        line.setExecutionExceptionHandler((e, command, result) -> report(io, e));
+        line.setExecutionExceptionHandler((e, command, result) -> Failures.report(io, e));
         // A word of the user's that starts with @ is no file of further words.
         line.setExpandAtFiles(false);
         String[] words = plain(line, DockerAliases.translated(arguments));
@@ -229,41 +221,6 @@ public final class Cli extends CommandGroup {
         return words.toArray(String[]::new);
     }
 
-    /** The one place where an exception becomes a message and an exit status. */
-    private static int report(HostIo io, Exception e) {
-        return switch (e) {
-            case CommandException c -> io.fail(c.code(), c.getMessage());
-            case BootException b -> io.fail(status(b.code()), b.getMessage());
-            case VmException v ->
-                    io.fail(
-                            switch (v.code()) {
-                                case CONFIGURATION -> ExitStatus.USAGE;
-                                case HOST -> ExitStatus.HOST;
-                            },
-                            v.getMessage());
-            default -> {
-                StackTraceElement[] trace = e.getStackTrace();
-                yield io.fail(
-                        ErrorCode.INTERNAL,
-                        "an error in Queztl, please report it: %s at %s."
-                                .formatted(e, trace.length == 0 ? "?" : trace[0]));
-            }
-        };
-    }
-
-    private static int status(BootException.Code code) {
-        return switch (code) {
-            case UNREADABLE,
-                    KERNEL_FORMAT,
-                    KERNEL_DAMAGED,
-                    INITRD_DAMAGED,
-                    MEMORY_TOO_SMALL,
-                    TOO_MANY ->
-                    ExitStatus.BOOT;
-            case COMMAND_LINE -> ExitStatus.USAGE;
-        };
-    }
-
     /** The library's message as the start of a sentence of ours. */
     private static String sentence(@Nullable String message) {
         String m = message == null || message.isEmpty() ? "wrong arguments" : message;
@@ -273,15 +230,5 @@ public final class Cli extends CommandGroup {
         }
         boolean lower = m.length() > 1 && Character.isLowerCase(m.charAt(1));
         return lower ? Character.toLowerCase(m.charAt(0)) + m.substring(1) : m;
-    }
-
-    /** What {@code --version} prints. */
-    public static final class Version implements CommandLine.IVersionProvider {
-        @Override
-        public String[] getVersion() {
-            return new String[] {
-                "queztl " + QueztlVersion.TEXT, "Java " + Runtime.version(),
-            };
-        }
     }
 }

@@ -17,16 +17,18 @@ import picocli.CommandLine.Command;
         },
         mixinStandardHelpOptions = true)
 public final class DoctorCommand implements Callable<Integer> {
+    private final Home home;
     private final HostIo io;
 
-    public DoctorCommand(HostIo io) {
+    DoctorCommand(Home home, HostIo io) {
+        this.home = home;
         this.io = io;
     }
 
     @Override
     public Integer call() {
         PrintStream out = io.lines();
-        List<Doctor.Finding> findings = Doctor.look(Home.current());
+        List<Doctor.Finding> findings = Doctor.look(home);
         for (Doctor.Finding each : findings) {
             String sign =
                     switch (each.state()) {

@@ -1,5 +1,6 @@
 package io.queztl.cli;
 
+import io.queztl.base.files.Home;
 import io.queztl.base.process.HostSupport;
 import io.queztl.base.process.Privileges;
 import io.queztl.base.process.ProcessText;
@@ -42,7 +43,7 @@ public final class Main {
                 && (arguments[0].equals("run") && !Pool.any() || GOING_ON.contains(arguments[0]))) {
             VmRunner.prepare();
         }
-        System.exit(Cli.run(ProcessText.arguments(arguments)));
+        System.exit(Cli.run(new Home(System.getenv()), ProcessText.arguments(arguments)));
     }
 
     private static boolean startsVms(String[] arguments) {

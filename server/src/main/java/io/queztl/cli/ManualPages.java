@@ -1,6 +1,7 @@
 package io.queztl.cli;
 
 import io.queztl.base.QueztlVersion;
+import io.queztl.base.files.Home;
 import io.queztl.base.process.HostIo;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -30,7 +31,7 @@ public final class ManualPages {
      */
     public static void main(String... arguments) throws IOException {
         Path share = Path.of(arguments[0]);
-        CommandLine line = Cli.line(HostIo.NONE);
+        CommandLine line = Cli.line(new Home(Map.of()), HostIo.NONE);
         Path pages = Files.createDirectories(share.resolve("man/man1"));
         write(line, pages);
         Path completions = Files.createDirectories(share.resolve("bash-completion/completions"));

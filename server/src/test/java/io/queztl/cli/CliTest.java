@@ -2,6 +2,7 @@ package io.queztl.cli;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.queztl.base.files.Home;
 import io.queztl.base.process.HostIo;
 import io.queztl.cli.run.RunCommand;
 import java.io.ByteArrayOutputStream;
@@ -27,7 +28,7 @@ class CliTest {
     private int run(String... words) {
         out.reset();
         err.reset();
-        return Cli.run(InputStream.nullInputStream(), out, err, words);
+        return Cli.run(new Home(System.getenv()), InputStream.nullInputStream(), out, err, words);
     }
 
     private String said() {

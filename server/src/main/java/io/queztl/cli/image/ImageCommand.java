@@ -4,8 +4,8 @@ import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
 import io.queztl.base.json.Json;
 import io.queztl.base.process.HostIo;
-import io.queztl.cli.Cli;
 import io.queztl.cli.common.CommandGroup;
+import io.queztl.cli.common.Version;
 import io.queztl.cli.common.WholeFile;
 import io.queztl.guests.oci.DiskCopy;
 import io.queztl.images.disk.DiskImage;
@@ -45,7 +45,7 @@ import picocli.CommandLine.Parameters;
             "'pull', 'ls' and 'rm' are about OCI images, which 'queztl run NAME' makes disks of.",
         },
         mixinStandardHelpOptions = true,
-        versionProvider = Cli.Version.class,
+        versionProvider = Version.class,
         synopsisSubcommandLabel = "COMMAND",
         exitCodeListHeading = "%nExit statuses:%n",
         exitCodeList = {

@@ -8,10 +8,10 @@ import io.queztl.base.files.Home;
 import io.queztl.base.json.Json;
 import io.queztl.base.process.HostIo;
 import io.queztl.base.process.Progress;
-import io.queztl.cli.Cli;
 import io.queztl.cli.snapshot.RestoreCommand;
 import io.queztl.node.SpecResolver;
 import io.queztl.runner.ExitStatus;
+import io.queztl.runner.Failures;
 import io.queztl.runner.KeptRun;
 import io.queztl.runner.RunEnd;
 import io.queztl.runner.VmRunner;
@@ -163,7 +163,7 @@ public final class PoolCommand implements Callable<Integer> {
         }
 
         private static int guarded(HostIo streams, Callable<Integer> work) {
-            return streams.checked(Cli.guarded(streams, work));
+            return streams.checked(Failures.guarded(streams, work));
         }
     }
 

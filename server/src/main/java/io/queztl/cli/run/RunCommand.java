@@ -12,8 +12,8 @@ import io.queztl.base.ErrorCode;
 import io.queztl.base.files.Home;
 import io.queztl.base.process.HostIo;
 import io.queztl.base.process.Progress;
-import io.queztl.cli.Cli;
 import io.queztl.cli.common.CpuAmount;
+import io.queztl.cli.common.Version;
 import io.queztl.guests.kernel.KernelCommandLine;
 import io.queztl.guests.kernel.KernelStore;
 import io.queztl.node.DaemonClient;
@@ -67,7 +67,7 @@ import picocli.CommandLine.Spec;
             "  queztl run --boot disk --disk cloud.qcow2,format=qcow2%n",
         },
         mixinStandardHelpOptions = true,
-        versionProvider = Cli.Version.class,
+        versionProvider = Version.class,
         sortOptions = false,
         exitCodeListHeading = "%nExit statuses:%n",
         exitCodeList = {

@@ -1,11 +1,7 @@
 package io.queztl.cli.vm;
 
+import io.queztl.base.files.Home;
 import io.queztl.base.process.HostIo;
-import io.queztl.cli.DaemonCommand;
-import io.queztl.cli.DockerCommand;
-import io.queztl.cli.DoctorCommand;
-import io.queztl.cli.WebCommand;
-import io.queztl.cli.run.PoolCommand;
 import io.queztl.cli.snapshot.ForkCommand;
 import io.queztl.cli.snapshot.RestoreCommand;
 import io.queztl.cli.snapshot.SnapshotCommand;
@@ -34,7 +30,7 @@ public final class VmCommands {
      * Adds them to the command line. One whose {@code @Command} name has two words, such as {@code
      * disk resize}, becomes the second below the first.
      */
-    public static void addTo(CommandLine line, HostIo io) {
+    public static void addTo(CommandLine line, Home home, HostIo io) {
         line.addSubcommand(new PsCommand(io));
         line.addSubcommand(new StartCommand(io));
         line.addSubcommand(new RestartCommand(io));
@@ -47,16 +43,11 @@ public final class VmCommands {
         line.addSubcommand(new TopCommand(io));
         line.addSubcommand(new UpdateCommand(io));
         line.addSubcommand(new ConsoleCommand(io));
-        line.addSubcommand(new DaemonCommand(io));
-        line.addSubcommand(new DoctorCommand(io));
-        line.addSubcommand(new WebCommand(io));
-        line.addSubcommand(new DockerCommand(io));
         line.addSubcommand(new CpCommand(io));
         line.addSubcommand(new LogsCommand(io));
         line.addSubcommand(SnapshotCommand.line(io));
         line.addSubcommand(new RestoreCommand(io));
         line.addSubcommand(new ForkCommand(io));
-        line.addSubcommand(PoolCommand.line(io));
         for (VmCommand<?> command : all(io)) {
             CommandSpec spec = CommandSpec.forAnnotatedObject(command);
             String[] words = spec.name().split(" ", 2);

@@ -2,6 +2,7 @@ package io.queztl.cli.image;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.queztl.base.files.Home;
 import io.queztl.cli.Cli;
 import java.io.ByteArrayOutputStream;
 import java.io.InputStream;
@@ -28,7 +29,7 @@ class ImageCommandTest {
         for (int i = 0; i < arguments.length; i++) {
             all[i + 1] = arguments[i].toString();
         }
-        return Cli.run(InputStream.nullInputStream(), out, err, all);
+        return Cli.run(new Home(System.getenv()), InputStream.nullInputStream(), out, err, all);
     }
 
     @Test

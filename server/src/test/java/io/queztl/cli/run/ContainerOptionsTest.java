@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.queztl.api.spec.HealthCheckSpec;
 import io.queztl.api.spec.ImageConfig;
 import io.queztl.api.spec.ImageOverrides;
+import io.queztl.base.files.Home;
 import io.queztl.base.process.ByteText;
 import io.queztl.cli.Cli;
 import java.io.ByteArrayOutputStream;
@@ -92,7 +93,12 @@ class ContainerOptionsTest {
     private static String refused(int status, String... line) {
         ByteArrayOutputStream err = new ByteArrayOutputStream();
         int found =
-                Cli.run(InputStream.nullInputStream(), OutputStream.nullOutputStream(), err, line);
+                Cli.run(
+                        new Home(System.getenv()),
+                        InputStream.nullInputStream(),
+                        OutputStream.nullOutputStream(),
+                        err,
+                        line);
         String said = err.toString(StandardCharsets.UTF_8);
         assertThat(found).as(said).isEqualTo(status);
         assertThat(said).startsWith("queztl: ").hasLineCount(1);

@@ -2,6 +2,7 @@ package io.queztl.cli.run;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.queztl.base.files.Home;
 import io.queztl.cli.Cli;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
@@ -20,6 +21,7 @@ class DiskBootOptionsTest {
         ByteArrayOutputStream err = new ByteArrayOutputStream();
         int found =
                 Cli.run(
+                        new Home(System.getenv()),
                         new ByteArrayInputStream(new byte[0]),
                         OutputStream.nullOutputStream(),
                         err,

@@ -3,6 +3,7 @@ package io.queztl.cli.run;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.queztl.base.files.Home;
 import io.queztl.base.process.HostIo;
 import io.queztl.cli.Cli;
 import io.queztl.cli.run.OptionTable.Decision;
@@ -96,7 +97,8 @@ class OptionTableTest {
     private static Result run(String... words) {
         ByteArrayOutputStream out = new ByteArrayOutputStream();
         ByteArrayOutputStream err = new ByteArrayOutputStream();
-        int status = Cli.run(InputStream.nullInputStream(), out, err, words);
+        int status =
+                Cli.run(new Home(System.getenv()), InputStream.nullInputStream(), out, err, words);
         return new Result(status, out.toString(UTF_8), err.toString(UTF_8));
     }
 

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.queztl.api.spec.VmSpec;
 import io.queztl.api.spec.VmSpecJson;
+import io.queztl.base.files.Home;
 import io.queztl.cli.Cli;
 import java.io.ByteArrayOutputStream;
 import java.io.InputStream;
@@ -24,7 +25,13 @@ class QuickRunTest {
         all.add(1, "--print-spec");
         ByteArrayOutputStream out = new ByteArrayOutputStream();
         ByteArrayOutputStream err = new ByteArrayOutputStream();
-        int status = Cli.run(InputStream.nullInputStream(), out, err, all.toArray(String[]::new));
+        int status =
+                Cli.run(
+                        new Home(System.getenv()),
+                        InputStream.nullInputStream(),
+                        out,
+                        err,
+                        all.toArray(String[]::new));
         assertThat(status).as(err.toString(StandardCharsets.UTF_8)).isZero();
         return out.toString(StandardCharsets.UTF_8);
     }
