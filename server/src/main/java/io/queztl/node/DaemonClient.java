@@ -6,7 +6,6 @@ import io.queztl.base.files.Home;
 import io.queztl.base.files.RuntimeFolder;
 import io.queztl.base.json.Json;
 import io.queztl.base.process.QueztlProgram;
-import io.queztl.runner.ExitStatus;
 import io.queztl.store.vm.VmStore;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
@@ -30,20 +29,35 @@ public final class DaemonClient {
 
     private static final long OTHER_MILLIS = 500;
 
-    private DaemonClient() {}
+    private final Home home;
+
+    /** Creates a client of the daemon of a Home. */
+    public DaemonClient(Home home) {
+        this.home = home;
+    }
+
+    /** Stopgap until every caller has a Home. */
+    public static void ensure() throws IOException, InterruptedException {
+        new DaemonClient(Home.current()).ensureRunning();
+    }
+
+    /** Stopgap until every caller has a Home. */
+    public static Map<?, ?> post(String path) throws IOException {
+        return new DaemonClient(Home.current()).request(path);
+    }
 
     /**
      * Starts the daemon unless it is there.
      *
      * @throws CommandException if it does not start
      */
-    public static void ensure() throws IOException, InterruptedException {
+    public void ensureRunning() throws IOException, InterruptedException {
         try (SocketChannel _ = connect()) {
             return;
         } catch (IOException e) {
             // It is not there.
         }
-        Path log = VmStore.of(Home.current()).logs().resolve("daemon.log");
+        Path log = VmStore.of(home).logs().resolve("daemon.log");
         Process process = start(ProcessBuilder.Redirect.to(log.toFile()));
         long begun = System.nanoTime();
         while (System.nanoTime() - begun < TimeUnit.SECONDS.toNanos(START_SECONDS)) {
@@ -53,7 +67,7 @@ public final class DaemonClient {
                 if (!process.waitFor(POLL_MILLIS, TimeUnit.MILLISECONDS)) {
                     continue;
                 }
-                if (process.exitValue() != ExitStatus.OK) {
+                if (process.exitValue() != 0) {
                     break;
                 }
                 // There was another one, which has just begun, or is about to end.
@@ -71,17 +85,19 @@ public final class DaemonClient {
                 ErrorCode.HOST_FAILURE, "the daemon does not start; %s says why.".formatted(log));
     }
 
-    private static Process start(ProcessBuilder.Redirect log) throws IOException {
-        return new ProcessBuilder(QueztlProgram.daemon())
-                .directory(Path.of("/").toFile())
+    private Process start(ProcessBuilder.Redirect log) throws IOException {
+        ProcessBuilder daemon = new ProcessBuilder(QueztlProgram.daemon());
+        daemon.environment().clear();
+        daemon.environment().putAll(home.environment());
+        return daemon.directory(Path.of("/").toFile())
                 .redirectInput(Path.of("/dev/null").toFile())
                 .redirectOutput(log)
                 .redirectErrorStream(true)
                 .start();
     }
 
-    private static SocketChannel connect() throws IOException {
-        Path socket = RuntimeFolder.of(Home.current()).path().resolve(SOCKET);
+    private SocketChannel connect() throws IOException {
+        Path socket = RuntimeFolder.of(home).path().resolve(SOCKET);
         return SocketChannel.open(UnixDomainSocketAddress.of(socket));
     }
 
@@ -91,7 +107,7 @@ public final class DaemonClient {
      * @param path such as {@code /v1/web}
      * @return the members of its answer
      */
-    public static Map<?, ?> post(String path) throws IOException {
+    public Map<?, ?> request(String path) throws IOException {
         String request =
                 "POST %s HTTP/1.1\r\nHost: queztl\r\nContent-Length: 0\r\nConnection: close\r\n\r\n"
                         .formatted(path);

@@ -5,7 +5,6 @@ import io.queztl.base.ErrorCode;
 import io.queztl.base.process.InputPump;
 import io.queztl.base.process.InputSource;
 import io.queztl.linux.Terminal;
-import java.io.EOFException;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.nio.ByteBuffer;
@@ -18,7 +17,7 @@ import org.jspecify.annotations.Nullable;
  * says how.
  */
 public final class ExecClient implements InputPump.Reader {
-    private final ControlConnection connection;
+    private final VmStream stream;
     // guarded by this
     private long consumed;
     private boolean over;
@@ -27,7 +26,12 @@ public final class ExecClient implements InputPump.Reader {
      * @param connection by which {@link Operation.Exec} was asked for
      */
     public ExecClient(ControlConnection connection) {
-        this.connection = connection;
+        this(ExecFrames.over(connection));
+    }
+
+    /** Drives a stream on which {@link Operation.Exec} was accepted; the caller closes it. */
+    public ExecClient(VmStream stream) {
+        this.stream = stream;
     }
 
     /**
@@ -47,9 +51,6 @@ public final class ExecClient implements InputPump.Reader {
         }
         try {
             return pass(out, err);
-        } catch (EOFException e) {
-            throw new CommandException(
-                    ErrorCode.NOT_FOUND, "the VM ended before the command did.", e);
         } finally {
             InputPump.finish(pump);
             synchronized (this) {
@@ -63,7 +64,11 @@ public final class ExecClient implements InputPump.Reader {
         OutputStream output = out;
         OutputStream errors = err;
         for (; ; ) {
-            ExecFrames.Frame frame = ExecFrames.read(connection);
+            ExecFrames.Frame frame = stream.read();
+            if (frame == null) {
+                throw new CommandException(
+                        ErrorCode.NOT_FOUND, "the VM ended before the command did.");
+            }
             switch (frame.kind()) {
                 case ExecFrames.OUTPUT -> output = write(frame, output);
                 case ExecFrames.ERROR -> errors = write(frame, errors);
@@ -103,7 +108,7 @@ public final class ExecClient implements InputPump.Reader {
     /** If the program has ended, it need not know. */
     private void tell(int kind, ByteBuffer bytes) {
         try {
-            ExecFrames.send(connection, kind, bytes);
+            stream.write(kind, bytes.array(), bytes.capacity());
         } catch (IOException e) {
             // What comes from it says more.
         }
@@ -116,7 +121,7 @@ public final class ExecClient implements InputPump.Reader {
 
     @Override
     public void input(byte[] bytes, int length) throws IOException {
-        ExecFrames.send(connection, ExecFrames.INPUT, bytes, 0, length);
+        stream.write(ExecFrames.INPUT, bytes, length);
     }
 
     @Override

@@ -1,8 +1,10 @@
 package io.queztl.api.control;
 
+import java.io.EOFException;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.nio.ByteBuffer;
+import org.jspecify.annotations.Nullable;
 
 /**
  * What goes over a control connection after the answer to {@code exec}, both ways: frames of a kind
@@ -81,6 +83,30 @@ public final class ExecFrames {
                 if (length > 0) {
                     send(connection, kind, bytes, start, length);
                 }
+            }
+        };
+    }
+
+    /** Returns the frames of a connection as a stream, which owns the connection. */
+    public static VmStream over(ControlConnection connection) {
+        return new VmStream() {
+            @Override
+            public @Nullable Frame read() throws IOException {
+                try {
+                    return ExecFrames.read(connection);
+                } catch (EOFException e) {
+                    return null;
+                }
+            }
+
+            @Override
+            public void write(int kind, byte[] bytes, int length) throws IOException {
+                send(connection, kind, bytes, 0, length);
+            }
+
+            @Override
+            public void close() throws IOException {
+                connection.close();
             }
         };
     }

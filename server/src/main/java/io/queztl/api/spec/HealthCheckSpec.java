@@ -35,12 +35,36 @@ public record HealthCheckSpec(
     public static final HealthCheckSpec NONE =
             new HealthCheckSpec(List.of(), List.of(), "", 0, 0, 0, 0, 0);
 
+    /** Runs no check, whatever the image has. */
+    public static final HealthCheckSpec DISABLED =
+            new HealthCheckSpec(List.of("NONE"), List.of(), "", 0, 0, 0, 0, 0);
+
     private static final List<String> SHELL = List.of("/bin/sh", "-c");
 
     /** Copies the lists; a test of empty words is none. */
     public HealthCheckSpec {
         test = test.stream().allMatch(String::isEmpty) ? List.of() : List.copyOf(test);
         shell = List.copyOf(shell);
+    }
+
+    /** Returns the spec that resolves to a complete check. */
+    public static HealthCheckSpec of(HealthCheck check) {
+        List<String> test = new ArrayList<>(check.words());
+        test.addFirst("CMD");
+        return new HealthCheckSpec(
+                test,
+                List.of(),
+                check.user(),
+                TimeUnit.MILLISECONDS.toNanos(check.intervalMillis()),
+                TimeUnit.MILLISECONDS.toNanos(check.timeoutMillis()),
+                TimeUnit.MILLISECONDS.toNanos(check.startMillis()),
+                TimeUnit.MILLISECONDS.toNanos(check.startIntervalMillis()),
+                check.retries());
+    }
+
+    /** Returns whether this turns the check off. */
+    public boolean disabled() {
+        return !test.isEmpty() && test.getFirst().equals("NONE");
     }
 
     /**

@@ -106,8 +106,13 @@ public final class VmSpecJson {
 
     /** The text, on one line. It is ASCII, so that bytes of the host that are no UTF-8 survive. */
     public static String write(VmSpec spec, Home home) {
+        return text(members(spec, home));
+    }
+
+    /** Returns the members of a description as such a text. */
+    public static String text(Map<String, @Nullable Object> members) {
         StringBuilder text = new StringBuilder();
-        for (char c : Json.write(members(spec, home)).toCharArray()) {
+        for (char c : Json.write(members).toCharArray()) {
             text.append(c < 0x7f ? String.valueOf(c) : "\\u%04x".formatted((int) c));
         }
         return text.toString();
@@ -128,6 +133,15 @@ public final class VmSpecJson {
      * @throws CommandException if it is none, or asks for what no VM can have
      */
     public static VmSpec read(Path file, Home home) {
+        return read(parse(file), file.toString(), home);
+    }
+
+    /**
+     * Returns the members of the JSON object in a file.
+     *
+     * @throws CommandException if the file cannot be read or holds no JSON object
+     */
+    public static Map<?, ?> parse(Path file) {
         try (InputStream in = Files.newInputStream(file)) {
             byte[] bytes = in.readNBytes(MAX_BYTES + 1);
             if (bytes.length > MAX_BYTES) {
@@ -135,7 +149,7 @@ public final class VmSpecJson {
                         ErrorCode.INVALID_ARGUMENT,
                         "%s has more than 16 MiB, and describes no VM.".formatted(file));
             }
-            return read(UserText.decode(bytes), file.toString(), home);
+            return parse(UserText.decode(bytes), file.toString());
         } catch (UserText.EncodingException e) {
             throw wrong(file.toString(), "it is " + e.getMessage());
         } catch (IOException e) {
@@ -153,6 +167,10 @@ public final class VmSpecJson {
      * @throws CommandException if it is none, or asks for what no VM can have
      */
     public static VmSpec read(String text, String source, Home home) {
+        return read(parse(text, source), source, home);
+    }
+
+    private static Map<?, ?> parse(String text, String source) {
         Object json;
         try {
             json = Json.parse(text);
@@ -162,7 +180,7 @@ public final class VmSpecJson {
         if (!(json instanceof Map<?, ?> members)) {
             throw wrong(source, "it must be a JSON object");
         }
-        return read(members, source, home);
+        return members;
     }
 
     /**
@@ -202,7 +220,8 @@ public final class VmSpecJson {
         return components;
     }
 
-    private static CommandException wrong(String source, String reason) {
+    /** Returns the error for an invalid description. */
+    public static CommandException wrong(String source, String reason) {
         return new CommandException(
                 ErrorCode.INVALID_ARGUMENT,
                 "%s describes no VM: %s%s"

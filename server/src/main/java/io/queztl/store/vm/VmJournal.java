@@ -1,7 +1,10 @@
 package io.queztl.store.vm;
 
+import io.queztl.api.VmEvent;
+import io.queztl.api.control.Follower;
 import io.queztl.base.CommandException;
 import io.queztl.base.json.Json;
+import io.queztl.base.json.RecordJson;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.Channels;
@@ -16,6 +19,7 @@ import java.time.Instant;
 import java.util.LinkedHashMap;
 import java.util.Map;
 import java.util.Objects;
+import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
@@ -27,6 +31,7 @@ public final class VmJournal {
     private static final String FILE = "events";
     private static final String EARLIER = "events.old";
     private static final long LONG = 1 << 20;
+    private static final int POLL_MILLIS = 200;
 
     private final Path root;
 
@@ -134,11 +139,41 @@ public final class VmJournal {
                 more);
     }
 
+    /** Passes the events from a time on to a listener, for as long as the follower wants more. */
+    public void watch(Instant from, Consumer<VmEvent> listener, Follower follower)
+            throws IOException, InterruptedException {
+        follow(
+                from,
+                line -> {
+                    VmEvent event = parse(line);
+                    if (event != null) {
+                        listener.accept(event);
+                    }
+                },
+                () -> {
+                    boolean more = follower.wantsMore();
+                    if (more) {
+                        TimeUnit.MILLISECONDS.sleep(POLL_MILLIS);
+                    }
+                    return more;
+                });
+    }
+
+    private static @Nullable VmEvent parse(String line) {
+        try {
+            return Json.parse(line) instanceof Map<?, ?> members
+                    ? RecordJson.PLAIN.read(VmEvent.class, members)
+                    : null;
+        } catch (Json.SyntaxException | RecordJson.ShapeException e) {
+            return null; // a partial line from a process that was killed
+        }
+    }
+
     /** Whether somebody who follows events wants more. */
     @FunctionalInterface
     public interface More {
         /** Waits a moment; false for no more. */
-        boolean goOn() throws InterruptedException;
+        boolean goOn() throws IOException, InterruptedException;
     }
 
     private static @Nullable Object key(Path file) {

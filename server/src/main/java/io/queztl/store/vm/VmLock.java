@@ -191,7 +191,20 @@ public final class VmLock implements AutoCloseable {
         store.journal().note("start", vm, null);
     }
 
-    /** It is to be another one at its next start. */
+    /**
+     * Replaces the description that the next start uses.
+     *
+     * @throws CommandException if it cannot be written
+     */
+    public void writeDescription(String description) {
+        try {
+            DurableFiles.write(vm.description(), description + "\n");
+        } catch (IOException e) {
+            throw VmStore.of(vm).failed("cannot change VM '%s'".formatted(vm.title()), e);
+        }
+    }
+
+    /** Records a change that the running VM has made; a failure to write it is only logged. */
     public void describe(String description) {
         try {
             DurableFiles.write(vm.description(), description + "\n");
@@ -222,7 +235,9 @@ public final class VmLock implements AutoCloseable {
     /** How it is found out whether it is well, from its first start on. */
     public void check(HealthCheck check) {
         try {
-            vm.facts(vm.facts().with(check));
+            if (!check.equals(vm.facts().health())) {
+                vm.facts(vm.facts().with(check));
+            }
         } catch (IOException e) {
             DebugLog.ended(VmLock.class, "what is kept of a VM's health check", e);
         }

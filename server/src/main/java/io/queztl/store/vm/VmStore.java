@@ -86,7 +86,7 @@ public final class VmStore {
         }
     }
 
-    private CommandException failed(String what, IOException e) {
+    CommandException failed(String what, IOException e) {
         return new CommandException(
                 ErrorCode.HOST_FAILURE,
                 "%s: %s (%s); set XDG_DATA_HOME to a folder that can have it."

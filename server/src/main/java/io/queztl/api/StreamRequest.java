@@ -1,0 +1,32 @@
+package io.queztl.api;
+
+import io.queztl.api.control.ExecClient;
+import io.queztl.api.control.ExecFrames;
+import io.queztl.api.control.Operation;
+import org.jspecify.annotations.Nullable;
+
+/** The streams that {@link Node#open} opens. {@link ExecFrames} names the kinds of frames. */
+public sealed interface StreamRequest {
+    /** Runs a program in the guest; {@link ExecClient} drives the stream. */
+    record Exec(Operation.Exec program) implements StreamRequest {}
+
+    /** Writes {@code INPUT} frames to the standard input of a container's command. */
+    record Attach() implements StreamRequest {}
+
+    /**
+     * Reads the log of a background VM, running or not, as {@code OUTPUT} frames. If the start of
+     * the log has been discarded, an {@code ERROR} frame with a notice comes first.
+     *
+     * @param tailLines start this many lines before the end; null for the whole log
+     * @param follow continue until the VM ends
+     */
+    record Logs(@Nullable Long tailLines, boolean follow) implements StreamRequest {}
+
+    /**
+     * Connects to the terminal of a running background VM: reads {@code OUTPUT} frames until the VM
+     * ends, and writes {@code INPUT} and {@code RESIZE} frames.
+     *
+     * @param tailBytes how much earlier output comes first
+     */
+    record Console(long tailBytes) implements StreamRequest {}
+}

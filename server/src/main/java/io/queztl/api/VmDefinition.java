@@ -1,0 +1,137 @@
+package io.queztl.api;
+
+import io.queztl.api.spec.Guest;
+import io.queztl.api.spec.HealthCheckSpec;
+import io.queztl.api.spec.Restart;
+import io.queztl.api.spec.VmSpec;
+import io.queztl.base.CommandException;
+import io.queztl.vmm.config.AgentConfig;
+import io.queztl.vmm.config.DeviceConfig;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Map;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * All that a node needs to create a VM. {@link VmDefinitionJson} reads and writes it.
+ *
+ * @param spec the machine, its guest and its name
+ * @param restart when the VM is restarted after it has ended
+ * @param health overrides of the image's health check; null for none, {@link
+ *     HealthCheckSpec#DISABLED} to run no check
+ * @param labels free-form metadata of a persistent VM
+ * @param autoRemove the VM is transient: nothing of it is stored
+ * @param folder where relative paths of the spec start; null for the node's working directory
+ */
+public record VmDefinition(
+        VmSpec spec,
+        Restart restart,
+        @Nullable HealthCheckSpec health,
+        Map<String, String> labels,
+        boolean autoRemove,
+        @Nullable Path folder) {
+    /** Copies the labels. */
+    public VmDefinition {
+        labels = Map.copyOf(labels);
+    }
+
+    /** Returns a persistent VM without restart policy or labels, with its image's health check. */
+    public static VmDefinition of(VmSpec spec) {
+        return new VmDefinition(spec, Restart.NO, null, Map.of(), false, null);
+    }
+
+    /** Returns a copy with another spec. */
+    public VmDefinition withSpec(VmSpec other) {
+        return new VmDefinition(other, restart, health, labels, autoRemove, folder);
+    }
+
+    /** Returns a copy with another name; null for any free name. */
+    public VmDefinition named(@Nullable String name) {
+        return withSpec(spec.named(name));
+    }
+
+    /** Returns a copy with another restart policy. */
+    public VmDefinition withRestart(Restart other) {
+        return new VmDefinition(spec, other, health, labels, autoRemove, folder);
+    }
+
+    /** Returns a copy with another health check. */
+    public VmDefinition withHealth(@Nullable HealthCheckSpec other) {
+        return new VmDefinition(spec, restart, other, labels, autoRemove, folder);
+    }
+
+    /** Returns a copy with other labels. */
+    public VmDefinition withLabels(Map<String, String> other) {
+        return new VmDefinition(spec, restart, health, other, autoRemove, folder);
+    }
+
+    /** Returns a copy that is transient or persistent. */
+    public VmDefinition withAutoRemove(boolean other) {
+        return new VmDefinition(spec, restart, health, labels, other, folder);
+    }
+
+    /** Returns a copy whose relative paths start in another folder. */
+    public VmDefinition withFolder(@Nullable Path other) {
+        return new VmDefinition(spec, restart, health, labels, autoRemove, other);
+    }
+
+    /**
+     * Returns the health check that the runner completes with the image's and runs; null if the VM
+     * runs none.
+     */
+    public @Nullable HealthCheckSpec effectiveHealth() {
+        if (!supportsHealthChecks() || health != null && health.disabled()) {
+            return null;
+        }
+        if (!(spec.guest() instanceof Guest.Image image)) {
+            return health;
+        }
+        String user = image.changes().user();
+        HealthCheckSpec defaults =
+                new HealthCheckSpec(List.of(), List.of(), user == null ? "" : user, 0, 0, 0, 0, 0);
+        return health == null ? defaults : health.or(defaults);
+    }
+
+    /** The agent runs the checks, and only a guest with Queztl's init has one. */
+    private boolean supportsHealthChecks() {
+        Guest guest = spec.guest();
+        if (!guest.ours() || guest instanceof Guest.Image image && image.init()) {
+            return false;
+        }
+        for (DeviceConfig device : spec.devices()) {
+            if (device instanceof AgentConfig) {
+                return true;
+            }
+        }
+        return false;
+    }
+
+    /**
+     * Rejects settings that could not be applied. The constructor does not, so that a stored VM can
+     * always be read.
+     *
+     * @throws CommandException if the components contradict each other
+     */
+    public void validate() {
+        if (autoRemove && !restart.equals(Restart.NO)) {
+            throw CommandException.usage(
+                    "an auto-removed VM cannot have a restart policy; leave one of them out.");
+        }
+        if (health == null || health.disabled() || health.equals(HealthCheckSpec.NONE)) {
+            return;
+        }
+        if (!supportsHealthChecks()) {
+            throw CommandException.usage(
+                    "a health check needs a guest with Queztl's init and the device 'agent';"
+                            + " add the device or leave 'health' out.");
+        }
+        try {
+            if (health.check() == null && !(spec.guest() instanceof Guest.Image)) {
+                throw CommandException.usage(
+                        "the health check has no command, and no image supplies one; add 'test'.");
+            }
+        } catch (IllegalArgumentException e) {
+            throw CommandException.usage("invalid health check: %s.".formatted(e.getMessage()));
+        }
+    }
+}

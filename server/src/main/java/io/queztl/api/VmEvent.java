@@ -1,0 +1,23 @@
+package io.queztl.api;
+
+import java.util.Map;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * An event of a persistent VM. The components are the JSON keys of {@code queztl events --json}.
+ *
+ * @param time in UTC, as {@link java.time.Instant} writes it
+ * @param event {@code create}, {@code start}, {@code end}, {@code rename}, {@code remove}, or the
+ *     VM's new health status
+ * @param status the exit status, for {@code end}
+ * @param labels the VM's labels at that time; null in events of earlier versions
+ * @param image the name of its image, if it has one
+ */
+public record VmEvent(
+        String time,
+        String event,
+        String id,
+        String name,
+        @Nullable Integer status,
+        @Nullable Map<String, String> labels,
+        @Nullable String image) {}

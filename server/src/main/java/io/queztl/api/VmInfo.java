@@ -1,0 +1,64 @@
+package io.queztl.api;
+
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The state of a VM. The components are the JSON keys of {@code queztl ps --json} and of REST.
+ *
+ * @param pid its runner's process
+ * @param state {@code running}, {@code paused}, {@code ending}, {@code silent} or {@code starting};
+ *     without a process, {@code created}, {@code ended} or {@code damaged}
+ * @param reason why it paused by itself, is silent or is damaged
+ * @param ports the host ports that are forwarded to it
+ * @param id null for a transient VM
+ * @param created when it was created, in UTC
+ * @param started when its last run started
+ * @param ended when that run ended
+ * @param status the exit status of that run, as {@code queztl run} would have returned it
+ * @param outcome how that run ended, in two or three words
+ * @param restart its restart policy
+ * @param health {@code starting}, {@code healthy} or {@code unhealthy}, if it has a health check
+ */
+public record VmInfo(
+        String name,
+        @Nullable Long pid,
+        String state,
+        @Nullable String reason,
+        @Nullable Long cpus,
+        @Nullable Long memoryBytes,
+        @Nullable Long uptimeSeconds,
+        @Nullable List<String> ports,
+        @Nullable String id,
+        @Nullable String created,
+        @Nullable String started,
+        @Nullable String ended,
+        @Nullable Integer status,
+        @Nullable String outcome,
+        @Nullable String restart,
+        @Nullable String health) {
+    /** The state of a VM that has never been started. */
+    public static final String CREATED = "created";
+
+    /** The state of a VM whose runner has no control socket yet. */
+    public static final String STARTING = "starting";
+
+    /** The state of a VM whose runner does not answer. */
+    public static final String SILENT = "silent";
+
+    /** The state of a VM whose last run is over. */
+    public static final String ENDED = "ended";
+
+    /** The state of a stopped VM whose files cannot be used. */
+    public static final String DAMAGED = "damaged";
+
+    /** Returns whether the VM has a runner process. */
+    public boolean active() {
+        return !state.equals(CREATED) && !state.equals(ENDED) && !state.equals(DAMAGED);
+    }
+
+    /** Returns the string that identifies the VM most exactly in calls of {@link Node}. */
+    public String key() {
+        return id == null ? name : id;
+    }
+}

@@ -1,0 +1,2 @@
+/** The commands that act on existing VMs. */
+package io.queztl.cli.vm;

@@ -1,0 +1,393 @@
+package io.queztl.node;
+
+import io.queztl.api.HealthCheckJson;
+import io.queztl.api.Node;
+import io.queztl.api.StopOptions;
+import io.queztl.api.StreamRequest;
+import io.queztl.api.VmDefinition;
+import io.queztl.api.VmDetails;
+import io.queztl.api.VmEvent;
+import io.queztl.api.VmExit;
+import io.queztl.api.VmInfo;
+import io.queztl.api.VmRef;
+import io.queztl.api.VmUpdate;
+import io.queztl.api.control.ControlClient;
+import io.queztl.api.control.Follower;
+import io.queztl.api.control.Operation;
+import io.queztl.api.control.Operations;
+import io.queztl.api.control.VmStream;
+import io.queztl.api.spec.Restart;
+import io.queztl.api.spec.VmSpecJson;
+import io.queztl.base.CommandException;
+import io.queztl.base.DebugLog;
+import io.queztl.base.ErrorCode;
+import io.queztl.base.files.Home;
+import io.queztl.base.json.RecordJson;
+import io.queztl.store.vm.Restarts;
+import io.queztl.store.vm.StoredDefinition;
+import io.queztl.store.vm.StoredVm;
+import io.queztl.store.vm.VmRun;
+import io.queztl.store.vm.VmStore;
+import java.io.IOException;
+import java.time.Instant;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The node of this host and one {@link Home}. It needs no daemon: its state is the VM store and the
+ * runners' control sockets, so any number of processes can use the same Home at once.
+ *
+ * <p>Beyond {@link Node}, it offers what only a caller on this host can use, such as access to a
+ * VM's folder.
+ */
+public final class LocalNode implements Node {
+    private static final int POLL_MILLIS = 20;
+
+    private final Home home;
+    private final Launcher launcher;
+    private final StartQueue queue;
+    private final @Nullable Supervision supervision;
+    private final VmCatalog catalog;
+    private final VmWaiter waiter = new VmWaiter();
+
+    /** Creates a node that starts VMs at once, and the daemon for VMs with a restart policy. */
+    public LocalNode(Home home) {
+        this(home, new Launcher(home), StartQueue.unlimited(), null);
+    }
+
+    /**
+     * Creates a node.
+     *
+     * @param supervision null to start the daemon for VMs with a restart policy
+     */
+    public LocalNode(
+            Home home, Launcher launcher, StartQueue queue, @Nullable Supervision supervision) {
+        this.home = home;
+        this.launcher = launcher;
+        this.queue = queue;
+        this.supervision = supervision;
+        catalog = new VmCatalog(home);
+    }
+
+    /** Returns the folders and settings of this node. */
+    public Home home() {
+        return home;
+    }
+
+    /** Returns the store of the persistent VMs. */
+    public VmStore store() {
+        return catalog.store();
+    }
+
+    /** Returns the queue that all starts of this node pass through. */
+    public StartQueue queue() {
+        return queue;
+    }
+
+    // ---- creating and starting
+
+    @Override
+    public VmInfo create(VmDefinition definition) throws IOException {
+        return get(create(definition, VmStore.newId(), vm -> {}).id());
+    }
+
+    /**
+     * Creates a persistent VM with further files, which appear atomically with it.
+     *
+     * @param id from {@link VmStore#newId}
+     */
+    public <E extends Exception> StoredVm create(
+            VmDefinition definition, String id, VmStore.Filling<E> filling) throws E, IOException {
+        String name = definition.spec().name();
+        if (name != null) {
+            catalog.requireFree(name);
+        }
+        List<String> running = name == null ? runningNames() : List.of();
+        StoredVm vm = createUnnamed(definition, id, filling);
+        try {
+            return name == null
+                    ? store().nameAnyhow(vm, running::contains)
+                    : store().name(vm, name);
+        } catch (CommandException e) {
+            store().remove(vm);
+            throw e;
+        }
+    }
+
+    private <E extends Exception> StoredVm createUnnamed(
+            VmDefinition definition, String id, VmStore.Filling<E> filling) throws E {
+        if (definition.autoRemove()) {
+            throw CommandException.usage(
+                    "an auto-removed VM exists only while it runs; run it instead of creating it.");
+        }
+        definition.validate();
+        return StoredDefinition.create(home, id, definition, filling);
+    }
+
+    @Override
+    public String run(VmDefinition definition, Consumer<String> progress)
+            throws IOException, InterruptedException {
+        if (!definition.autoRemove()) {
+            return run(definition, vm -> {}, progress);
+        }
+        definition.validate();
+        return queue.inTurn(progress, () -> launcher.startTransient(definition.spec(), progress));
+    }
+
+    /** Runs a new persistent VM with further files, which appear atomically with it. */
+    public <E extends Exception> String run(
+            VmDefinition definition, VmStore.Filling<E> filling, Consumer<String> progress)
+            throws E, IOException, InterruptedException {
+        StoredVm vm = createUnnamed(definition, VmStore.newId(), filling);
+        String name;
+        try {
+            name =
+                    queue.inTurn(
+                            progress,
+                            () -> launcher.startAs(vm, definition.spec().name(), progress));
+        } catch (IOException | InterruptedException | RuntimeException e) {
+            // A VM whose guest has run stays: its log explains why its command failed.
+            if (vm.exists() && vm.run() == null) {
+                discard(vm, e);
+            }
+            throw e;
+        }
+        supervise(definition.restart());
+        return name;
+    }
+
+    private void discard(StoredVm vm, Exception failure) {
+        try {
+            store().remove(vm);
+        } catch (CommandException e) {
+            failure.addSuppressed(e);
+        }
+    }
+
+    @Override
+    public void start(String vm, Consumer<String> progress)
+            throws IOException, InterruptedException {
+        StoredVm stored = catalog.persistent(vm);
+        if (stored.running()) {
+            return;
+        }
+        queue.start(
+                stored.id(),
+                progress,
+                () -> {
+                    // It may have been renamed, started or removed while it was queued.
+                    StoredVm current = store().find(stored.id());
+                    return current == null || current.running()
+                            ? ""
+                            : launcher.start(current, progress);
+                });
+        supervise(stored.facts().restart());
+    }
+
+    private void supervise(Restart restart) throws IOException, InterruptedException {
+        if (restart.equals(Restart.NO)) {
+            return;
+        }
+        if (supervision == null) {
+            new DaemonClient(home).ensureRunning();
+        } else {
+            supervision.ensure();
+        }
+    }
+
+    // ---- changing, stopping and removing
+
+    @Override
+    public VmInfo update(String vm, VmUpdate change) throws IOException, InterruptedException {
+        String key = new VmUpdater(home, catalog).update(vm, change);
+        if (change.restart() != null) {
+            supervise(change.restart());
+        }
+        return get(key);
+    }
+
+    @Override
+    public boolean stop(String vm, StopOptions how) throws InterruptedException {
+        if (catalog.isTransient(vm)) {
+            try (VmStopper stopper = VmStopper.ofTransient(catalog, vm)) {
+                stopper.stop(how);
+            }
+            return true;
+        }
+        return stop(catalog.persistent(vm), how);
+    }
+
+    private boolean stop(StoredVm vm, StopOptions how) throws InterruptedException {
+        boolean cancelled = queue.cancel(vm.id()) | Restarts.pending(vm);
+        // A runner that this node has just launched does not hold the VM's lock yet.
+        while (queue.isLaunching(vm.id()) && !vm.running()) {
+            TimeUnit.MILLISECONDS.sleep(POLL_MILLIS);
+        }
+        suppressRestart(vm);
+        if (!vm.running()) {
+            return cancelled;
+        }
+        try (VmStopper stopper = VmStopper.ofPersistent(catalog, vm)) {
+            stopper.stop(how);
+        }
+        // A runner that was still starting has set the flag again.
+        suppressRestart(vm);
+        return true;
+    }
+
+    private void suppressRestart(StoredVm vm) {
+        try {
+            store().change(vm, metadata -> metadata.wanted(false));
+        } catch (CommandException e) {
+            // A full disk must not prevent a stop.
+            DebugLog.ended(LocalNode.class, "the record of a stop", e);
+        }
+    }
+
+    @Override
+    public void remove(String vm, boolean force) throws InterruptedException {
+        if (force && store().find(vm) == null) {
+            stop(vm, StopOptions.FORCE);
+            return;
+        }
+        StoredVm stored = catalog.persistent(vm);
+        if (force) {
+            stop(stored, StopOptions.FORCE);
+        } else if (stored.running() || queue.isLaunching(stored.id())) {
+            throw new CommandException(
+                    ErrorCode.CONFLICT,
+                    "VM '%s' is running; stop it with 'queztl stop %s', or force the removal (rm -f)."
+                            .formatted(stored.title(), stored.title()));
+        }
+        queue.cancel(stored.id());
+        waiter.removing(stored);
+        store().remove(stored);
+    }
+
+    // ---- queries
+
+    @Override
+    public VmRef resolve(String vm) {
+        StoredVm stored = store().find(vm);
+        if (stored != null) {
+            return new VmRef(stored.id(), stored.title());
+        }
+        if (!catalog.isTransient(vm)) {
+            throw VmCatalog.notFound(vm);
+        }
+        return new VmRef(null, vm);
+    }
+
+    @Override
+    public @Nullable VmInfo find(String vm) {
+        return catalog.find(vm);
+    }
+
+    @Override
+    public VmInfo get(String vm) {
+        VmInfo info = find(vm);
+        if (info == null) {
+            throw VmCatalog.notFound(vm);
+        }
+        return info;
+    }
+
+    @Override
+    public VmDetails inspect(String vm) {
+        VmInfo info = get(vm);
+        if (info.id() == null || info.state().equals(VmInfo.DAMAGED)) {
+            return new VmDetails(info, null, null);
+        }
+        StoredVm stored = store().get(info.id());
+        return new VmDetails(info, StoredDefinition.read(stored, home), stored.log().toString());
+    }
+
+    /** Returns the JSON object of {@code queztl inspect} and {@code GET /v1/vms/NAME}. */
+    public Map<String, @Nullable Object> members(VmDetails vm) {
+        Map<String, @Nullable Object> members = RecordJson.PLAIN.write(vm.info());
+        VmDefinition definition = vm.definition();
+        if (definition != null) {
+            members.put("folder", String.valueOf(definition.folder()));
+            members.put("labels", definition.labels());
+            members.put("log", vm.log());
+            members.put("spec", VmSpecJson.members(definition.spec(), home));
+            if (definition.health() != null) {
+                members.put("healthCheck", HealthCheckJson.members(definition.health()));
+            }
+        }
+        return members;
+    }
+
+    @Override
+    public List<VmInfo> list(boolean all) throws IOException {
+        return catalog.list(all);
+    }
+
+    /** Lists the names of the running VMs without querying them, which is slow on a busy host. */
+    public List<String> runningNames() throws IOException {
+        return catalog.sockets().names();
+    }
+
+    /** Returns the newest persistent VM that has a label, or null. */
+    public @Nullable VmRef withLabel(String key, String value) {
+        for (StoredVm vm : store().list()) {
+            if (value.equals(vm.facts().labels().get(key))) {
+                return new VmRef(vm.id(), vm.title());
+            }
+        }
+        return null;
+    }
+
+    @Override
+    public VmExit await(String vm) throws InterruptedException {
+        if (!catalog.isTransient(vm)) {
+            return waiter.awaitStopped(catalog.persistent(vm));
+        }
+        try (ControlClient client = connect(vm)) {
+            client.awaitEnd(Integer.MAX_VALUE);
+        }
+        return VmExit.UNKNOWN;
+    }
+
+    /**
+     * Waits for the end of a run that may not have started yet. If the VM is removed first, returns
+     * the exit of its last run.
+     *
+     * @param after the {@link VmRun#number} of the previous run; 0 to wait for the first one
+     */
+    public VmExit awaitRun(StoredVm vm, long after) throws InterruptedException {
+        return waiter.awaitRun(vm, after);
+    }
+
+    @Override
+    public void watch(Instant from, Consumer<VmEvent> listener, Follower follower)
+            throws IOException, InterruptedException {
+        store().journal().watch(from, listener, follower);
+    }
+
+    // ---- running VMs
+
+    @Override
+    public <R extends Record> R call(String vm, Operation<R> operation) {
+        try (ControlClient client = connect(vm)) {
+            return Operations.ask(client, operation);
+        }
+    }
+
+    @Override
+    public VmStream open(String vm, StreamRequest request) throws IOException {
+        return new VmStreams(home, catalog).open(vm, request);
+    }
+
+    /**
+     * Connects to the control socket of a VM, for several requests in a row.
+     *
+     * @throws CommandException if the VM is not running
+     */
+    public ControlClient connect(String vm) {
+        return catalog.connect(vm);
+    }
+}

@@ -1,0 +1,161 @@
+package io.queztl.node;
+
+import io.queztl.api.spec.Restart;
+import io.queztl.base.CommandException;
+import io.queztl.base.process.ServiceLoop;
+import io.queztl.store.vm.Restarts;
+import io.queztl.store.vm.StoredVm;
+import io.queztl.store.vm.VmMetadata;
+import io.queztl.store.vm.VmRun;
+import java.io.IOException;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.HashMap;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.TimeUnit;
+import java.util.function.BiConsumer;
+import java.util.function.Predicate;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Applies restart policies. It works from the VMs' files, so it does not matter which process ended
+ * a VM, or whether a supervisor was running at that time.
+ */
+public final class Supervisor {
+    private static final int SCAN_MILLIS = 1000;
+    private static final Duration FIRST_DELAY = Duration.ofMillis(100);
+    private static final Duration LONGEST_DELAY = Duration.ofMinutes(1);
+
+    /** A run that lasted this long did not fail at its start, and resets the delay. */
+    private static final Duration STABLE_RUN = Duration.ofSeconds(10);
+
+    private final LocalNode node;
+    private final BiConsumer<@Nullable StoredVm, String> log;
+    private final Predicate<String> supervised;
+    private final Map<String, Duration> delays = new ConcurrentHashMap<>();
+    private final Set<String> restarting = ConcurrentHashMap.newKeySet();
+
+    /** The revisions of the VMs that need nothing until they change, by id; scan thread only. */
+    private Map<String, Object> dormant = Map.of();
+
+    private boolean booting;
+    private volatile boolean needed;
+
+    /**
+     * Creates a supervisor for all VMs of a node.
+     *
+     * @param log receives error messages, each with the VM that it concerns or null
+     */
+    public Supervisor(LocalNode node, BiConsumer<@Nullable StoredVm, String> log) {
+        this(node, log, id -> true);
+    }
+
+    /** Creates a supervisor for the VMs whose ids a predicate accepts. */
+    public Supervisor(
+            LocalNode node,
+            BiConsumer<@Nullable StoredVm, String> log,
+            Predicate<String> supervised) {
+        this.node = node;
+        this.log = log;
+        this.supervised = supervised;
+    }
+
+    /** Returns whether a VM with a restart policy is running or about to be restarted. */
+    public boolean needed() {
+        return needed;
+    }
+
+    /**
+     * Supervises until the thread is interrupted.
+     *
+     * @param boot first start the VMs whose policy is {@code always}, even if they were stopped
+     */
+    public void run(boolean boot) {
+        booting = boot;
+        ServiceLoop.run(
+                "restarting VMs",
+                message -> log.accept(null, message),
+                () -> {
+                    scan();
+                    TimeUnit.MILLISECONDS.sleep(SCAN_MILLIS);
+                    return true;
+                });
+    }
+
+    private void scan() {
+        boolean any = false;
+        Map<String, Object> stillDormant = new HashMap<>();
+        for (StoredVm vm : node.store().folders()) {
+            if (!supervised.test(vm.id())) {
+                continue;
+            }
+            Object revision = vm.revision();
+            if (revision.equals(dormant.get(vm.id()))) {
+                stillDormant.put(vm.id(), revision);
+            } else if (restartIfDue(vm)) {
+                any = true;
+            } else if (vm.factsDamage() == null && vm.runDamage() == null) {
+                // Damaged VMs are not dormant: a read that failed may succeed next time.
+                stillDormant.put(vm.id(), revision);
+            }
+        }
+        dormant = stillDormant;
+        needed = any;
+        booting = false;
+    }
+
+    /** Returns whether the VM needs another look even if its metadata does not change. */
+    private boolean restartIfDue(StoredVm vm) {
+        VmMetadata metadata = vm.facts();
+        if (metadata.restart().equals(Restart.NO)) {
+            return false;
+        }
+        if (vm.running() || restarting.contains(vm.id())) {
+            return true;
+        }
+        VmRun run = vm.run();
+        if (run == null || run.status() == null) {
+            return false;
+        }
+        boolean always = booting && metadata.restart().policy() == Restart.Policy.ALWAYS;
+        boolean due =
+                always
+                        || metadata.restart()
+                                .applies(run.status(), !metadata.wanted(), run.failures());
+        if (due) {
+            restarting.add(vm.id());
+            Thread.ofVirtual()
+                    .name("queztl-restart-" + vm.title())
+                    .start(() -> restart(vm, run, always));
+        }
+        return due;
+    }
+
+    private void restart(StoredVm unnamed, VmRun last, boolean always) {
+        StoredVm vm = unnamed;
+        Instant ended = last.ended();
+        boolean stable = ended != null && last.started().plus(STABLE_RUN).isBefore(ended);
+        Duration delay = stable ? FIRST_DELAY : delays.getOrDefault(vm.id(), FIRST_DELAY);
+        Duration next = delay.multipliedBy(2);
+        delays.put(vm.id(), next.compareTo(LONGEST_DELAY) > 0 ? LONGEST_DELAY : next);
+        try {
+            Thread.sleep(delay);
+            vm = node.store().get(vm.id());
+            // A stop during the delay cancels the restart.
+            if (always || Restarts.pending(vm)) {
+                Restarts.note(vm, last);
+                node.start(vm.id(), line -> {});
+            }
+        } catch (CommandException e) {
+            log.accept(vm, "cannot restart VM '%s': %s".formatted(vm.title(), e.getMessage()));
+        } catch (IOException | RuntimeException e) {
+            log.accept(vm, "cannot restart VM '%s': %s.".formatted(vm.title(), e));
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+        } finally {
+            restarting.remove(vm.id());
+        }
+    }
+}

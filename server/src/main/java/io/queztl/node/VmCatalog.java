@@ -1,0 +1,254 @@
+package io.queztl.node;
+
+import io.queztl.api.VmInfo;
+import io.queztl.api.control.ControlClient;
+import io.queztl.api.control.Operation;
+import io.queztl.api.control.Operations;
+import io.queztl.base.CommandException;
+import io.queztl.base.ErrorCode;
+import io.queztl.base.files.Home;
+import io.queztl.base.files.RuntimeFolder;
+import io.queztl.store.vm.Health;
+import io.queztl.store.vm.StoredVm;
+import io.queztl.store.vm.VmDamage;
+import io.queztl.store.vm.VmLock;
+import io.queztl.store.vm.VmMetadata;
+import io.queztl.store.vm.VmRun;
+import io.queztl.store.vm.VmStore;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.util.ArrayList;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Objects;
+import java.util.Set;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Finds the VMs of a node. Persistent VMs are in the store, and running VMs have a control socket;
+ * this class joins the two.
+ */
+final class VmCatalog {
+    private final Home home;
+    private final VmStore store;
+    private volatile @Nullable RuntimeFolder sockets;
+
+    VmCatalog(Home home) {
+        this.home = home;
+        store = VmStore.of(home);
+    }
+
+    VmStore store() {
+        return store;
+    }
+
+    /** Opened on first use: calls that need only the store work without a runtime folder. */
+    RuntimeFolder sockets() {
+        RuntimeFolder open = sockets;
+        if (open == null) {
+            open = RuntimeFolder.of(home);
+            sockets = open;
+        }
+        return open;
+    }
+
+    static CommandException notFound(String vm) {
+        return new CommandException(
+                ErrorCode.NOT_FOUND,
+                "there is no VM '%s'; 'queztl ps -a' lists the VMs.".formatted(vm));
+    }
+
+    /**
+     * Returns a persistent VM.
+     *
+     * @throws CommandException if there is none, or only a transient one
+     */
+    StoredVm persistent(String vm) {
+        StoredVm stored = store.find(vm);
+        if (stored == null) {
+            throw isTransient(vm) ? transientVm(vm) : notFound(vm);
+        }
+        return stored;
+    }
+
+    static CommandException transientVm(String name) {
+        return new CommandException(
+                ErrorCode.NOT_FOUND,
+                "VM '%s' is not persistent: it exists only while it runs; 'queztl stop %s' ends it."
+                        .formatted(name, name));
+    }
+
+    /** Returns whether a VM that no running persistent VM accounts for answers to this name. */
+    boolean isTransient(String name) {
+        try (ControlClient _ = ControlClient.connect(sockets(), name)) {
+            StoredVm stored = store.find(name);
+            return stored == null || !stored.running();
+        } catch (CommandException e) {
+            return false;
+        }
+    }
+
+    /**
+     * Checks that a VM can be given a name.
+     *
+     * @throws CommandException if it is invalid, or another VM has it
+     */
+    void requireFree(String name) {
+        VmStore.checkName(name);
+        StoredVm other = store.find(name);
+        if (other != null && name.equals(other.name()) || isTransient(name)) {
+            throw new CommandException(
+                    ErrorCode.CONFLICT,
+                    "there is a VM '%s' already; choose another name.".formatted(name));
+        }
+    }
+
+    List<VmInfo> list(boolean all) throws IOException {
+        List<VmInfo> vms = new ArrayList<>();
+        Set<String> seen = new HashSet<>();
+        for (String name : sockets().names()) {
+            Operation.Summary summary = summary(name);
+            if (summary != null) {
+                StoredVm stored = store.find(name);
+                // A transient VM may have the name of a stopped one.
+                if (stored != null && name.equals(stored.title()) && stored.running()) {
+                    seen.add(stored.id());
+                    vms.add(info(summary, stored));
+                } else {
+                    vms.add(info(summary, null));
+                }
+            }
+        }
+        if (all) {
+            for (StoredVm stored : store.list()) {
+                if (!seen.contains(stored.id())) {
+                    VmInfo info = info(summaryFromFiles(stored), stored);
+                    if (stored.exists()) {
+                        vms.add(info);
+                    }
+                }
+            }
+        }
+        return vms;
+    }
+
+    @Nullable VmInfo find(String vm) {
+        StoredVm stored = store.find(vm);
+        StoredVm running = stored != null && stored.running() ? stored : null;
+        Operation.Summary summary = summary(running == null ? vm : running.title());
+        if (summary != null) {
+            return info(summary, running);
+        }
+        return stored == null ? null : info(summaryFromFiles(stored), stored);
+    }
+
+    private static VmInfo info(Operation.Summary vm, @Nullable StoredVm stored) {
+        VmMetadata metadata = stored == null ? null : stored.facts();
+        VmRun run = stored == null ? null : stored.run();
+        boolean runs = vm.pid() != null || vm.state().equals(VmInfo.SILENT);
+        VmRun over = runs ? null : run;
+        return new VmInfo(
+                vm.name(),
+                vm.pid(),
+                vm.state(),
+                vm.reason(),
+                vm.cpus(),
+                vm.memoryBytes(),
+                vm.uptimeSeconds(),
+                vm.ports(),
+                stored == null ? null : stored.id(),
+                metadata == null ? null : metadata.created().toString(),
+                run == null ? null : run.started().toString(),
+                over == null ? null : Objects.toString(over.ended(), null),
+                over == null ? null : over.status(),
+                over == null ? null : over.outcome(),
+                metadata == null ? null : metadata.restart().toString(),
+                runs ? health(vm, stored) : null);
+    }
+
+    /** For a VM that does not answer, the store may have the last result. */
+    private static @Nullable String health(Operation.Summary vm, @Nullable StoredVm stored) {
+        Health last = vm.health() == null && stored != null ? stored.health() : null;
+        return last == null ? vm.health() : last.status().text();
+    }
+
+    /** The state of a VM that has no control socket. */
+    private Operation.Summary summaryFromFiles(StoredVm vm) {
+        String state;
+        String reason = null;
+        if (!vm.running()) {
+            reason = VmDamage.of(vm);
+            state =
+                    reason != null
+                            ? VmInfo.DAMAGED
+                            : vm.run() == null ? VmInfo.CREATED : VmInfo.ENDED;
+        } else if (unreachable(vm) != null) {
+            state = VmInfo.SILENT;
+            reason = "its control socket is gone; 'queztl stop --force' ends it";
+        } else {
+            state = VmInfo.STARTING;
+        }
+        return new Operation.Summary(vm.title(), null, state, reason, null, null, null);
+    }
+
+    /**
+     * Returns the runner of a running VM whose control socket has been deleted, as happens at
+     * logout; null if the VM is in any other state.
+     */
+    @Nullable ProcessHandle unreachable(StoredVm vm) {
+        if (Files.exists(sockets().socket(vm.title()))) {
+            return null;
+        }
+        VmRun run = vm.run();
+        if (run == null || run.ended() != null) {
+            return null;
+        }
+        // The record may be of a killed run, whose pid another program has by now.
+        return ProcessHandle.of(run.pid())
+                .filter(process -> VmLock.isOpenIn(process, vm))
+                .orElse(null);
+    }
+
+    /** Queries a running VM; null if it has ended in the meantime. */
+    private Operation.@Nullable Summary summary(String name) {
+        RuntimeFolder folder = sockets();
+        try (ControlClient client = ControlClient.connect(folder, name)) {
+            try {
+                return Operations.ask(client, new Operation.Info());
+            } catch (CommandException e) {
+                return client.silent()
+                        ? new Operation.Summary(name, null, VmInfo.SILENT, null, null, null, null)
+                        : null;
+            }
+        } catch (CommandException e) {
+            return null;
+        }
+    }
+
+    /**
+     * Connects to the control socket of a VM.
+     *
+     * @throws CommandException if the VM is not running
+     */
+    ControlClient connect(String vm) {
+        RuntimeFolder folder = sockets();
+        try {
+            return ControlClient.connect(folder, vm);
+        } catch (CommandException e) {
+            StoredVm stored = store.find(vm);
+            if (stored == null) {
+                throw e;
+            }
+            if (!stored.running()) {
+                throw notRunning(stored.title());
+            }
+            return ControlClient.connect(folder, stored.title());
+        }
+    }
+
+    static CommandException notRunning(String name) {
+        return new CommandException(
+                ErrorCode.NOT_FOUND,
+                "VM '%s' is not running; start it with 'queztl start %s'.".formatted(name, name));
+    }
+}

@@ -1,0 +1,63 @@
+package io.queztl.node;
+
+import io.queztl.api.StreamRequest;
+import io.queztl.api.control.ControlClient;
+import io.queztl.api.control.ExecFrames;
+import io.queztl.api.control.Operation;
+import io.queztl.api.control.Operations;
+import io.queztl.api.control.VmStream;
+import io.queztl.base.CommandException;
+import io.queztl.base.ErrorCode;
+import io.queztl.base.files.Home;
+import io.queztl.store.vm.LogReader;
+import java.io.IOException;
+
+/** Opens the streams of {@link StreamRequest}. */
+final class VmStreams {
+    private final Home home;
+    private final VmCatalog catalog;
+
+    VmStreams(Home home, VmCatalog catalog) {
+        this.home = home;
+        this.catalog = catalog;
+    }
+
+    VmStream open(String vm, StreamRequest request) throws IOException {
+        if (request instanceof StreamRequest.Logs logs) {
+            return LogStream.ofLog(log(vm), logs);
+        }
+        ControlClient client = catalog.connect(vm);
+        boolean opened = false;
+        try {
+            VmStream stream;
+            if (request instanceof StreamRequest.Console console) {
+                stream = LogStream.ofConsole(log(vm), client, console);
+            } else {
+                Operations.ask(
+                        client,
+                        request instanceof StreamRequest.Exec exec
+                                ? exec.program()
+                                : new Operation.Attach());
+                stream = ExecFrames.over(client.connection());
+            }
+            opened = true;
+            return stream;
+        } finally {
+            if (!opened) {
+                client.close();
+            }
+        }
+    }
+
+    private LogReader log(String vm) throws IOException {
+        LogReader log = LogReader.of(vm, home);
+        if (log == null) {
+            throw new CommandException(
+                    ErrorCode.NOT_FOUND,
+                    ("there is no output of a VM '%s' in the background; a foreground VM has its"
+                                    + " console where it was started.")
+                            .formatted(vm));
+        }
+        return log;
+    }
+}

@@ -1,0 +1,110 @@
+package io.queztl.node;
+
+import io.queztl.api.VmUpdate;
+import io.queztl.api.control.ControlClient;
+import io.queztl.api.control.Operation;
+import io.queztl.api.control.Operations;
+import io.queztl.api.spec.Restart;
+import io.queztl.api.spec.VmSpec;
+import io.queztl.api.spec.VmSpecJson;
+import io.queztl.base.CommandException;
+import io.queztl.base.files.Home;
+import io.queztl.store.vm.StoredVm;
+import io.queztl.store.vm.VmLock;
+import io.queztl.store.vm.VmStore;
+import io.queztl.vmm.config.Limits;
+import io.queztl.vmm.config.MemorySize;
+import io.queztl.vmm.config.VmConfig;
+import java.util.Objects;
+
+/**
+ * Applies a {@link VmUpdate}. A running VM changes itself and records the change for its next
+ * start; a stopped VM's files are changed here.
+ */
+final class VmUpdater {
+    private final Home home;
+    private final VmCatalog catalog;
+
+    VmUpdater(Home home, VmCatalog catalog) {
+        this.home = home;
+        this.catalog = catalog;
+    }
+
+    /** Returns the id of the VM, or the new name of a transient one. */
+    String update(String vm, VmUpdate change) {
+        VmStore store = catalog.store();
+        Restart restart = change.restart();
+        StoredVm stored = restart == null ? store.find(vm) : catalog.persistent(vm);
+        if (stored == null && !catalog.isTransient(vm)) {
+            throw VmCatalog.notFound(vm);
+        }
+        String key = stored == null ? vm : stored.id();
+        String name =
+                Objects.equals(change.name(), stored == null ? vm : stored.name())
+                        ? null
+                        : change.name();
+        // What can be checked is checked first, so that a bad request changes nothing.
+        if (name != null) {
+            catalog.requireFree(name);
+        }
+        if (change.limits() != null) {
+            Limits.NONE.parse(change.limits());
+        }
+        if (change.cpus() != null || change.memoryBytes() != null || change.limits() != null) {
+            if (stored == null || stored.running()) {
+                resizeRunning(key, change);
+            } else {
+                resizeStopped(stored, change);
+            }
+        }
+        if (stored != null && restart != null) {
+            store.change(stored, metadata -> metadata.with(restart));
+        }
+        if (name == null) {
+            return key;
+        }
+        if (stored != null && !stored.running()) {
+            store.rename(stored, name);
+        } else {
+            try (ControlClient client = catalog.connect(key)) {
+                Operations.ask(client, new Operation.Rename(name));
+            }
+        }
+        return stored == null ? name : key;
+    }
+
+    private void resizeRunning(String vm, VmUpdate change) {
+        try (ControlClient client = catalog.connect(vm)) {
+            if (change.cpus() != null || change.memoryBytes() != null) {
+                Operations.ask(client, new Operation.Size(change.cpus(), change.memoryBytes()));
+            }
+            if (change.limits() != null) {
+                Operations.ask(client, new Operation.Limit(change.limits()));
+            }
+        }
+    }
+
+    private void resizeStopped(StoredVm vm, VmUpdate change) {
+        try (VmLock lock = VmLock.take(vm)) {
+            VmSpec spec = VmSpecJson.read(vm.description(), home);
+            long cpus = change.cpus() == null ? spec.cpus() : change.cpus();
+            long memory = change.memoryBytes() == null ? spec.memoryBytes() : change.memoryBytes();
+            if (cpus < 1 || cpus > VmConfig.MAX_CPUS) {
+                throw CommandException.usage(
+                        "a VM has 1 to %d vCPUs, not %d.".formatted(VmConfig.MAX_CPUS, cpus));
+            }
+            if (memory < VmConfig.LEAST_MEMORY) {
+                throw CommandException.usage(
+                        "%s of memory is too little for a guest; give it at least %s."
+                                .formatted(
+                                        MemorySize.format(memory),
+                                        MemorySize.format(VmConfig.LEAST_MEMORY)));
+            }
+            spec = spec.with((int) cpus, memory);
+            if (change.limits() != null) {
+                spec = spec.with(spec.limits().parse(change.limits()));
+            }
+            lock.writeDescription(VmSpecJson.write(spec, home));
+        }
+    }
+}

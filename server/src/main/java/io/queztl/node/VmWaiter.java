@@ -1,0 +1,67 @@
+package io.queztl.node;
+
+import io.queztl.api.VmExit;
+import io.queztl.store.vm.StoredVm;
+import io.queztl.store.vm.VmRun;
+import java.nio.file.Files;
+import java.util.LinkedHashMap;
+import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
+
+/** Waits for the end of a VM's run. */
+final class VmWaiter {
+    private static final int POLL_MILLIS = 20;
+    private static final int MOST_REMEMBERED = 10_000;
+
+    /** The last exits of the VMs that this node removed, by id, oldest first; guarded by this. */
+    private final LinkedHashMap<String, VmExit> removed = new LinkedHashMap<>();
+
+    static VmExit exit(@Nullable VmRun run) {
+        return run == null
+                ? VmExit.UNKNOWN
+                : new VmExit(run.status(), run.outcome(), run.commanded());
+    }
+
+    /** Remembers the exit of a VM that is about to be removed, for threads that still wait. */
+    void removing(StoredVm vm) {
+        VmExit exit = exit(vm.run());
+        synchronized (this) {
+            removed.putLast(vm.id(), exit);
+            if (removed.size() > MOST_REMEMBERED) {
+                removed.pollFirstEntry();
+            }
+        }
+    }
+
+    /** Waits until a persistent VM is not running. */
+    VmExit awaitStopped(StoredVm vm) throws InterruptedException {
+        while (vm.running()) {
+            TimeUnit.MILLISECONDS.sleep(POLL_MILLIS);
+        }
+        VmRun run = vm.run();
+        return run == null ? afterRemoval(vm, VmExit.UNKNOWN) : exit(run);
+    }
+
+    /** See {@link LocalNode#awaitRun}. */
+    VmExit awaitRun(StoredVm vm, long after) throws InterruptedException {
+        VmExit seen = VmExit.UNKNOWN;
+        while (Files.exists(vm.folder())) {
+            VmRun run = vm.run();
+            if (run == null && vm.runDamage() != null && !vm.running()) {
+                break;
+            }
+            if (run != null && run.number() > after && run.ended() != null) {
+                seen = exit(run);
+                if (!vm.running()) {
+                    return seen;
+                }
+            }
+            TimeUnit.MILLISECONDS.sleep(POLL_MILLIS);
+        }
+        return afterRemoval(vm, seen);
+    }
+
+    private synchronized VmExit afterRemoval(StoredVm vm, VmExit otherwise) {
+        return removed.getOrDefault(vm.id(), otherwise);
+    }
+}

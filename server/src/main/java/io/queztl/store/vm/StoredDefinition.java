@@ -1,0 +1,91 @@
+package io.queztl.store.vm;
+
+import io.queztl.api.VmDefinition;
+import io.queztl.api.spec.HealthCheckSpec;
+import io.queztl.api.spec.VmSpecJson;
+import io.queztl.base.CommandException;
+import io.queztl.base.files.Home;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.time.Instant;
+import java.util.Objects;
+
+/**
+ * A {@link VmDefinition} in the folder of a persistent VM. The spec is in {@code spec.json};
+ * restart policy, labels and folder are in {@code vm.json}. The requested health check has a file
+ * of its own, because {@code vm.json} holds only complete checks, and the image that completes one
+ * may not be pulled before the first start.
+ */
+public final class StoredDefinition {
+    private static final String HEALTH_CHECK = "healthcheck.json";
+
+    private StoredDefinition() {}
+
+    /** The content of {@link #HEALTH_CHECK}. */
+    public record Requested(HealthCheckSpec health) {}
+
+    /**
+     * Stores a new VM, which has no name yet.
+     *
+     * @param filling adds files that appear atomically with the VM
+     */
+    public static <E extends Exception> StoredVm create(
+            Home home, String id, VmDefinition definition, VmStore.Filling<E> filling) throws E {
+        Path folder = Objects.requireNonNullElse(definition.folder(), Path.of(""));
+        VmMetadata metadata =
+                new VmMetadata(
+                        Instant.now(),
+                        folder.toAbsolutePath(),
+                        definition.restart(),
+                        false,
+                        definition.labels(),
+                        definition.health() == null ? null : definition.health().check());
+        Requested requested =
+                new Requested(
+                        Objects.requireNonNullElse(definition.health(), HealthCheckSpec.NONE));
+        VmFile.checkSize(requested, "the arguments of the VM's health check");
+        return VmStore.of(home)
+                .create(
+                        id,
+                        metadata,
+                        VmSpecJson.write(definition.spec().named(null), home),
+                        vm -> {
+                            if (definition.health() != null
+                                    || definition.effectiveHealth() != null) {
+                                VmFile.write(vm.folder().resolve(HEALTH_CHECK), requested);
+                            }
+                            filling.fill(vm);
+                        });
+    }
+
+    /**
+     * Reads the definition of a VM. Its spec has no name: the store holds that.
+     *
+     * @throws CommandException if its description cannot be read
+     */
+    public static VmDefinition read(StoredVm vm, Home home) {
+        VmMetadata metadata = vm.facts();
+        VmDefinition definition =
+                new VmDefinition(
+                        VmSpecJson.read(vm.description(), home),
+                        metadata.restart(),
+                        null,
+                        metadata.labels(),
+                        false,
+                        metadata.folder());
+        try {
+            HealthCheckSpec health =
+                    VmFile.read(vm.folder().resolve(HEALTH_CHECK), Requested.class).health();
+            return health.equals(HealthCheckSpec.NONE) ? definition : definition.withHealth(health);
+        } catch (IOException e) {
+            // The VM has no check, or an earlier version created it, or the file is damaged.
+            // vm.json then has the check that the VM last ran, if any.
+            if (metadata.health() != null) {
+                return definition.withHealth(HealthCheckSpec.of(metadata.health()));
+            }
+            return definition.effectiveHealth() == null
+                    ? definition
+                    : definition.withHealth(HealthCheckSpec.DISABLED);
+        }
+    }
+}
