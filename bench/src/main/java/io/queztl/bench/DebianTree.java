@@ -50,7 +50,7 @@ record DebianTree(String name, List<String> packages) {
         }
         Path work = Files.createTempDirectory(folder, "apt");
         try {
-            Apt apt = new Apt(work);
+            Apt apt = new Apt(work, cache.home());
             progress.accept("fetching the package lists of this host's apt sources");
             String trouble = apt.update();
             progress.accept("downloading " + String.join(", ", packages));

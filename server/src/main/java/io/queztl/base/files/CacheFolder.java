@@ -28,24 +28,26 @@ public final class CacheFolder {
     private static final String WAITING = "waiting for another queztl, which is making the same";
 
     private final Path root;
+    private final Home home;
 
-    /** The folder at {@code root}; it need not exist yet. */
+    /** A cache at {@code root}, which need not exist yet, with an empty environment. */
     public CacheFolder(Path root) {
-        this.root = root;
+        this(root, new Home(Map.of()));
     }
 
-    /**
-     * The folder that the environment names.
-     *
-     * @param home of the node
-     */
+    private CacheFolder(Path root, Home home) {
+        this.root = root;
+        this.home = home;
+    }
+
+    /** Returns the cache folder of a node. */
     public static CacheFolder of(Home home) {
         String xdg = home.environment().getOrDefault("XDG_CACHE_HOME", "");
         // The specification says that a relative path is to be ignored.
         if (xdg.startsWith("/")) {
-            return new CacheFolder(Path.of(xdg, "queztl"));
+            return new CacheFolder(Path.of(xdg, "queztl"), home);
         }
-        return new CacheFolder(home(home).resolve(".cache/queztl"));
+        return new CacheFolder(userHome(home).resolve(".cache/queztl"), home);
     }
 
     /**
@@ -54,7 +56,7 @@ public final class CacheFolder {
      *
      * @throws CommandException if there is none
      */
-    public static Path home(Home home) {
+    public static Path userHome(Home home) {
         for (String folder :
                 new String[] {
                     home.environment().getOrDefault("HOME", ""), System.getProperty("user.home", "")
@@ -67,6 +69,11 @@ public final class CacheFolder {
                 ErrorCode.HOST_FAILURE,
                 "there is no home folder to keep files in; set HOME, or XDG_CACHE_HOME and"
                         + " XDG_DATA_HOME.");
+    }
+
+    /** Returns the node that owns this cache; the programs that fill it run in its environment. */
+    public Home home() {
+        return home;
     }
 
     /** Where it is. */

@@ -25,7 +25,7 @@ public final class DataFolder {
         Path base =
                 data.startsWith("/")
                         ? Path.of(data)
-                        : CacheFolder.home(home).resolve(".local/share");
+                        : CacheFolder.userHome(home).resolve(".local/share");
         return base.resolve("queztl");
     }
 

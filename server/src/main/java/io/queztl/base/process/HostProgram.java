@@ -4,6 +4,8 @@ import io.queztl.base.files.Home;
 import java.io.File;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /** Programs of this host. */
@@ -20,5 +22,22 @@ public final class HostProgram {
             }
         }
         return null;
+    }
+
+    /** Prepares a process that is looked up in, and runs with, the environment of a node. */
+    public static ProcessBuilder builder(List<String> command, Home home) {
+        List<String> line = new ArrayList<>(command);
+        // ProcessBuilder would search the PATH of this process.
+        Path program = command.getFirst().contains("/") ? null : find(command.getFirst(), home);
+        if (program != null) {
+            line.set(0, program.toAbsolutePath().toString());
+        }
+        ProcessBuilder builder = new ProcessBuilder(line);
+        // Entries that stay untouched keep their bytes, even if the locale cannot decode them.
+        if (!builder.environment().equals(home.environment())) {
+            builder.environment().clear();
+            builder.environment().putAll(home.environment());
+        }
+        return builder;
     }
 }

@@ -1,5 +1,6 @@
 package io.queztl.base.process;
 
+import io.queztl.base.files.Home;
 import io.queztl.linux.LinuxException;
 import io.queztl.linux.SystemCallFilter;
 
@@ -15,8 +16,13 @@ public final class Privileges {
     private Privileges() {}
 
     /** This process is there for one command. */
+    public static void ofCommand(Home home) {
+        ofVm = !"off".equals(home.environment().get(SWITCH));
+    }
+
+    /** Stopgap until every caller passes a Home. */
     public static void ofCommand() {
-        ofVm = !"off".equals(System.getenv(SWITCH));
+        ofCommand(Home.current());
     }
 
     /** From now on there is a guest, and all that it needs has been prepared. */

@@ -1,5 +1,6 @@
 package io.queztl.base.process;
 
+import io.queztl.base.files.Home;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -36,9 +37,18 @@ public final class ProcessText {
         return read("/proc/self/cmdline");
     }
 
-    /** The environment, as {@link ByteText}. */
+    /** Stopgap until every caller passes a Home. */
     public static Map<String, String> environment() {
-        Map<String, String> all = new TreeMap<>(System.getenv());
+        return environment(Home.current());
+    }
+
+    /**
+     * The environment of this process, as {@link ByteText}.
+     *
+     * @param home supplies the variables where {@code /proc} is not mounted
+     */
+    public static Map<String, String> environment(Home home) {
+        Map<String, String> all = new TreeMap<>(home.environment());
         for (String each : read("/proc/self/environ")) {
             int equals = each.indexOf('=');
             if (equals > 0) {

@@ -1,14 +1,17 @@
 package io.queztl.cli.run;
 
+import io.queztl.api.spec.ImageReference;
 import io.queztl.api.spec.VmSpec;
 import io.queztl.api.spec.Volume;
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
+import io.queztl.base.files.CacheFolder;
 import io.queztl.base.files.Home;
 import io.queztl.base.json.Json;
 import io.queztl.base.process.HostIo;
 import io.queztl.base.process.Progress;
 import io.queztl.cli.snapshot.RestoreCommand;
+import io.queztl.guests.oci.ImageStore;
 import io.queztl.node.SpecResolver;
 import io.queztl.runner.ExitStatus;
 import io.queztl.runner.Failures;
@@ -120,7 +123,12 @@ public final class PoolCommand implements Callable<Integer> {
                             .formatted(Pool.MOST, any ? "--any" : image));
         }
         Progress progress = new Progress(io);
-        Pool.keep(image == null ? PoolKey.anyVm() : vm(image), wanted, progress);
+        Home home = Home.current();
+        if (image != null) {
+            new ImageStore(CacheFolder.of(home), home, progress)
+                    .obtain(ImageReference.parse(image));
+        }
+        Pool.keep(home, image == null ? PoolKey.anyVm() : vm(image), wanted, progress);
         Progress.end();
         return ExitStatus.OK;
     }

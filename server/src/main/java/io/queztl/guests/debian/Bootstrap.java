@@ -3,6 +3,7 @@ package io.queztl.guests.debian;
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
 import io.queztl.base.files.Home;
+import io.queztl.base.process.HostProgram;
 import io.queztl.base.process.ProcessGuard;
 import io.queztl.guests.stock.Apt;
 import io.queztl.guests.stock.AptException;
@@ -49,6 +50,7 @@ final class Bootstrap {
     private static final int LAST_SECONDS = 60;
 
     private final Path folder;
+    private final Home home;
     private final DebianSources sources;
     private final Consumer<String> progress;
 
@@ -59,8 +61,9 @@ final class Bootstrap {
      * @param folder for files of this run
      * @param progress told what it does, a line each
      */
-    Bootstrap(Path folder, DebianSources sources, Consumer<String> progress) {
+    Bootstrap(Path folder, Home home, DebianSources sources, Consumer<String> progress) {
         this.folder = folder;
+        this.home = home;
         this.sources = sources;
         this.progress = progress;
     }
@@ -73,7 +76,7 @@ final class Bootstrap {
     void into(FileTree tree) throws IOException {
         Process process = start();
         // Where mmdebstrap puts the system together.
-        Path work = Path.of(Home.current().environment().getOrDefault("TMPDIR", "/tmp"));
+        Path work = Path.of(home.environment().getOrDefault("TMPDIR", "/tmp"));
         try (ProcessGuard guard = new ProcessGuard(process, "bootstrap", work)) {
             Thread messages =
                     Thread.ofPlatform()
@@ -135,10 +138,10 @@ final class Bootstrap {
         }
     }
 
-    private static Process start(List<String> program, List<String> arguments) throws IOException {
+    private Process start(List<String> program, List<String> arguments) throws IOException {
         List<String> line = new ArrayList<>(program);
         line.addAll(arguments);
-        ProcessBuilder builder = new ProcessBuilder(line);
+        ProcessBuilder builder = HostProgram.builder(line, home);
         builder.environment().put("LC_ALL", "C");
         return builder.start();
     }
@@ -155,7 +158,7 @@ final class Bootstrap {
     private List<String> fetched() throws IOException {
         progress.accept("downloading " + PROGRAM);
         try {
-            Apt apt = new Apt(folder.resolve("apt"));
+            Apt apt = new Apt(folder.resolve("apt"), home);
             apt.update(List.of(PROGRAM));
             Path script = folder.resolve(PROGRAM);
             apt.extract(PROGRAM, "usr/bin/" + PROGRAM, script);

@@ -128,8 +128,8 @@ public record DebianImage(Path disk, String release, long bytes) {
         progress.accept("building Debian 12, once; this takes a few minutes");
         try (Spool spool = Spool.in(work, MAX_CONTENT_BYTES)) {
             FileTree tree = new FileTree(spool);
-            DebianSources sources = DebianSources.ofHost();
-            new Bootstrap(work, sources, progress).into(tree);
+            DebianSources sources = DebianSources.ofHost(cache.home());
+            new Bootstrap(work, cache.home(), sources, progress).into(tree);
             long now = System.currentTimeMillis() / 1000;
             UUID uuid = UUID.randomUUID();
             DebianTree.adapt(tree, sources, uuid, now, StockInitramfs.agent());

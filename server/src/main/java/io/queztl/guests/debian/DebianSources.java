@@ -1,5 +1,7 @@
 package io.queztl.guests.debian;
 
+import io.queztl.base.files.Home;
+import io.queztl.base.process.HostProgram;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
@@ -30,15 +32,16 @@ record DebianSources(List<String> lines, List<String> proxies) {
     private static final int SECONDS = 60;
 
     /** Asks the host's apt. */
-    static DebianSources ofHost() throws IOException {
+    static DebianSources ofHost(Home home) throws IOException {
         String targets =
                 output(
+                        home,
                         "apt-get",
                         "indextargets",
                         "--format",
                         "$(RELEASE) $(COMPONENT) $(ORIGIN) $(REPO_URI)",
                         "Created-By: Packages");
-        return of(targets, output("apt-config", "dump"));
+        return of(targets, output(home, "apt-config", "dump"));
     }
 
     /**
@@ -81,11 +84,11 @@ record DebianSources(List<String> lines, List<String> proxies) {
     }
 
     /** What a program prints; nothing if it is not there. */
-    private static String output(String... command) throws IOException {
+    private static String output(Home home, String... command) throws IOException {
         Process process;
         try {
             process =
-                    new ProcessBuilder(command)
+                    HostProgram.builder(List.of(command), home)
                             .redirectInput(Path.of("/dev/null").toFile())
                             .redirectError(ProcessBuilder.Redirect.DISCARD)
                             .start();

@@ -6,7 +6,6 @@ import io.queztl.base.files.Home;
 import io.queztl.base.process.HostProgram;
 import java.io.File;
 import java.io.IOException;
-import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.function.Consumer;
@@ -78,15 +77,7 @@ final class BuildTools {
 
     /** A program with an environment of its own, and nothing to read. */
     static ProcessBuilder process(List<String> command, Home home) {
-        List<String> line = new ArrayList<>(command);
-        // Java itself looks by the environment of this process.
-        Path program = HostProgram.find(command.getFirst(), home);
-        if (program != null) {
-            line.set(0, program.toString());
-        }
-        ProcessBuilder builder = new ProcessBuilder(line);
-        builder.environment().clear();
-        builder.environment().putAll(home.environment());
+        ProcessBuilder builder = HostProgram.builder(command, home);
         builder.redirectErrorStream(true);
         builder.redirectInput(ProcessBuilder.Redirect.from(new File("/dev/null")));
         return builder;

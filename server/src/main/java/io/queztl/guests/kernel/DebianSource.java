@@ -61,7 +61,7 @@ final class DebianSource implements AutoCloseable {
         }
         Path folder = WorkFolder.make(home, "apt");
         String found = "";
-        Apt lists = new Apt(folder, sources);
+        Apt lists = new Apt(folder, sources, cache.home());
         try {
             progress.accept("fetching the package lists of this host's apt sources");
             found = lists.version(lists.update(List.of(PACKAGE)));

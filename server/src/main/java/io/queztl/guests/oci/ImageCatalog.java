@@ -6,6 +6,7 @@ import io.queztl.base.files.DataFolder;
 import io.queztl.base.files.Home;
 import io.queztl.base.files.LockFile;
 import io.queztl.guests.oci.ImageFolder.Name;
+import io.queztl.guests.registry.ImageErrors;
 import io.queztl.store.snapshot.WarmStore;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
@@ -206,7 +207,7 @@ final class ImageCatalog {
     private void warn(String what, IOException e) {
         progress.accept(
                 "%s cannot be moved from the cache to %s (%s); do not delete the cache yet"
-                        .formatted(what, own.root(), ImageStore.reason(e)));
+                        .formatted(what, own.root(), ImageErrors.reason(e)));
     }
 
     /**

@@ -3,6 +3,7 @@ package io.queztl.guests.oci;
 import io.queztl.api.spec.Digest;
 import io.queztl.api.spec.ImageConfig;
 import io.queztl.api.spec.JsonDocument;
+import io.queztl.guests.registry.ImageErrors;
 import io.queztl.guests.registry.LayerProgress;
 import io.queztl.guests.registry.Registry;
 import io.queztl.images.ext4.Ext4Writer;
@@ -174,7 +175,7 @@ final class ImageMaker {
             }
             downloads.discard(layer.digest());
             throw new IOException(
-                    "its layer %d is bad: %s".formatted(i + 1, ImageStore.reason(e)), e);
+                    "its layer %d is bad: %s".formatted(i + 1, ImageErrors.reason(e)), e);
         }
     }
 

@@ -9,6 +9,7 @@ import io.queztl.base.files.CacheFolder;
 import io.queztl.base.files.Home;
 import io.queztl.base.files.WorkFolder;
 import io.queztl.base.json.Json;
+import io.queztl.guests.registry.ImageErrors;
 import io.queztl.guests.registry.LayerProgress;
 import io.queztl.guests.registry.Registry;
 import io.queztl.guests.registry.RegistryLogin;
@@ -113,7 +114,7 @@ public final class ImagePush {
         } catch (IOException e) {
             throw new CommandException(
                     ErrorCode.BAD_IMAGE,
-                    "the image %s cannot be pushed: %s.".formatted(target, ImageStore.reason(e)),
+                    "the image %s cannot be pushed: %s.".formatted(target, ImageErrors.reason(e)),
                     e);
         }
     }

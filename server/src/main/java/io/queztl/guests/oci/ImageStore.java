@@ -7,6 +7,7 @@ import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
 import io.queztl.base.files.CacheFolder;
 import io.queztl.base.files.Home;
+import io.queztl.guests.registry.ImageErrors;
 import io.queztl.guests.registry.LayerProgress;
 import io.queztl.guests.registry.Registry;
 import io.queztl.guests.registry.RegistryLogin;
@@ -21,7 +22,6 @@ import io.queztl.linux.DurableFiles;
 import io.queztl.vmm.config.DiskConfig;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
-import java.nio.file.FileSystemException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -29,7 +29,6 @@ import java.util.List;
 import java.util.Properties;
 import java.util.function.BiConsumer;
 import java.util.function.Consumer;
-import javax.net.ssl.SSLException;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -172,19 +171,9 @@ public final class ImageStore {
         } catch (IOException e) {
             throw new CommandException(
                     ErrorCode.BAD_IMAGE,
-                    "the image %s cannot be used: %s.".formatted(reference, reason(e)),
+                    "the image %s cannot be used: %s.".formatted(reference, ImageErrors.reason(e)),
                     e);
         }
-    }
-
-    public static String reason(IOException e) {
-        if (e instanceof SSLException) {
-            return "TLS with its registry fails: " + e.getMessage();
-        }
-        if (e instanceof FileSystemException f) {
-            return f.getFile() + ": " + (f.getReason() == null ? "no access" : f.getReason());
-        }
-        return e.getMessage() == null ? e.getClass().getSimpleName() : e.getMessage();
     }
 
     private Path folder() {
@@ -268,7 +257,7 @@ public final class ImageStore {
             readKept("", folder);
             return null;
         } catch (IOException e) {
-            return "the copy of its image is damaged: " + reason(e);
+            return "the copy of its image is damaged: " + ImageErrors.reason(e);
         }
     }
 
@@ -304,7 +293,7 @@ public final class ImageStore {
             try {
                 whole.accept(entry.image());
             } catch (IOException e) {
-                damaged.accept(entry, reason(e));
+                damaged.accept(entry, ImageErrors.reason(e));
             }
         }
     }

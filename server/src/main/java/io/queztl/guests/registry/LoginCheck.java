@@ -4,7 +4,6 @@ import io.queztl.api.spec.ImageReference;
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
 import io.queztl.base.files.Home;
-import io.queztl.guests.oci.ImageStore;
 import java.io.IOException;
 import java.io.InputStream;
 import java.net.URI;
@@ -63,7 +62,7 @@ public final class LoginCheck {
             throw new CommandException(
                     ErrorCode.BAD_IMAGE,
                     "the registry %s does not say whether it knows this login: %s."
-                            .formatted(name, ImageStore.reason(e)),
+                            .formatted(name, ImageErrors.reason(e)),
                     e);
         }
     }

@@ -3,6 +3,7 @@ package io.queztl.guests.registry;
 import io.queztl.api.spec.ImageReference;
 import io.queztl.api.spec.JsonDocument;
 import io.queztl.base.files.Home;
+import io.queztl.base.process.HostProgram;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.nio.charset.StandardCharsets;
@@ -167,9 +168,7 @@ public record RegistryLogin(
             return trouble(helper, "is not installed");
         }
         try {
-            ProcessBuilder builder = new ProcessBuilder(program.toString(), "get");
-            builder.environment().clear();
-            builder.environment().putAll(home.environment());
+            ProcessBuilder builder = HostProgram.builder(List.of(program.toString(), "get"), home);
             Process process = builder.redirectError(ProcessBuilder.Redirect.DISCARD).start();
             try (OutputStream in = process.getOutputStream()) {
                 String key = registry.equals(DOCKER_HUB) ? DOCKER_HUB_KEY : registry;

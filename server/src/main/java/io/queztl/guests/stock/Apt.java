@@ -1,6 +1,7 @@
 package io.queztl.guests.stock;
 
 import io.queztl.base.files.Home;
+import io.queztl.base.process.HostProgram;
 import io.queztl.base.process.ProcessGuard;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
@@ -24,16 +25,20 @@ public final class Apt {
 
     private final Path folder;
     private final AptSources sources;
+    private final Home home;
 
     /**
-     * @param folder where its state and its downloads go
+     * Uses the sources that the node's environment selects.
+     *
+     * @param folder holds apt's state and downloads
      */
-    public Apt(Path folder) throws IOException {
-        this(folder, AptSources.of(Home.current()));
+    public Apt(Path folder, Home home) throws IOException {
+        this(folder, AptSources.of(home), home);
     }
 
-    /** The same with other sources than the environment names. */
-    public Apt(Path folder, AptSources sources) throws IOException {
+    /** Uses the given sources. */
+    public Apt(Path folder, AptSources sources, Home home) throws IOException {
+        this.home = home;
         this.folder = folder;
         this.sources = sources;
         Files.createDirectories(folder.resolve("lists/partial"));
@@ -177,7 +182,7 @@ public final class Apt {
             line.add(option);
         }
         line.addAll(command.subList(1, command.size()));
-        ProcessBuilder builder = new ProcessBuilder(line);
+        ProcessBuilder builder = HostProgram.builder(line, home);
         builder.directory(directory.toFile());
         builder.redirectErrorStream(true);
         builder.redirectInput(ProcessBuilder.Redirect.from(Path.of("/dev/null").toFile()));

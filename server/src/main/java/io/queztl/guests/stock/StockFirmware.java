@@ -3,6 +3,7 @@ package io.queztl.guests.stock;
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
 import io.queztl.base.files.CacheFolder;
+import io.queztl.base.files.Home;
 import io.queztl.base.files.WorkFolder;
 import io.queztl.linux.DurableFiles;
 import java.io.IOException;
@@ -75,7 +76,7 @@ public record StockFirmware(Path rom, @Nullable Path variables) {
                         StockFirmware meanwhile = find(sources, folder);
                         return meanwhile != null
                                 ? meanwhile
-                                : fetch(sources, name, folder, progress);
+                                : fetch(sources, name, folder, cache.home(), progress);
                     });
         } catch (IOException e) {
             throw new CommandException(
@@ -102,11 +103,11 @@ public record StockFirmware(Path rom, @Nullable Path variables) {
     }
 
     private static StockFirmware fetch(
-            List<Source> sources, String name, Path folder, Consumer<String> progress)
+            List<Source> sources, String name, Path folder, Home home, Consumer<String> progress)
             throws IOException {
         Path work = WorkFolder.make(folder, "apt");
         try {
-            Apt apt = new Apt(work);
+            Apt apt = new Apt(work, home);
             progress.accept("fetching the package lists of this host's apt sources");
             progress.accept("downloading " + apt.update(List.of(name)) + " " + apt.version(name));
             Path unpacked = Files.createDirectory(work.resolve("unpacked"));

@@ -73,13 +73,13 @@ public record StockGuest(Path kernel, Path busybox, String release, Path modules
      * @throws CommandException if there is no apt, no network or no such package
      */
     public static StockGuest obtain(CacheFolder cache, Flavour flavour, Consumer<String> progress) {
-        return obtain(cache, AptSources.of(Home.current()), flavour, progress);
+        return obtain(cache, AptSources.of(cache.home()), flavour, progress);
     }
 
     /** The same, but fetches again what an earlier version has unpacked without virtio-fs. */
     public static StockGuest obtainWithVirtioFs(
             CacheFolder cache, Flavour flavour, Consumer<String> progress) {
-        return obtain(cache, AptSources.of(Home.current()), flavour, true, progress);
+        return obtain(cache, AptSources.of(cache.home()), flavour, true, progress);
     }
 
     /** The same with packages from certain sources. */
@@ -111,7 +111,7 @@ public record StockGuest(Path kernel, Path busybox, String release, Path modules
                             return meanwhile;
                         }
                         try {
-                            return fetch(folder, sources, flavour, progress);
+                            return fetch(folder, cache.home(), sources, flavour, progress);
                         } catch (IOException e) {
                             if (old == null) {
                                 throw e;
@@ -137,7 +137,7 @@ public record StockGuest(Path kernel, Path busybox, String release, Path modules
      * @return null if they are not here
      */
     public static @Nullable String identity(CacheFolder cache, Flavour flavour) {
-        Path folder = cache.folder(flavour.folder + AptSources.of(Home.current()).key());
+        Path folder = cache.folder(flavour.folder + AptSources.of(cache.home()).key());
         StockGuest guest = read(folder);
         try {
             return guest == null
@@ -211,11 +211,11 @@ public record StockGuest(Path kernel, Path busybox, String release, Path modules
     }
 
     private static StockGuest fetch(
-            Path folder, AptSources sources, Flavour flavour, Consumer<String> progress)
+            Path folder, Home home, AptSources sources, Flavour flavour, Consumer<String> progress)
             throws IOException {
         Path work = WorkFolder.make(folder, "apt");
         try {
-            Apt apt = new Apt(work, sources);
+            Apt apt = new Apt(work, sources, home);
             progress.accept("fetching the package lists of this host's apt sources");
             List<String> names = kernelPackages(apt, apt.update(flavour.packages));
             String release = names.getFirst().replaceFirst("^linux-image-(unsigned-)?", "");

@@ -9,9 +9,9 @@ import io.queztl.base.ErrorCode;
 import io.queztl.base.files.CacheFolder;
 import io.queztl.base.files.Home;
 import io.queztl.base.files.RuntimeFolder;
+import io.queztl.base.process.HostProgram;
 import io.queztl.base.process.QueztlProgram;
 import io.queztl.devices.host.PrivateFolder;
-import io.queztl.guests.oci.ImageStore;
 import io.queztl.vmm.config.ShareConfig;
 import java.io.IOException;
 import java.io.OutputStream;
@@ -30,19 +30,19 @@ import java.util.zip.CRC32C;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Processes in the background that wait for who runs a VM ({@code PoolWorker}): with one of an
- * image each, or with none for whatever is wanted. Each pool is a folder beside the control
- * sockets, named by all that its VMs have in common, with what they are to be, how many are wanted,
- * and for each process an empty file with its number; when its guest is ready, a socket, too.
+ * A pool of background workers that wait for a client to run a VM. Each worker holds either a
+ * pre-booted VM of one image, or only a warm JVM for any VM. A pool is a folder next to the control
+ * sockets, named after its {@link PoolKey}. It holds the VM's description, the requested size, and
+ * for each worker an empty file named after its pid, plus a socket once the worker is ready.
  */
 public final class Pool {
-    /** The most that may wait. */
+    /** The maximum size of a pool. */
     public static final int MOST = 100;
 
-    /** Tells a process in the background which pool it is for. */
+    /** The system property that tells a worker which pool it belongs to. */
     private static final String PROPERTY = "queztl.pool";
 
-    /** A run that is over soon is not to share the host's CPUs with its successor's start. */
+    /** The delay keeps a short run from competing for CPUs with the start of its replacement. */
     private static final String SUCCESSOR = "read -r _ && sleep 1 && exec \"$@\" </dev/null";
 
     private static final String SPEC = "vm.json";
@@ -51,24 +51,26 @@ public final class Pool {
     private static final String SOCKET = ".sock";
     private static final String LOCK = ".lock";
 
-    private static final String SAID = "queztl: ";
+    private static final String ERROR_PREFIX = "queztl: ";
 
+    private final Home home;
     private final Path folder;
     private final PrivateFolder all;
 
-    private Pool(Path folder, PrivateFolder all) {
+    private Pool(Home home, Path folder, PrivateFolder all) {
+        this.home = home;
         this.folder = folder;
         this.all = all;
     }
 
-    private static Path root() {
-        return RuntimeFolder.of(Home.current()).path().resolve("pools");
+    private static Path root(Home home) {
+        return RuntimeFolder.of(home).path().resolve("pools");
     }
 
-    /** Whether there is one. */
-    public static boolean any() {
+    /** Whether any pool exists. */
+    public static boolean any(Home home) {
         try {
-            String[] names = root().toFile().list();
+            String[] names = root(home).toFile().list();
             return names != null && List.of(names).stream().anyMatch(name -> !name.equals(LOCK));
         } catch (CommandException e) {
             return false;
@@ -86,12 +88,12 @@ public final class Pool {
     private static CommandException failed(Path path, IOException e) {
         return new CommandException(
                 ErrorCode.HOST_FAILURE,
-                "the pools in %s cannot be used: %s; set XDG_RUNTIME_DIR to another folder."
+                "cannot use the pools in %s: %s; set XDG_RUNTIME_DIR to another folder."
                         .formatted(path, CacheFolder.reason(e)),
                 e);
     }
 
-    // ---- for who wants one
+    // ---- for clients
 
     private static String name(String kind) {
         CRC32C sum = new CRC32C();
@@ -100,29 +102,24 @@ public final class Pool {
     }
 
     /**
-     * Has so many VMs wait, from now on, and returns when they do.
+     * Creates or resizes a pool, and returns when that many workers are ready. The VM's image must
+     * be stored already.
      *
-     * @param progress told what takes long before that, a line each
-     * @throws CommandException if one of them does not come that far
+     * @param progress receives a line for each slow step
+     * @throws CommandException if a worker fails to start
      */
-    public static void keep(VmSpec vm, int wanted, Consumer<String> progress)
+    public static void keep(Home home, VmSpec vm, int wanted, Consumer<String> progress)
             throws IOException, InterruptedException {
-        if (vm.guest() instanceof Guest.Image image) {
-            CacheFolder cache = CacheFolder.of(Home.current());
-            ImageStore.Image _ =
-                    new ImageStore(cache, Home.current(), progress)
-                            .obtain(ImageReference.parse(image.image()));
-        }
         progress.accept(
                 wanted == 1 ? "starting a process" : "starting %d processes".formatted(wanted));
-        Path root = root();
+        Path root = root(home);
         PrivateFolder all = open(root);
-        String kind = PoolKey.kind(vm);
-        Path folder = root.resolve(name(kind == null ? PoolKey.any() : kind));
-        Pool pool = new Pool(folder, all);
+        String kind = PoolKey.kind(home, vm);
+        Path folder = root.resolve(name(kind == null ? PoolKey.any(home) : kind));
+        Pool pool = new Pool(home, folder, all);
         all.locked(() -> {
             Files.createDirectories(folder);
-            Files.writeString(folder.resolve(SPEC), VmSpecJson.write(vm));
+            Files.writeString(folder.resolve(SPEC), VmSpecJson.write(vm, home));
             Files.writeString(folder.resolve(WANTED), String.valueOf(wanted));
             Files.deleteIfExists(folder.resolve(LOG));
             return folder;
@@ -146,29 +143,29 @@ public final class Pool {
     }
 
     private String why() throws IOException {
-        String last = "a process has ended and does not say why.";
+        String last = "a process exited without an error message.";
         String log = Files.readString(folder.resolve(LOG), StandardCharsets.ISO_8859_1);
         for (String line : log.lines().toList()) {
-            last = line.startsWith(SAID) ? line.substring(SAID.length()) : last;
+            last = line.startsWith(ERROR_PREFIX) ? line.substring(ERROR_PREFIX.length()) : last;
         }
         return last;
     }
 
     /**
-     * What there is of a pool.
+     * The state of a pool.
      *
-     * @param vm what its VMs are
-     * @param wanted how many there are to be
-     * @param processes how many there are
-     * @param ready how many of them wait
+     * @param vm the description of its VMs
+     * @param wanted the requested number of workers
+     * @param processes the number of running workers
+     * @param ready how many of them are ready
      */
     public record State(VmSpec vm, int wanted, int processes, int ready) {
-        /** The image's name, as it was typed; null for processes without a VM. */
+        /** The image's name as the user typed it; null for workers without a VM. */
         public @Nullable String image() {
             return vm.guest() instanceof Guest.Image image ? image.image() : null;
         }
 
-        /** The folders that runs must name, as {@code queztl run -v} takes them. */
+        /** The mounts that a run must request, in the syntax of {@code queztl run -v}. */
         public List<String> volumes() {
             List<String> all = new ArrayList<>();
             for (ShareConfig share : vm.devices(ShareConfig.class)) {
@@ -183,7 +180,7 @@ public final class Pool {
         }
     }
 
-    /** Null if it is no longer there. */
+    /** Returns null if the pool no longer exists. */
     private @Nullable State state() throws IOException {
         Optional<State> found =
                 all.locked(() -> {
@@ -195,7 +192,7 @@ public final class Pool {
                     for (Path process : processes) {
                         ready += Files.exists(socket(process)) ? 1 : 0;
                     }
-                    VmSpec vm = VmSpecJson.read(folder.resolve(SPEC));
+                    VmSpec vm = VmSpecJson.read(folder.resolve(SPEC), home);
                     return Optional.of(new State(vm, wanted(), processes.size(), ready));
                 });
         return found.orElse(null);
@@ -213,7 +210,7 @@ public final class Pool {
         return Path.of(process + SOCKET);
     }
 
-    /** The files of those that run; what others have left is deleted. The lock is held. */
+    /** Returns the files of running workers, and deletes stale ones. The caller holds the lock. */
     private List<Path> processes() throws IOException {
         List<Path> running = new ArrayList<>();
         try (Stream<Path> files = Files.list(folder)) {
@@ -236,7 +233,7 @@ public final class Pool {
         return ProcessHandle.of(Long.parseLong(String.valueOf(file.getFileName())));
     }
 
-    /** Numbers of processes are used again: one that is younger than its file is another. */
+    /** Pids are reused: a process that is younger than its file is a different one. */
     private static boolean runs(Path file) throws IOException {
         if (!Files.exists(file)) {
             return false;
@@ -249,9 +246,9 @@ public final class Pool {
     }
 
     /** All pools of this user. */
-    public static List<State> list() {
+    public static List<State> list(Home home) {
         List<State> states = new ArrayList<>();
-        for (Pool pool : pools()) {
+        for (Pool pool : pools(home)) {
             try {
                 State state = pool.state();
                 if (state != null) {
@@ -264,8 +261,8 @@ public final class Pool {
         return states;
     }
 
-    private static List<Pool> pools() {
-        Path root = root();
+    private static List<Pool> pools(Home home) {
+        Path root = root(home);
         if (!Files.exists(root)) {
             return List.of();
         }
@@ -273,7 +270,7 @@ public final class Pool {
         try (Stream<Path> folders = Files.list(root)) {
             return folders.filter(Files::isDirectory)
                     .sorted()
-                    .map(folder -> new Pool(folder, all))
+                    .map(folder -> new Pool(home, folder, all))
                     .toList();
         } catch (IOException e) {
             throw failed(root, e);
@@ -281,14 +278,14 @@ public final class Pool {
     }
 
     /**
-     * Ends all pools of an image, and what waits there; false if there is none.
+     * Removes all pools of an image and stops their workers; returns false if there is none.
      *
-     * @param image null for the processes without a VM
+     * @param image null for the workers without a VM
      */
-    public static boolean remove(@Nullable String image) {
+    public static boolean remove(Home home, @Nullable String image) {
         String reference = reference(image);
         boolean found = false;
-        for (Pool pool : pools()) {
+        for (Pool pool : pools(home)) {
             try {
                 State state = pool.state();
                 if (state != null && Objects.equals(reference(state.image()), reference)) {
@@ -316,7 +313,7 @@ public final class Pool {
         });
     }
 
-    /** Starts as many as are missing, or ends what is too much. */
+    /** Starts missing workers, or stops surplus ones. */
     void fill() throws IOException {
         all.locked(() -> {
             if (Files.exists(folder.resolve(SPEC))) {
@@ -346,30 +343,30 @@ public final class Pool {
     }
 
     private ProcessBuilder process(List<String> command) {
-        return new ProcessBuilder(command)
+        return HostProgram.builder(command, home)
                 .directory(folder.toFile())
                 .redirectOutput(ProcessBuilder.Redirect.appendTo(folder.resolve(LOG).toFile()))
                 .redirectErrorStream(true);
     }
 
-    // ---- for the processes
+    // ---- for workers
 
-    /** The one that this process is for; null for all others. */
-    public static @Nullable Pool here() {
+    /** Returns the pool that this process is a worker of, or null. */
+    public static @Nullable Pool here(Home home) {
         String folder = System.getProperty(PROPERTY);
-        return folder == null ? null : new Pool(Path.of(folder), open(root()));
+        return folder == null ? null : new Pool(home, Path.of(folder), open(root(home)));
     }
 
-    /** What is to be made ready. */
+    /** Returns the description of the VM to prepare. */
     public VmSpec vm() {
-        return VmSpecJson.read(folder.resolve(SPEC));
+        return VmSpecJson.read(folder.resolve(SPEC), home);
     }
 
     private Path own() {
         return folder.resolve(String.valueOf(ProcessHandle.current().pid()));
     }
 
-    /** Whether this process is wanted; from then on it counts. */
+    /** Registers this process as a worker; returns false if the pool is full or removed. */
     public boolean join() throws IOException {
         return all.locked(() -> {
             if (!Files.exists(folder.resolve(SPEC))) {
@@ -385,35 +382,60 @@ public final class Pool {
     }
 
     /**
-     * Prepares the process that comes in the place of this one.
+     * Prepares the worker that will replace this one.
      *
-     * @return starts it once a line is written there; if this one ends before, it does, too
+     * @return a stream that starts the replacement when a line is written to it
      */
     public OutputStream successor() throws IOException {
-        List<String> words = command();
-        words.addAll(0, List.of("sh", "-c", SUCCESSOR, "queztl"));
-        return process(words).start().getOutputStream();
+        List<String> arguments = command();
+        arguments.addAll(0, List.of("sh", "-c", SUCCESSOR, "queztl"));
+        return process(arguments).start().getOutputStream();
     }
 
-    /** Where who runs the image finds this process. */
+    /** Returns the socket on which clients reach this worker. */
     public Path socket() {
         return socket(own());
     }
 
-    /** This process is none of the pool's any more. */
+    /** Removes this process from the pool. */
     public void leave() throws IOException {
         Files.deleteIfExists(socket());
         Files.deleteIfExists(own());
     }
 
-    /** The sockets of VMs of this {@link PoolKey} that are ready. */
-    public static List<Path> ready(String kind) throws IOException {
-        Path folder = root().resolve(name(kind));
+    /** Returns the sockets of the ready workers with this {@link PoolKey}. */
+    public static List<Path> ready(Home home, String kind) throws IOException {
+        Path folder = root(home).resolve(name(kind));
         if (!Files.exists(folder)) {
             return List.of();
         }
         try (Stream<Path> files = Files.list(folder)) {
             return files.filter(file -> file.toString().endsWith(SOCKET)).toList();
         }
+    }
+
+    /** Stopgap until every caller passes a Home. */
+    public static boolean any() {
+        return any(Home.current());
+    }
+
+    /** Stopgap until every caller passes a Home. */
+    public static List<State> list() {
+        return list(Home.current());
+    }
+
+    /** Stopgap until every caller passes a Home. */
+    public static @Nullable Pool here() {
+        return here(Home.current());
+    }
+
+    /** Stopgap until every caller passes a Home. */
+    public static boolean remove(@Nullable String image) {
+        return remove(Home.current(), image);
+    }
+
+    /** Stopgap until every caller passes a Home. */
+    public static List<Path> ready(String kind) throws IOException {
+        return ready(Home.current(), kind);
     }
 }

@@ -22,8 +22,8 @@ import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Which VMs can come from which pool: a text for each kind of pool, with all that its processes
- * have seen before they know what is wanted.
+ * Matches VMs to pools. A pool's key is a text that covers everything that its workers fix before
+ * they receive a request.
  */
 public final class PoolKey {
     /** In characters, of which each may take three bytes. */
@@ -32,10 +32,10 @@ public final class PoolKey {
     private PoolKey() {}
 
     /**
-     * The VM that {@code queztl run IMAGE} makes, and a pool keeps ready.
+     * The VM that {@code queztl run IMAGE} creates, and that a pool keeps ready.
      *
-     * @param shares folders of the host for it
-     * @param mounts where they are, by tag
+     * @param shares its shared host folders
+     * @param mounts their mount points, by tag
      */
     public static VmSpec vm(
             String image,
@@ -44,7 +44,8 @@ public final class PoolKey {
             List<ShareConfig> shares,
             Map<String, String> mounts) {
         Guest.Linux linux = new Guest.Linux(null, false, false, false);
-        // Some images have no command of their own. What is deleted is not to come back by itself.
+        // Some images have no command of their own. A deleted image must not be pulled again
+        // implicitly.
         return VmSpec.of(
                         Guest.Image.of(image, List.of("true"), ImageOverrides.NONE, linux)
                                 .pulled(Guest.Pull.NEVER),
@@ -55,7 +56,7 @@ public final class PoolKey {
                 .sharing(shares.stream().map(PoolKey::absolute).toList(), mounts);
     }
 
-    /** What stands for a pool of processes without a VM; they run such ones to be ready. */
+    /** The description of a pool without VMs; its workers run this VM to warm up. */
     public static VmSpec anyVm() {
         return new VmSpec(
                 null,
@@ -73,7 +74,7 @@ public final class PoolKey {
                 DebugOptions.NONE);
     }
 
-    /** The processes of a pool are in another folder. */
+    /** Pool workers have another working directory. */
     private static ShareConfig absolute(ShareConfig share) {
         Path path = share.folder().toAbsolutePath();
         try {
@@ -83,14 +84,14 @@ public final class PoolKey {
                             ? path.resolveSibling(".").toRealPath().resolve(name)
                             : path.toRealPath();
         } catch (IOException e) {
-            // Whoever opens it says what is wrong.
+            // Opening the share reports the error.
         }
         return share.at(path);
     }
 
     /**
-     * Devices as a pool has them: ports are the host's matter, the guest asks for an address of a
-     * named network later, and each VM has an agent there.
+     * Normalizes devices for comparison with a pool's: published ports concern only the host, the
+     * guest joins named networks later, and every pooled VM has an agent.
      */
     private static List<DeviceConfig> pooled(List<DeviceConfig> devices) {
         List<DeviceConfig> all = new ArrayList<>();
@@ -106,10 +107,10 @@ public final class PoolKey {
     }
 
     /**
-     * What a VM must have in common with those of a pool: all that its guest has seen when it is
-     * ready. Null for one that no pool can have.
+     * Returns the key of the pools with pre-booted VMs that can run this VM. It covers everything
+     * that the guest has seen by the time it is ready. Null if no such pool can run it.
      */
-    public static @Nullable String kind(VmSpec spec) {
+    public static @Nullable String kind(Home home, VmSpec spec) {
         if (!(spec.guest() instanceof Guest.Image image)) {
             return null;
         }
@@ -120,7 +121,7 @@ public final class PoolKey {
                         && !image.init()
                         && image.persist() == null
                         && image.surroundings().archives().isEmpty()
-                        // The folders' files are those of the image's user.
+                        // Shared files appear as owned by the image's user.
                         && (shares.isEmpty() || image.changes().user() == null)
                         && isShort(image)
                         && plain.guest() instanceof Guest.Image other
@@ -134,46 +135,46 @@ public final class PoolKey {
         if (!fits) {
             return null;
         }
-        List<String> words = surroundings();
-        words.add(ImageReference.parse(image.image()).toString());
-        words.add(spec.cpus() + " " + spec.memoryBytes());
+        List<String> parts = context(home);
+        parts.add(ImageReference.parse(image.image()).toString());
+        parts.add(spec.cpus() + " " + spec.memoryBytes());
         for (ShareConfig share : plain.devices(ShareConfig.class)) {
-            words.add(share + " " + spec.mounts().get(share.tag()));
+            parts.add(share + " " + spec.mounts().get(share.tag()));
         }
-        return String.join("\n", words);
+        return String.join("\n", parts);
     }
 
-    /** Where a process finds what it needs, and keeps what it is told to. */
-    private static List<String> surroundings() {
-        List<String> words = new ArrayList<>();
+    /** The folders and the program that a worker uses. */
+    private static List<String> context(Home home) {
+        List<String> parts = new ArrayList<>();
         for (String name : List.of("HOME", "XDG_CACHE_HOME", "XDG_DATA_HOME")) {
-            words.add(Home.current().environment().getOrDefault(name, ""));
+            parts.add(home.environment().getOrDefault(name, ""));
         }
-        words.add(System.getProperty("java.home", ""));
-        words.add(QueztlProgram.withoutDaemon(System.getProperty("jdk.module.path", "")));
-        words.add(System.getProperty("java.class.path", ""));
-        return words;
+        parts.add(System.getProperty("java.home", ""));
+        parts.add(QueztlProgram.withoutDaemon(System.getProperty("jdk.module.path", "")));
+        parts.add(System.getProperty("java.class.path", ""));
+        return parts;
     }
 
-    /** In place of a {@link #kind} for processes without a VM. */
-    public static String any() {
-        return String.join("\n", surroundings());
+    /** Returns the key of the pool of workers without a VM. */
+    public static String any(Home home) {
+        return String.join("\n", context(home));
     }
 
-    /** All pools that a VM can come from, the best first. */
-    public static List<String> kinds(VmSpec spec) {
+    /** Returns the keys of all pools that can run a VM, best first. */
+    public static List<String> kinds(Home home, VmSpec spec) {
         List<String> all = new ArrayList<>();
-        String own = kind(spec);
+        String own = kind(home, spec);
         if (own != null) {
             all.add(own);
         }
         if (isAnywhere(spec)) {
-            all.add(any());
+            all.add(any(home));
         }
         return all;
     }
 
-    /** Whether a process in another folder can run it as well. */
+    /** Whether the VM is independent of the working directory. */
     private static boolean isAnywhere(VmSpec spec) {
         boolean guest =
                 switch (spec.guest()) {
@@ -193,7 +194,7 @@ public final class PoolKey {
                                 });
     }
 
-    /** Whether an agent can be told the command. */
+    /** Whether the command can be sent to the agent. */
     private static boolean isShort(Guest.Image image) {
         StringBuilder all = new StringBuilder(String.join(" ", image.command()));
         all.append(image.surroundings()).append(image.changes().workingFolder());
@@ -201,5 +202,20 @@ public final class PoolKey {
         return all.length() <= LONGEST
                 && all.indexOf("\0") < 0
                 && !ByteText.hasBytes(all.toString());
+    }
+
+    /** Stopgap until every caller passes a Home. */
+    public static @Nullable String kind(VmSpec spec) {
+        return kind(Home.current(), spec);
+    }
+
+    /** Stopgap until every caller passes a Home. */
+    public static List<String> kinds(VmSpec spec) {
+        return kinds(Home.current(), spec);
+    }
+
+    /** Stopgap until every caller passes a Home. */
+    public static String any() {
+        return any(Home.current());
     }
 }

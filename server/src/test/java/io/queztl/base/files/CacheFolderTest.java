@@ -11,10 +11,10 @@ class CacheFolderTest {
     @Test
     void home_thatIsNoFolder_isTheOneOfTheSystemsList() {
         Path home = Path.of(System.getProperty("user.home"));
-        assertThat(CacheFolder.home(new Home(Map.of()))).isEqualTo(home);
-        assertThat(CacheFolder.home(new Home(Map.of("HOME", "")))).isEqualTo(home);
-        assertThat(CacheFolder.home(new Home(Map.of("HOME", "here")))).isEqualTo(home);
-        assertThat(CacheFolder.home(new Home(Map.of("HOME", "/there"))))
+        assertThat(CacheFolder.userHome(new Home(Map.of()))).isEqualTo(home);
+        assertThat(CacheFolder.userHome(new Home(Map.of("HOME", "")))).isEqualTo(home);
+        assertThat(CacheFolder.userHome(new Home(Map.of("HOME", "here")))).isEqualTo(home);
+        assertThat(CacheFolder.userHome(new Home(Map.of("HOME", "/there"))))
                 .isEqualTo(Path.of("/there"));
     }
 }

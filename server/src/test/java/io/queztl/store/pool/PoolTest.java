@@ -10,6 +10,7 @@ import io.queztl.api.spec.HealthCheckSpec;
 import io.queztl.api.spec.ImageOverrides;
 import io.queztl.api.spec.PublishedPorts;
 import io.queztl.api.spec.VmSpec;
+import io.queztl.base.files.Home;
 import io.queztl.vmm.config.AgentConfig;
 import io.queztl.vmm.config.DeviceConfig;
 import io.queztl.vmm.config.Limits;
@@ -27,6 +28,7 @@ import org.junit.jupiter.api.Test;
 
 /** Which runs can take a VM of which pool. */
 class PoolTest {
+    private static final Home HOME = new Home(Map.of());
     private static final Guest.Linux LINUX = new Guest.Linux(null, false, false, false);
     private static final VmSpec POOL = pool("alpine", 1, 512 << 20);
 
@@ -46,17 +48,18 @@ class PoolTest {
 
     @Test
     void whatTheGuestHasNotSeen_makesNoDifference() {
-        String kind = Objects.requireNonNull(PoolKey.kind(POOL));
+        String kind = Objects.requireNonNull(PoolKey.kind(HOME, POOL));
         VmSpec run = run(changes("A", "b", "/tmp"), "sh", "-c", "exit");
-        assertThat(PoolKey.kind(run)).isEqualTo(kind);
+        assertThat(PoolKey.kind(HOME, run)).isEqualTo(kind);
         List<DeviceConfig> devices = new ArrayList<>(run.devices());
         PublishedPorts.publish(devices, PublishedPorts.parse(List.of("8080:80")));
         devices.replaceAll(
                 each -> ((NetConfig) each).in(List.of(new Membership("lab", List.of("x"), null))));
         devices.add(new AgentConfig());
-        assertThat(PoolKey.kind(run.with("x", run.guest(), devices))).isEqualTo(kind);
+        assertThat(PoolKey.kind(HOME, run.with("x", run.guest(), devices))).isEqualTo(kind);
         assertThat(
                         PoolKey.kind(
+                                HOME,
                                 run(ImageOverrides.NONE)
                                         .named("x")
                                         .with(new Limits(5, 0, 0, 0, 0))))
@@ -71,7 +74,7 @@ class PoolTest {
                                 pool("alpine:3.20", 1, 512 << 20),
                                 pool("alpine", 2, 512 << 20),
                                 pool("alpine", 1, 256 << 20)))
-                .extracting(PoolKey::kind)
+                .extracting(spec -> PoolKey.kind(HOME, spec))
                 .doesNotContainNull()
                 .doesNotHaveDuplicates();
     }
@@ -82,16 +85,16 @@ class PoolTest {
         ShareConfig here = new ShareConfig(Path.of(""), "x", true);
         Map<String, String> mounts = Map.of("x", "/src");
         VmSpec pool = PoolKey.vm("alpine", 1, 512 << 20, List.of(here), mounts);
-        String kind = Objects.requireNonNull(PoolKey.kind(pool));
+        String kind = Objects.requireNonNull(PoolKey.kind(HOME, pool));
         VmSpec run = run(changes("A", "b", "/src"), "make");
         VmSpec own = run(new ImageOverrides(Map.of(), null, null, null), "make");
-        assertThat(PoolKey.kind(own.sharing(List.of(here), mounts))).isEqualTo(kind);
-        assertThat(PoolKey.kind(own)).isNotNull().isNotEqualTo(kind);
-        assertThat(PoolKey.kind(own.sharing(List.of(here), Map.of("x", "/other"))))
+        assertThat(PoolKey.kind(HOME, own.sharing(List.of(here), mounts))).isEqualTo(kind);
+        assertThat(PoolKey.kind(HOME, own)).isNotNull().isNotEqualTo(kind);
+        assertThat(PoolKey.kind(HOME, own.sharing(List.of(here), Map.of("x", "/other"))))
                 .isNotNull()
                 .isNotEqualTo(kind);
         // Its files would be another user's.
-        assertThat(PoolKey.kind(run.sharing(List.of(here), mounts))).isNull();
+        assertThat(PoolKey.kind(HOME, run.sharing(List.of(here), mounts))).isNull();
     }
 
     @Test
@@ -126,14 +129,16 @@ class PoolTest {
 
     @Test
     void whatNoAgentCanBeTold_isForNoPool() {
-        assertThat(PoolKey.kind(run(ImageOverrides.NONE, "echo", "a\udc80"))).isNull();
-        assertThat(PoolKey.kind(run(ImageOverrides.NONE, "echo", "x".repeat(50_000)))).isNull();
-        assertThat(PoolKey.kind(run(changes("A", "x".repeat(50_000), ""), "echo"))).isNull();
-        assertThat(PoolKey.kind(POOL.with(null, POOL.guest(), List.of()))).isNull();
-        assertThat(PoolKey.kind(POOL.booting(new Guest.Stock("true", LINUX)))).isNull();
+        assertThat(PoolKey.kind(HOME, run(ImageOverrides.NONE, "echo", "a\udc80"))).isNull();
+        assertThat(PoolKey.kind(HOME, run(ImageOverrides.NONE, "echo", "x".repeat(50_000))))
+                .isNull();
+        assertThat(PoolKey.kind(HOME, run(changes("A", "x".repeat(50_000), ""), "echo"))).isNull();
+        assertThat(PoolKey.kind(HOME, POOL.with(null, POOL.guest(), List.of()))).isNull();
+        assertThat(PoolKey.kind(HOME, POOL.booting(new Guest.Stock("true", LINUX)))).isNull();
         Guest.Linux cold = new Guest.Linux(null, false, false, true);
         assertThat(
                         PoolKey.kind(
+                                HOME,
                                 POOL.booting(
                                         Guest.Image.of(
                                                 "alpine", List.of(), ImageOverrides.NONE, cold))))
