@@ -4,7 +4,6 @@ import static io.queztl.base.CommandException.usage;
 
 import io.queztl.base.CommandException;
 import io.queztl.base.process.ByteText;
-import io.queztl.guests.stock.CloudSeed;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
@@ -37,7 +36,7 @@ public record CloudInit(
      * @throws CommandException if the name is none for an account, or there are user data beside
      */
     public static void check(@Nullable String user, List<String> commands, boolean userData) {
-        if (user != null && !CloudSeed.isUserName(user)) {
+        if (user != null && !isUserName(user)) {
             throw usage(
                     "--user takes small letters, digits, - and _, and a letter first, not '%s'."
                             .formatted(user));
@@ -47,15 +46,17 @@ public record CloudInit(
         }
     }
 
-    /** The disk that says it, or null if there is nothing to say. */
-    public @Nullable CloudSeed seed() {
-        boolean any =
-                user != null
-                        || !commands.isEmpty()
-                        || userData != null
-                        || !firstBoot.keys().isEmpty()
-                        || firstBoot.hostName() != null;
-        byte[] data = userData == null ? new byte[0] : ByteText.bytes(userData);
-        return any ? new CloudSeed(firstBoot, user, commands, data) : null;
+    /** Whether Debian's adduser, and so every Linux, accepts this name for an account. */
+    public static boolean isUserName(String name) {
+        return name.matches("[a-z_][a-z0-9_-]{0,31}");
+    }
+
+    /** Whether cloud-init has nothing to do. */
+    public boolean isEmpty() {
+        return user == null
+                && commands.isEmpty()
+                && userData == null
+                && firstBoot.keys().isEmpty()
+                && firstBoot.hostName() == null;
     }
 }

@@ -2,10 +2,7 @@ package io.queztl.api.spec;
 
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
-import io.queztl.base.process.ShellText;
-import io.queztl.store.vm.PendingFiles;
-import io.queztl.vmm.config.DeviceConfig;
-import io.queztl.vmm.config.ShareConfig;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
 import java.util.regex.Matcher;
@@ -20,7 +17,7 @@ import org.jspecify.annotations.Nullable;
  * @param shared most that {@code /dev/shm} holds, such as {@code 256m}; null for half of the memory
  * @param hosts lines for {@code /etc/hosts}: {@code NAME:ADDRESS}; see {@link HostGateway}
  * @param settings of the guest's kernel: {@code NAME=VALUE}
- * @param archives on the disk of {@link PendingFiles}, which are unpacked first
+ * @param archives files that are unpacked before the command starts
  * @param process limits, groups and capabilities of its programs; null for none
  * @param dns its name servers; null for those of its network
  */
@@ -30,38 +27,30 @@ public record ContainerSetup(
         @Nullable String shared,
         List<String> hosts,
         List<String> settings,
-        List<PendingFiles.Archive> archives,
+        List<Archive> archives,
         @Nullable ProcessSettings process,
         @Nullable DnsSettings dns) {
     /** Nothing but what the image has. */
     public static final ContainerSetup NONE =
             new ContainerSetup(false, List.of(), null, List.of(), List.of());
 
-    /** Mounts a tmpfs (options, path) and keeps the mounts beneath its path visible. */
-    private static final String TMPFS_BELOW =
-            """
-            tmpfs_below() (
-            at=$(realpath "$2") old=/dev/.queztl-covered
-            inner=$(cut -d ' ' -f 2 /proc/mounts | sed 's/\\\\040/ /g' | while read -r point; do
-            case $point in "$at"/*) echo "${point#"$at"}" ;; esac; done)
-            [ -n "$inner" ] || exec mount -t tmpfs -o "$1" tmpfs "$2"
-            mkdir -p $old && mount --rbind "$at" $old && mount -t tmpfs -o "$1" tmpfs "$at" || exit
-            echo "$inner" | while read -r point; do
-            if [ -d "$old$point" ]; then mkdir -p "$at$point"
-            elif [ ! -e "$at$point" ]; then mkdir -p "$at${point%/*}" && : >"$at$point"; fi &&
-            mount --bind "$old$point" "$at$point" || exit
-            done && umount -l $old
-            )
-            """;
+    /**
+     * A tar archive on the disk with the files that were copied into a stopped VM.
+     *
+     * @param path the folder where it is unpacked
+     * @param start in blocks of 64 KiB
+     * @param length in such blocks
+     */
+    public record Archive(String path, long start, long length) {}
 
-    /** Finds the disk with the archives: DISK. */
-    private static final String FIND =
-            """
-            for each in /sys/block/vd*; do
-            [ "$(cat "$each/serial")" != %s ] || DISK=/dev/${each##*/}
-            done
-            """
-                    .formatted(PendingFiles.SERIAL);
+    /** A kernel setting; {@code text} is what the user wrote. */
+    public record Sysctl(String text, String name, String value) {}
+
+    /** A line of {@code /etc/hosts}; a null address stands for the {@link HostGateway}. */
+    public record Host(String text, String name, @Nullable String address) {}
+
+    /** A tmpfs and its mount options, which may be empty. */
+    public record Tmpfs(String text, String path, String options) {}
 
     private static final Pattern TMPFS = Pattern.compile("(/[^:]*)(?::([A-Za-z0-9=,%_]*))?");
     private static final Pattern SIZE = Pattern.compile("([0-9]{1,15}[kmgt]?)i?b?");
@@ -102,7 +91,7 @@ public record ContainerSetup(
     }
 
     /** The same with archives that are unpacked first. */
-    public ContainerSetup unpacking(List<PendingFiles.Archive> files) {
+    public ContainerSetup unpacking(List<Archive> files) {
         return new ContainerSetup(readOnly, folders, shared, hosts, settings, files, process, dns);
     }
 
@@ -144,77 +133,39 @@ public record ContainerSetup(
         return matched(TMPFS, text, "--tmpfs takes /PATH or /PATH:size=64m, not '%s'.");
     }
 
-    /**
-     * Lines for the guest's shell, which has the functions of its script {@code root-names}; one
-     * that fails ends the run.
-     *
-     * @param volumes folders that the image wants to be written to
-     * @param devices those of the VM
-     */
-    public String script(List<String> volumes, List<DeviceConfig> devices) {
-        StringBuilder script = new StringBuilder(archives.isEmpty() ? "" : FIND);
-        for (PendingFiles.Archive archive : archives) {
-            String what = "files for " + archive.path();
-            add(script, what, "mkdir -p %s", archive.path());
-            add(
-                    script,
-                    what,
-                    "dd if=$DISK bs=%d skip=%d count=%d 2>/dev/null | tar -x --numeric-owner -f - -C %%s"
-                            .formatted(PendingFiles.BLOCK, archive.start(), archive.length()),
-                    archive.path());
-            add(
-                    script,
-                    what,
-                    "$home/agent -a %%s %d <$DISK".formatted(archive.start()),
-                    archive.path());
-        }
+    /** The parts of {@link #settings}. */
+    public List<Sysctl> sysctls() {
+        List<Sysctl> all = new ArrayList<>();
         for (String text : settings) {
             Matcher m = setting(text);
-            String path = "/proc/sys/" + m.group(1).replace('.', '/');
-            add(script, "--sysctl " + text, "echo %s >%s", m.group(2), path);
+            all.add(new Sysctl(text, m.group(1), m.group(2)));
         }
-        for (String text : hosts) {
-            Matcher m = host(text);
-            String address = m.group(2) == null ? m.group(3) : HostGateway.address(devices);
-            add(script, "--add-host " + text, "add_host %s", address + " " + m.group(1));
-        }
-        if (dns != null) {
-            script.append(dns.script(devices));
-        }
-        if (shared != null) {
-            String option = "remount,size=" + size(shared).group(1);
-            add(script, "--shm-size " + shared, "mount -o %s /dev/shm", option);
-        }
-        boolean mayCover =
-                folders.size() > 1
-                        || !folders.isEmpty()
-                                && devices.stream().anyMatch(ShareConfig.class::isInstance);
-        script.append(mayCover ? TMPFS_BELOW : "");
-        String mount = mayCover ? "tmpfs_below %s %s" : "mount -t tmpfs -o %s tmpfs %s";
-        for (String text : folders) {
-            Matcher m = folder(text);
-            String more = m.group(2) == null || m.group(2).isEmpty() ? "" : "," + m.group(2);
-            String options = "nosuid,nodev,noexec,mode=1777" + more;
-            add(script, "--tmpfs " + text, "mkdir -p %s", m.group(1));
-            add(script, "--tmpfs " + text, mount, options, m.group(1));
-        }
-        if (readOnly) {
-            for (String volume : volumes) {
-                add(script, "--read-only", "mkdir -p %s", volume);
-                add(script, "--read-only", "mount --rbind %s %s", volume, volume);
-            }
-            // This mount only: the volumes are on the same disk.
-            add(script, "--read-only", "mount -o remount,bind,ro /");
-        }
-        return script.toString();
+        return all;
     }
 
-    private static void add(StringBuilder script, String option, String line, String... words) {
-        Object[] quoted = List.of(words).stream().map(ShellText::quoted).toArray();
-        script.append(line.formatted(quoted))
-                .append(" || refuse ")
-                .append(ShellText.quoted(option))
-                .append('\n');
+    /** The parts of {@link #hosts}. */
+    public List<Host> hostEntries() {
+        List<Host> all = new ArrayList<>();
+        for (String text : hosts) {
+            Matcher m = host(text);
+            all.add(new Host(text, m.group(1), m.group(3)));
+        }
+        return all;
+    }
+
+    /** The parts of {@link #folders}. */
+    public List<Tmpfs> tmpfsMounts() {
+        List<Tmpfs> all = new ArrayList<>();
+        for (String text : folders) {
+            Matcher m = folder(text);
+            all.add(new Tmpfs(text, m.group(1), m.group(2) == null ? "" : m.group(2)));
+        }
+        return all;
+    }
+
+    /** {@link #shared} as the option {@code size} of tmpfs takes it. */
+    public @Nullable String shmSize() {
+        return shared == null ? null : size(shared).group(1);
     }
 
     private static Matcher matched(Pattern pattern, String text, String otherwise) {

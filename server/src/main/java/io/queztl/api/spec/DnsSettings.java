@@ -3,7 +3,6 @@ package io.queztl.api.spec;
 import static io.queztl.base.CommandException.usage;
 
 import io.queztl.base.CommandException;
-import io.queztl.base.process.ShellText;
 import io.queztl.devices.net.user.UserNetworkOptions;
 import io.queztl.vmm.config.DeviceConfig;
 import io.queztl.vmm.config.NetConfig;
@@ -22,20 +21,6 @@ import org.jspecify.annotations.Nullable;
  */
 public record DnsSettings(List<String> servers, List<String> search, List<String> options) {
     private static final int PORT = 53;
-
-    /** Its arguments: patterns of the lines that go, and the lines that come. */
-    private static final String SCRIPT =
-            """
-            if is_own /etc/resolv.conf; then
-                text=
-                [ ! -f /etc/resolv.conf ] || while read -r line; do
-                    case $line in %s) ;; *) text="$text$line
-            " ;; esac
-                done </etc/resolv.conf
-                rm -f /etc/resolv.conf
-                printf %%s "$text"%s >/etc/resolv.conf || refuse --dns
-            fi
-            """;
 
     /**
      * Checks how they are written.
@@ -78,28 +63,9 @@ public record DnsSettings(List<String> servers, List<String> search, List<String
         throw usage("--dns takes an IP address, not '%s'.".formatted(text));
     }
 
-    /**
-     * Lines for the guest's shell. In a network between VMs the gateway stays the first server,
-     * since only it knows the other VMs; see {@link #forwarded}.
-     */
-    String script(List<DeviceConfig> devices) {
-        List<String> replaced = new ArrayList<>(List.of("''"));
-        StringBuilder lines = new StringBuilder();
-        if (!servers.isEmpty() && devices.stream().allMatch(each -> member(each) == null)) {
-            replaced.add("nameserver*");
-        }
-        servers.forEach(server -> lines.append("nameserver ").append(server).append('\n'));
-        if (!search.isEmpty()) {
-            replaced.add("search*|domain*");
-            if (!search.equals(List.of("."))) {
-                lines.append("search ").append(String.join(" ", search)).append('\n');
-            }
-        }
-        if (!options.isEmpty()) {
-            replaced.add("options*");
-            lines.append("options ").append(String.join(" ", options)).append('\n');
-        }
-        return SCRIPT.formatted(String.join("|", replaced), ShellText.quoted(lines.toString()));
+    /** Whether a VM with these devices is in a named network, whose gateway resolves its names. */
+    public static boolean usesGateway(List<DeviceConfig> devices) {
+        return devices.stream().anyMatch(each -> member(each) != null);
     }
 
     /** Has the gateway of a network between VMs ask the guest's servers for all other names. */

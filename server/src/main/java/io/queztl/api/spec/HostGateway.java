@@ -1,10 +1,7 @@
 package io.queztl.api.spec;
 
-import io.queztl.api.resource.NetworkInfo;
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
-import io.queztl.base.files.Home;
-import io.queztl.store.network.NetworkStore;
 import io.queztl.vmm.config.DeviceConfig;
 import io.queztl.vmm.config.NetConfig;
 import java.util.ArrayList;
@@ -42,20 +39,5 @@ public final class HostGateway {
         throw new CommandException(
                 ErrorCode.INVALID_ARGUMENT,
                 "--add-host NAME:host-gateway needs an interface of user mode; add --net user.");
-    }
-
-    /** The address of that gateway; empty if there is none. */
-    static String address(List<DeviceConfig> devices) {
-        for (DeviceConfig device : devices) {
-            if (device instanceof NetConfig net && net.link() instanceof NetConfig.UserLink user) {
-                NetworkInfo network =
-                        user.networks().isEmpty()
-                                ? null
-                                : NetworkStore.of(Home.current())
-                                        .find(user.networks().getFirst().network());
-                return network == null ? user.options().gateway() : network.gateway();
-            }
-        }
-        return "";
     }
 }

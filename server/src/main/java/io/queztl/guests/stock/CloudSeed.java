@@ -1,9 +1,11 @@
 package io.queztl.guests.stock;
 
+import io.queztl.api.spec.CloudInit;
 import io.queztl.api.spec.FirstBoot;
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
 import io.queztl.base.json.Json;
+import io.queztl.base.process.ByteText;
 import io.queztl.images.archive.IsoWriter;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
@@ -66,9 +68,13 @@ public record CloudSeed(
         return marks == MARK.length ? Arrays.copyOfRange(data, marks, data.length) : data;
     }
 
-    /** Whether Debian's adduser, and so every Linux, takes a name for an account. */
-    public static boolean isUserName(String name) {
-        return name.matches("[a-z_][a-z0-9_-]{0,31}");
+    /** Returns the seed for these settings, or null if they are empty. */
+    public static @Nullable CloudSeed of(CloudInit settings) {
+        byte[] data =
+                settings.userData() == null ? new byte[0] : ByteText.bytes(settings.userData());
+        return settings.isEmpty()
+                ? null
+                : new CloudSeed(settings.firstBoot(), settings.user(), settings.commands(), data);
     }
 
     /**

@@ -1,7 +1,7 @@
 package io.queztl.runner.agent;
 
 import io.queztl.api.control.ControlException;
-import io.queztl.linux.Terminal;
+import io.queztl.linux.Terminal.Size;
 import java.io.ByteArrayOutputStream;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
@@ -26,7 +26,7 @@ public record GuestProgram(
         List<String> variables,
         String folder,
         String user,
-        Terminal.@Nullable Size terminal,
+        @Nullable Size terminal,
         boolean reads,
         String settings) {
     /** The most bytes of words, variables and folder. */
@@ -45,7 +45,7 @@ public record GuestProgram(
             List<String> variables,
             String folder,
             String user,
-            Terminal.@Nullable Size terminal,
+            @Nullable Size terminal,
             boolean reads) {
         this(words, variables, folder, user, terminal, reads, "");
     }
@@ -56,7 +56,7 @@ public record GuestProgram(
             List<String> variables,
             String folder,
             String user,
-            Terminal.@Nullable Size terminal) {
+            @Nullable Size terminal) {
         this(words, variables, folder, user, terminal, true);
     }
 
@@ -110,7 +110,7 @@ public record GuestProgram(
                             .formatted(text.size(), words.size(), MAX_BYTES, MAX_STRINGS));
         }
         ByteBuffer b = ByteBuffer.allocate(HEADER + text.size()).order(ByteOrder.LITTLE_ENDIAN);
-        Terminal.Size size = terminal == null ? new Terminal.Size(0, 0) : terminal;
+        Size size = terminal == null ? new Size(0, 0) : terminal;
         b.putInt(
                 (terminal == null ? 0 : WITH_TERMINAL)
                         | (reads ? 0 : WITHOUT_INPUT)

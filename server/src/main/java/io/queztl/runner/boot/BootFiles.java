@@ -74,7 +74,7 @@ public final class BootFiles implements AutoCloseable {
             case Guest.Image image -> image(image);
             case Guest.Debian debian -> debian(debian);
             case Guest.Disk disk -> disk(disk);
-            case Guest.Firmware firmware -> firmware(firmware, firmware.cloudInit().seed());
+            case Guest.Firmware firmware -> firmware(firmware, CloudSeed.of(firmware.cloudInit()));
             case Guest.Saved saved -> saved(saved);
         };
     }
@@ -237,7 +237,7 @@ public final class BootFiles implements AutoCloseable {
                                         KernelCommandLine.ofDisk(
                                                 kernel.options(), append(disk.linux()))))
                         .withUnpackInitrd(disk.linux().unpackInitrd());
-        return complete(config, disk.cloudInit().seed());
+        return complete(config, CloudSeed.of(disk.cloudInit()));
     }
 
     private VmConfig firmware(Guest.Firmware wanted, @Nullable CloudSeed seed) {

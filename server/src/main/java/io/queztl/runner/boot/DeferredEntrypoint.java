@@ -155,7 +155,9 @@ public final class DeferredEntrypoint {
             String name = hostName == null ? ImageGuest.HOST_NAME : hostName;
             script.append("set_name ").append(ShellText.quoted(name)).append('\n');
         }
-        String around = image.surroundings().script(config.volumes(), spec.devices());
+        String around =
+                ContainerScript.of(
+                        Home.current(), image.surroundings(), config.volumes(), spec.devices());
         if (!script.isEmpty() || !around.isEmpty() || image.changes().workingFolder() != null) {
             String folder = ShellText.quoted(config.workingFolder());
             script.append("[ -d %1$s ] || mkdir -p %1$s\n".formatted(folder))

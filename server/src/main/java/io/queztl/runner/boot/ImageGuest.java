@@ -228,7 +228,8 @@ final class ImageGuest {
                 hostName == null ? HOST_NAME : hostName,
                 streams,
                 ProcessSettings.of(image).encodedForCommand(),
-                image.surroundings().script(config.volumes(), spec.devices()));
+                ContainerScript.of(
+                        Home.current(), image.surroundings(), config.volumes(), spec.devices()));
     }
 
     /** An init of the image's own hears its name from the kernel, systemd by a word of its own. */

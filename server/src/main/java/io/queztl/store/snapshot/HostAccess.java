@@ -12,7 +12,6 @@ import io.queztl.api.spec.VmSpec;
 import io.queztl.devices.net.MacAddress;
 import io.queztl.devices.net.user.PortForward;
 import io.queztl.devices.net.user.UserNetworkOptions;
-import io.queztl.store.vm.PendingFiles;
 import io.queztl.vmm.config.AgentConfig;
 import io.queztl.vmm.config.BalloonConfig;
 import io.queztl.vmm.config.ConsoleConfig;
@@ -89,7 +88,7 @@ public final class HostAccess {
                 ProcessSettings.class,
                 "ulimits groups dropCapabilities addCapabilities noNewPrivileges stopSignal");
         harmless(DnsSettings.class, "servers search options");
-        harmless(PendingFiles.Archive.class, "path start length");
+        harmless(ContainerSetup.Archive.class, "path start length");
         harmless(FirstBoot.class, "keys hostName");
         harmless(CloudInit.class, "firstBoot user commands userData");
 

@@ -1,5 +1,6 @@
 package io.queztl.store.vm;
 
+import io.queztl.api.spec.ContainerSetup.Archive;
 import io.queztl.api.spec.Guest;
 import io.queztl.api.spec.VmSpec;
 import io.queztl.base.CommandException;
@@ -35,15 +36,6 @@ public final class PendingFiles {
 
     private static final String DISK = "files";
     private static final String LIST = "files.json";
-
-    /**
-     * An archive on the disk.
-     *
-     * @param path of the folder where it is unpacked
-     * @param start in blocks of 64 KiB
-     * @param length in such blocks
-     */
-    public record Archive(String path, long start, long length) {}
 
     /** All of them, in order. */
     public record Archives(List<Archive> archives) {}

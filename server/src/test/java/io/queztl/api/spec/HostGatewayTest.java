@@ -4,13 +4,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.queztl.base.CommandException;
-import io.queztl.base.files.Home;
 import io.queztl.devices.net.user.UserNetworkOptions;
-import io.queztl.node.SpecResolver;
 import io.queztl.vmm.config.DeviceConfig;
 import io.queztl.vmm.config.NetConfig;
 import java.util.List;
-import java.util.Objects;
 import org.junit.jupiter.api.Test;
 
 class HostGatewayTest {
@@ -34,34 +31,15 @@ class HostGatewayTest {
     }
 
     @Test
-    void host_isReachedByWhoNamesIt() {
+    void hostGatewayEntry_opensTheHostsLoopback() {
         List<DeviceConfig> opened = HostGateway.open(image("pc:host-gateway"), List.of(USER));
         assertThat(opened)
                 .containsExactly(((NetConfig) USER).leadingToHost())
                 .doesNotContain(USER)
                 .isEqualTo(HostGateway.open(image("pc:host-gateway"), opened));
         assertThat(HostGateway.open(image("pc:10.0.2.2"), List.of(USER))).containsExactly(USER);
-        assertThat(HostGateway.address(opened)).isEqualTo("10.0.2.2");
         assertThatThrownBy(() -> HostGateway.open(image("pc:host-gateway"), List.of()))
                 .isInstanceOf(CommandException.class)
                 .hasMessageContaining("--net user");
-    }
-
-    @Test
-    void line_hasTheGatewaysAddress() {
-        assertThat(
-                        new ContainerSetup(
-                                        false,
-                                        List.of(),
-                                        null,
-                                        List.of("pc:host-gateway"),
-                                        List.of())
-                                .script(
-                                        List.of(),
-                                        List.of(
-                                                Objects.requireNonNull(
-                                                        new SpecResolver(Home.current())
-                                                                .network("user,net=10.1.0.0/24")))))
-                .startsWith("add_host '10.1.0.2 pc'");
     }
 }

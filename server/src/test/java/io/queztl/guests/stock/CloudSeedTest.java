@@ -2,6 +2,7 @@ package io.queztl.guests.stock;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.queztl.api.spec.CloudInit;
 import io.queztl.api.spec.FirstBoot;
 import io.queztl.base.json.Json;
 import java.nio.charset.StandardCharsets;
@@ -145,8 +146,8 @@ class CloudSeedTest {
 
     @Test
     void namesOfUsers_areWhatLinuxTakes() {
-        assertThat(List.of("me", "_x-1", "a".repeat(32))).allMatch(CloudSeed::isUserName);
+        assertThat(List.of("me", "_x-1", "a".repeat(32))).allMatch(CloudInit::isUserName);
         assertThat(List.of("", "Me", "1a", "a b", "a:b", "a\n", "-a", "a".repeat(33)))
-                .noneMatch(CloudSeed::isUserName);
+                .noneMatch(CloudInit::isUserName);
     }
 }

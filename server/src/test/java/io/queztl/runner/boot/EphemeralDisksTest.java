@@ -70,10 +70,10 @@ class EphemeralDisksTest {
         DiskConfig disk = DiskConfig.parse(base + ",format=raw");
         List<DeviceConfig> devices = List.of(disk, new PanicConfig());
         try (TempFiles files = files()) {
-            CloudSeed nothing = new CloudInit(NOTHING, null, List.of(), null).seed();
+            CloudSeed nothing = CloudSeed.of(new CloudInit(NOTHING, null, List.of(), null));
             assertThat(EphemeralDisks.complete(devices, nothing, files)).isEqualTo(devices);
             FirstBoot named = new FirstBoot(List.of(), "box");
-            CloudSeed name = new CloudInit(named, null, List.of(), null).seed();
+            CloudSeed name = CloudSeed.of(new CloudInit(named, null, List.of(), null));
             List<DeviceConfig> whole = EphemeralDisks.complete(devices, name, files);
             assertThat(whole).hasSize(3).startsWith(disk).endsWith(new PanicConfig());
             DiskConfig seed = (DiskConfig) whole.get(1);
