@@ -22,9 +22,9 @@ import io.queztl.cli.run.RunHelp;
 import io.queztl.cli.snapshot.ForkCommand;
 import io.queztl.cli.snapshot.RestoreCommand;
 import io.queztl.cli.vm.VmCommands;
+import io.queztl.runner.AotTraining;
 import io.queztl.runner.Failures;
 import io.queztl.runner.KeptRun;
-import io.queztl.runner.VmRunner;
 import java.io.InputStream;
 import java.io.OutputStream;
 import java.io.PrintStream;
@@ -71,7 +71,7 @@ public final class Cli extends CommandGroup {
 
     private static int run(Home home, HostIo io, String... arguments) {
         // The training run of the AOT cache uses picocli, so that the cache has its classes.
-        Callable<Integer> quick = VmRunner.isRecorded() ? null : quick(home, io, arguments);
+        Callable<Integer> quick = AotTraining.isRecording() ? null : quick(home, io, arguments);
         return quick == null ? execute(home, io, arguments) : Failures.guarded(io, quick);
     }
 

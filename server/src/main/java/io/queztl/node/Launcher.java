@@ -458,10 +458,8 @@ public final class Launcher {
      *
      * @param hold of a VM that is there also when it does not run, or null
      * @param reports whether a {@link StartReport} follows
-     * @param err for what else is to be said to whoever has started it
      */
-    public static void started(
-            String name, @Nullable VmLock hold, boolean reports, PrintStream err) {
+    public static void started(String name, @Nullable VmLock hold, boolean reports) {
         String file = System.getProperty(PROPERTY);
         if (file == null) {
             return;
@@ -469,9 +467,7 @@ public final class Launcher {
         try {
             Path log = Path.of(file);
             Path whole = Path.of(sign(log) + ".new");
-            if (hold != null) {
-                hold.started(name, line -> err.println("queztl: " + line + "."));
-            }
+
             long said = Files.size(log);
             Path place = hold == null ? log(name) : hold.vm().log();
             if (!place.equals(log)) {

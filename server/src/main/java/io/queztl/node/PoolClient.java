@@ -10,8 +10,8 @@ import io.queztl.base.process.HostIo;
 import io.queztl.base.process.ShutdownHook;
 import io.queztl.linux.DescriptorSocket;
 import io.queztl.linux.Terminal;
+import io.queztl.runner.AotTraining;
 import io.queztl.runner.ExitStatus;
-import io.queztl.runner.VmRunner;
 import io.queztl.runner.pool.PoolWorker;
 import io.queztl.store.pool.Pool;
 import io.queztl.store.pool.PoolKey;
@@ -41,11 +41,11 @@ public final class PoolClient {
     /**
      * Runs a VM of a pool, if one waits that could be this one.
      *
-     * @param health as {@link VmRunner#asking} takes it
+     * @param health as {@code VmRunner#healthCheck} takes it
      * @return its exit status; empty if the VM is to be made
      */
     public static OptionalInt run(VmSpec spec, @Nullable HealthCheckSpec health, HostIo io) {
-        if (!io.standard() || io.attached() || Launcher.isHere() || VmRunner.isRecorded()) {
+        if (!io.standard() || io.attached() || Launcher.isHere() || AotTraining.isRecording()) {
             return OptionalInt.empty();
         }
         try {
@@ -70,7 +70,8 @@ public final class PoolClient {
     /** Whether one waits that could be this one. */
     public static boolean waits(VmSpec spec) {
         try {
-            for (String kind : VmRunner.isRecorded() ? List.<String>of() : PoolKey.kinds(spec)) {
+            for (String kind :
+                    AotTraining.isRecording() ? List.<String>of() : PoolKey.kinds(spec)) {
                 if (!Pool.ready(kind).isEmpty()) {
                     return true;
                 }
@@ -88,7 +89,7 @@ public final class PoolClient {
      * @param log gets what it prints
      * @param vm the one that it is to be, if that is there already: what has run before needs
      *     another process than one with a new disk
-     * @param health as {@link VmRunner#asking} takes it
+     * @param health as {@code VmRunner#healthCheck} takes it
      * @return 0 once its guest has started, else the status with which it has ended; empty if the
      *     VM is to be started as usual
      */

@@ -53,7 +53,13 @@ public final class KeptRun {
             throws IOException, InterruptedException {
         StoredVm vm = VmStore.of(Home.current()).get(id);
         VmSpec spec = PendingFiles.addTo(wanted.named(vm.title()), vm);
-        return run(vm, false, io, (streams, h) -> new VmRunner(spec, streams, progress, h));
+        return run(
+                vm,
+                false,
+                io,
+                (streams, h) ->
+                        new VmRunner(Home.current(), spec, streams, new StartReport(progress, h))
+                                .persistent(h));
     }
 
     /**
@@ -81,7 +87,10 @@ public final class KeptRun {
                 vm,
                 true,
                 io,
-                (streams, h) -> new VmRunner(wanted, streams, progress, h).asking(health));
+                (streams, h) ->
+                        new VmRunner(Home.current(), wanted, streams, new StartReport(progress, h))
+                                .persistent(h)
+                                .healthCheck(health));
     }
 
     /**

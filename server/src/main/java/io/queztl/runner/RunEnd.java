@@ -9,7 +9,7 @@ public final class RunEnd {
     private RunEnd() {}
 
     /** The status; a sentence goes to standard error where that alone would say too little. */
-    public static int status(VmRunner.Ending ending, HostIo io) {
+    public static int status(Ending ending, HostIo io) {
         if (ending.differs()) {
             return io.fail(
                     ExitStatus.DIFFERENCE,

@@ -1,24 +1,17 @@
 package io.queztl.runner;
 
-import static java.nio.charset.StandardCharsets.ISO_8859_1;
-import static java.nio.charset.StandardCharsets.UTF_8;
-
-import io.queztl.api.spec.Guest;
-import io.queztl.api.spec.VmSpec;
 import io.queztl.base.DebugLog;
 import io.queztl.base.process.HostIo;
 import io.queztl.node.Launcher;
-import io.queztl.runner.console.StatusPort;
 import io.queztl.store.vm.VmLock;
-import io.queztl.vmm.builder.Outcome;
 import java.io.IOException;
 import java.io.InterruptedIOException;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
-import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -26,80 +19,48 @@ import org.jspecify.annotations.Nullable;
  * for a failure its reason, to a file beside its log; the process that started the VM waits for
  * that file and deletes it.
  */
-public final class StartReport {
+public final class StartReport implements RunListener {
     private static final String SUFFIX = ".report";
     private static final int POLL_MILLIS = 10;
 
     /** A guest that hangs or is paused before its command counts as started after so long. */
     private static final long MOST_MINUTES = 10;
 
-    private final Path file;
-    private final StatusPort port;
-    private boolean written; // guarded by this
+    private final Consumer<String> progress;
+    private final @Nullable VmLock lock;
 
-    private StartReport(Path file, StatusPort port) {
-        this.file = file;
-        this.port = port;
+    /** Creates the listener of a run, which writes the report if the VM is in the background. */
+    public StartReport(Consumer<String> progress, @Nullable VmLock lock) {
+        this.lock = lock;
+        this.progress = progress;
     }
 
-    /**
-     * Begins to watch the guest; null if nobody waits, or it has no command that starts now.
-     *
-     * @param begun done when the guest has been told its command
-     * @param hold of a persistent VM, or null
-     */
-    static @Nullable StartReport watch(
-            VmSpec spec, StatusPort port, CompletableFuture<Void> begun, @Nullable VmLock hold)
-            throws IOException {
-        Path log = Launcher.firstLog();
-        Guest guest = spec.guest();
-        if (log == null
-                || !guest.commanded()
-                || !(guest instanceof Guest.Image || guest instanceof Guest.Stock)
-                || spec.inspection().gdb() != null) {
-            return null;
-        }
-        StartReport report = new StartReport(Path.of(log + SUFFIX), port);
-        Files.deleteIfExists(report.file);
-        if (guest instanceof Guest.Stock) {
-            // Its command is a line for a shell, which always starts.
-            port.whenHears(() -> begun.thenRun(() -> report.write(ExitStatus.OK, "")));
-        } else {
-            port.whenStarted(() -> {
-                if (port.failure() == null) {
-                    report.write(ExitStatus.OK, "");
-                } else if (hold != null) {
-                    hold.unwanted(); // as in Docker, no policy restarts what cannot start
-                }
-            });
-        }
-        return report;
+    @Override
+    public boolean isDetached() {
+        return Launcher.isHere();
     }
 
-    /**
-     * The VM has ended, and its end is recorded: only now is a failure reported.
-     *
-     * @param status of the run
-     */
-    void ended(VmRunner.Ending ending, int status) {
-        String failure = port.failure();
-        if (failure != null) {
-            String reason = new String(failure.getBytes(ISO_8859_1), UTF_8);
-            write(
-                    status,
-                    reason.replaceFirst("^[0-9]* (queztl: )?", "").replaceAll("\\p{Cc}", " "));
-        } else if (ending.status().isPresent() || ending.outcome() instanceof Outcome.Stopped) {
-            write(ExitStatus.OK, "");
-        } else {
-            write(status, "the guest ended before its command started; 'queztl logs' says why.");
-        }
+    @Override
+    public void progress(String line) {
+        progress.accept(line);
     }
 
-    private synchronized void write(int status, String reason) {
-        if (written) {
-            return;
+    @Override
+    public void guestStarted(String name, boolean commandFollows) throws IOException {
+        if (commandFollows) {
+            Files.deleteIfExists(Path.of(Launcher.firstLog() + SUFFIX));
         }
-        written = true;
+        Launcher.started(name, lock, commandFollows);
+    }
+
+    @Override
+    public void commandStarted() {
+        commandFailed(ExitStatus.OK, "");
+    }
+
+    @Override
+    public void commandFailed(int status, String reason) {
+        Path file = Path.of(Launcher.firstLog() + SUFFIX);
         try {
             Path whole = Path.of(file + ".new");
             Files.writeString(whole, status + " " + reason.strip());

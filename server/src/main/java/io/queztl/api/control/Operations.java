@@ -3,10 +3,6 @@ package io.queztl.api.control;
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
 import io.queztl.base.json.RecordJson;
-import io.queztl.runner.agent.GuestAgent;
-import io.queztl.runner.control.ExecService;
-import io.queztl.runner.control.RunningVm;
-import java.io.IOException;
 import java.util.LinkedHashMap;
 import java.util.Map;
 
@@ -15,7 +11,6 @@ import java.util.Map;
  * and the VM.
  */
 public final class Operations {
-    private static final Operation.Done DONE = new Operation.Done();
 
     private static final Map<String, Class<? extends Operation<?>>> ALL = all();
 
@@ -59,11 +54,6 @@ public final class Operations {
         throw new IllegalStateException(operation + " is not in the list");
     }
 
-    /** Whether who asks this of a VM wants it to end. */
-    public static boolean ends(String name) {
-        return name.equals("stop") || name.equals("shutdown");
-    }
-
     /**
      * Asks a VM, and waits for its answer.
      *
@@ -83,88 +73,21 @@ public final class Operations {
     }
 
     /**
-     * Does what a request of the control socket asks for, and answers it.
+     * Decodes a request of the control socket.
      *
-     * @throws ControlException if there is no such operation, or it cannot be done
+     * @throws ControlException if the operation is unknown, or its arguments are invalid
      */
-    public static void serve(
-            RunningVm vm, String name, Arguments arguments, ControlConnection connection)
-            throws ControlException, IOException, InterruptedException {
+    public static Operation<?> read(String name, Arguments arguments) throws ControlException {
         Class<? extends Operation<?>> type = ALL.get(name);
         if (type == null) {
             throw new ControlException(
                     "there is no command '%s'; there are %s."
                             .formatted(name, String.join(", ", ALL.keySet())));
         }
-        Operation<?> operation;
         try {
-            operation = RecordJson.PLAIN.read(type, arguments.values());
+            return RecordJson.PLAIN.read(type, arguments.values());
         } catch (RecordJson.ShapeException e) {
             throw new ControlException("the argument " + e.getMessage() + ".", e);
         }
-        if (operation instanceof Operation.Exec exec) {
-            ExecService.serve(vm.agent(), vm.settings(), exec, connection);
-        } else if (operation instanceof Operation.Attach) {
-            vm.attach(connection);
-        } else {
-            connection.answer(RecordJson.PLAIN.write(result(vm, operation)));
-        }
-    }
-
-    private static Record result(RunningVm vm, Operation<?> operation)
-            throws ControlException, InterruptedException {
-        switch (operation) {
-            case Operation.Info _ -> {
-                return vm.summary();
-            }
-            case Operation.Statistics _ -> {
-                return vm.statistics();
-            }
-            case Operation.Traffic _ -> {
-                return vm.traffic();
-            }
-            case Operation.Balloon balloon -> {
-                return vm.balloon(balloon.bytes());
-            }
-            case Operation.Limit limit -> {
-                return vm.limit(limit.limits());
-            }
-            case Operation.Size size -> {
-                return vm.size(size.cpus(), size.memoryBytes());
-            }
-            case Operation.Snapshot snapshot -> {
-                return vm.snapshot(snapshot.name(), snapshot.full());
-            }
-            case Operation.NetworkConnect wanted -> {
-                return vm.connect(wanted);
-            }
-            case Operation.NetworkDisconnect wanted -> vm.disconnect(wanted.network());
-            case Operation.HostPorts wanted -> vm.hostPorts(wanted.ports());
-            case Operation.Stop stop -> {
-                if (stop.force()) {
-                    vm.unplug();
-                } else {
-                    vm.powerButton();
-                }
-            }
-            case Operation.Pause _ -> vm.pause();
-            case Operation.Resume _ -> vm.resume();
-            case Operation.Shutdown _ -> {
-                GuestAgent agent = vm.agent();
-                agent.await(Operation.AGENT_SECONDS, Operation.AGENT_MOST_SECONDS);
-                agent.shutdown();
-            }
-            case Operation.Fork fork -> vm.fork(fork.folder());
-            case Operation.Input input -> vm.type(input.text());
-            case Operation.Resize size -> vm.resizeTerminal(size.rows(), size.columns());
-            case Operation.Rename wanted -> vm.rename(wanted.name());
-            case Operation.DiskCopy copy -> vm.copy(copy.disk(), copy.file());
-            case Operation.DiskResize resize -> vm.resize(resize.disk(), resize.bytes());
-            case Operation.Signal signal -> vm.signal(signal.number());
-            case Operation.Begun _ -> vm.awaitCommand();
-            case Operation.Exec _, Operation.Attach _ ->
-                    throw new IllegalStateException("these converse");
-        }
-        return DONE;
     }
 }

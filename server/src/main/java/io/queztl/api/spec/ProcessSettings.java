@@ -3,7 +3,6 @@ package io.queztl.api.spec;
 import static io.queztl.base.CommandException.usage;
 
 import io.queztl.base.CommandException;
-import io.queztl.node.Launcher;
 import java.util.List;
 import java.util.Locale;
 import org.jspecify.annotations.Nullable;
@@ -131,9 +130,14 @@ public record ProcessSettings(
         return text.append(noNewPrivileges ? "n," : "").toString();
     }
 
-    /** The same for the VM's command, whose start somebody waits for if it is in the background. */
-    public String encodedForCommand() {
-        return Launcher.isHere() ? encoded().concat(REPORT) : encoded();
+    /**
+     * Encodes the settings of the VM's own command.
+     *
+     * @param reportStart whether the agent reports the command's start, which the client of a
+     *     detached VM waits for
+     */
+    public String encodedForCommand(boolean reportStart) {
+        return reportStart ? encoded().concat(REPORT) : encoded();
     }
 
     private static List<String> bounded(List<String> items, String option) {

@@ -22,6 +22,7 @@ import io.queztl.node.PoolClient;
 import io.queztl.runner.ExitStatus;
 import io.queztl.runner.KeptRun;
 import io.queztl.runner.RunEnd;
+import io.queztl.runner.StartReport;
 import io.queztl.runner.VmRunner;
 import io.queztl.store.pool.Pool;
 import io.queztl.store.vm.VmMetadata;
@@ -339,8 +340,8 @@ public final class RunCommand implements Callable<Integer> {
             }
             VmRunner.prepare();
         }
-        return new VmRunner(spec, streams, progress)
-                .asking(health)
+        return new VmRunner(Home.current(), spec, streams, new StartReport(progress, null))
+                .healthCheck(health)
                 .run(ending -> RunEnd.status(ending, streams));
     }
 

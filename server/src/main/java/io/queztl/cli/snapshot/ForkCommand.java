@@ -13,6 +13,7 @@ import io.queztl.node.Launcher;
 import io.queztl.node.Vms;
 import io.queztl.runner.ExitStatus;
 import io.queztl.runner.RunEnd;
+import io.queztl.runner.StartReport;
 import io.queztl.runner.VmRunner;
 import io.queztl.store.snapshot.SnapshotManifest;
 import io.queztl.store.snapshot.SnapshotStore;
@@ -174,7 +175,7 @@ public final class ForkCommand implements Callable<Integer> {
     private int run(Path folder, String name) throws IOException, InterruptedException {
         VmSpec spec = SnapshotManifest.read(folder).copied(folder, name);
         HostIo streams = Launcher.streams(io, spec.interactive());
-        return new VmRunner(spec, streams, line -> {})
+        return new VmRunner(Home.current(), spec, streams, new StartReport(line -> {}, null))
                 .run(ending -> RunEnd.status(ending, streams));
     }
 }

@@ -7,6 +7,7 @@ import io.queztl.base.process.HostIo;
 import io.queztl.node.Launcher;
 import io.queztl.node.PoolClient;
 import io.queztl.runner.RunEnd;
+import io.queztl.runner.StartReport;
 import io.queztl.runner.VmRunner;
 import io.queztl.store.pool.Pool;
 import io.queztl.store.snapshot.SnapshotManifest;
@@ -117,7 +118,7 @@ public final class RestoreCommand implements Callable<Integer> {
             return pooled.getAsInt();
         }
         HostIo streams = Launcher.isHere() ? Launcher.streams(io, spec.interactive()) : io;
-        return new VmRunner(spec, streams, line -> {})
+        return new VmRunner(Home.current(), spec, streams, new StartReport(line -> {}, null))
                 .run(ending -> RunEnd.status(ending, streams));
     }
 }

@@ -96,7 +96,7 @@ final class AgentLink implements PortOutput, Snapshottable<AgentLinkState> {
     }
 
     /** The first agent will be, or is, for {@link #EARLY} alone. */
-    void beginEarly() {
+    void expectEarly() {
         synchronized (sending) {
             early = true;
             known = false;
@@ -144,7 +144,7 @@ final class AgentLink implements PortOutput, Snapshottable<AgentLinkState> {
     }
 
     /** The guest has stood: its agent hears what it hears after a restore. */
-    void stood() {
+    void markRestored() {
         synchronized (sending) {
             restored = true;
         }
@@ -165,7 +165,9 @@ final class AgentLink implements PortOutput, Snapshottable<AgentLinkState> {
             }
             int now = generation;
             int number = Math.max(id, 0);
-            return greeted && goOn(now) && sendAll(frame(number, kind, bytes, start, length), now);
+            return greeted
+                    && resume(now)
+                    && sendAll(frame(number, kind, bytes, start, length), now);
         }
     }
 
@@ -182,7 +184,7 @@ final class AgentLink implements PortOutput, Snapshottable<AgentLinkState> {
      * After a restore: completes the frame that the agent has the beginning of, and tells it what
      * it must know before anything else.
      */
-    private boolean goOn(int now) throws InterruptedException {
+    private boolean resume(int now) throws InterruptedException {
         byte[] begun;
         synchronized (step) {
             begun = rest;
@@ -302,12 +304,12 @@ final class AgentLink implements PortOutput, Snapshottable<AgentLinkState> {
     }
 
     /** After a restore, once the guest runs. */
-    void goOn() throws InterruptedException {
+    void resume() throws InterruptedException {
         if (greeted) {
             synchronized (sending) {
-                goOn(generation);
+                resume(generation);
             }
-            List.copyOf(sessions.values()).forEach(AgentSession::goOn);
+            List.copyOf(sessions.values()).forEach(AgentSession::resume);
         }
     }
 

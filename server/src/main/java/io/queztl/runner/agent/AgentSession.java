@@ -252,7 +252,7 @@ public final class AgentSession implements AutoCloseable {
         return new AgentSessionState(id, sent, consumed, owed[0], owed[1], alone, status);
     }
 
-    /** What it printed before was for others; {@link #goOn} gives it the room for that. */
+    /** What it printed before was for others; {@link #resume} gives it the room for that. */
     synchronized void restore(AgentSessionState state) {
         if (state.consumed() < 0 || state.sent() < state.consumed()) {
             throw new IllegalArgumentException("a program that has read what nobody sent");
@@ -269,7 +269,7 @@ public final class AgentSession implements AutoCloseable {
     }
 
     /** After a restore, once the guest runs. */
-    void goOn() {
+    void resume() {
         for (int stream = 0; stream < owed.length; stream++) {
             int bytes;
             synchronized (this) {

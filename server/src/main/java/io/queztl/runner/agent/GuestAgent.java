@@ -73,7 +73,7 @@ public final class GuestAgent implements Snapshottable<GuestAgentState> {
     }
 
     /** True if it listens. */
-    public boolean present() {
+    public boolean isReady() {
         return link.greeted() && first == null && !closed;
     }
 
@@ -81,7 +81,7 @@ public final class GuestAgent implements Snapshottable<GuestAgentState> {
      * Has the guest's shell do something after a restore, and whenever it boots, before anybody
      * else is let in. Before the restore.
      */
-    public void first(String script) {
+    public void setupScript(String script) {
         identity = script;
         first = script;
     }
@@ -97,7 +97,7 @@ public final class GuestAgent implements Snapshottable<GuestAgentState> {
         long begin = System.nanoTime();
         long delay = HostDelay.nanos();
         long patience = TimeUnit.SECONDS.toNanos(seconds);
-        while (!present()) {
+        while (!isReady()) {
             long waited = System.nanoTime() - begin;
             if (waited > TimeUnit.SECONDS.toNanos(most)
                     || waited > patience && waited - (HostDelay.nanos() - delay) > patience) {
@@ -131,8 +131,8 @@ public final class GuestAgent implements Snapshottable<GuestAgentState> {
      * A program that comes before the command of {@link #command}, which another agent will run.
      * Before the guest starts.
      */
-    public void early() {
-        link.beginEarly();
+    public void expectEarly() {
+        link.expectEarly();
         OutputStream nothing = OutputStream.nullOutputStream();
         early =
                 session(
@@ -147,15 +147,16 @@ public final class GuestAgent implements Snapshottable<GuestAgentState> {
 
     /**
      * The guest has stood for a while, and nobody has told it: the first thing that it hears now is
-     * the time, with new random bytes. Nobody but {@link #begin} finds it until {@link #letIn}.
+     * the time, with new random bytes. Nobody but {@link #startCommand} finds it until {@link
+     * #admitClients}.
      */
-    public void stood() {
+    public void blockClients() {
         closed = true;
-        link.stood();
+        link.markRestored();
     }
 
     /** The guest is what it is to be. */
-    public void letIn() {
+    public void admitClients() {
         closed = false;
     }
 
@@ -165,12 +166,12 @@ public final class GuestAgent implements Snapshottable<GuestAgentState> {
     }
 
     /**
-     * As {@link #begin}, for {@link #early}.
+     * As {@link #startCommand}, for {@link #early}.
      *
      * @param input all that the program reads
      * @throws ControlException if Linux could not run it
      */
-    public void beginEarly(GuestProgram program, byte[] input)
+    public void startEarly(GuestProgram program, byte[] input)
             throws ControlException, InterruptedException {
         tellAlways(new InitRequest(Bytes.of(program.encoded()), Bytes.of(input)));
     }
@@ -187,7 +188,7 @@ public final class GuestAgent implements Snapshottable<GuestAgentState> {
      *
      * @throws ControlException if Linux could not run it
      */
-    public void begin(GuestProgram program) throws ControlException, InterruptedException {
+    public void startCommand(GuestProgram program) throws ControlException, InterruptedException {
         tellAlways(new InitRequest(Bytes.of(program.encoded()), null));
     }
 
@@ -250,7 +251,7 @@ public final class GuestAgent implements Snapshottable<GuestAgentState> {
         return new GuestAgentState(next.get(), link.state(), order, identity);
     }
 
-    /** Before the guest goes on; {@link #goOn} is to be called once it does. */
+    /** Before the guest goes on; {@link #resume} is to be called once it does. */
     @Override
     public void restore(GuestAgentState state) {
         OutputStream nothing = OutputStream.nullOutputStream();
@@ -282,7 +283,7 @@ public final class GuestAgent implements Snapshottable<GuestAgentState> {
         link.reset();
         InitRequest again = order;
         if (early != null || again != null && again.input() != null) {
-            early();
+            expectEarly();
         } else if (again != null && !link.awaits(MAIN)) {
             // Its last one was there to leave the command for a terminal, and has done that.
             OutputStream nothing = OutputStream.nullOutputStream();
@@ -309,13 +310,13 @@ public final class GuestAgent implements Snapshottable<GuestAgentState> {
      * After a restore, once the guest runs: the command that it runs by itself prints on, programs
      * that others had started for themselves end as if these had gone away.
      */
-    public void goOn() {
+    public void resume() {
         Thread.ofPlatform()
                 .daemon()
                 .name("queztl-agent")
                 .start(() -> {
                     try {
-                        link.goOn();
+                        link.resume();
                         for (AgentSession orphan : orphans) {
                             orphan.kill();
                             orphan.close();

@@ -14,7 +14,6 @@ import io.queztl.guests.stock.StockGuest;
 import io.queztl.guests.stock.StockInitramfs;
 import io.queztl.guests.stock.StockModules;
 import io.queztl.machine.cpu.Accelerator;
-import io.queztl.runner.agent.GuestProgram;
 import io.queztl.runner.console.StdioMode;
 import io.queztl.vmm.builder.MachineBuilder;
 import io.queztl.vmm.config.DiskConfig;
@@ -28,72 +27,98 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * From what is wanted of a VM to what it is built of: fetches, unpacks and writes what the guest
- * boots. The files that are for this run alone are deleted by {@link #close}, which may come as
- * soon as the VM is built.
+ * Turns a spec into a machine configuration: fetches, unpacks and writes what the guest boots.
+ * {@link #close} deletes the files that are for this run only, and may be called as soon as the VM
+ * is built.
  */
 public final class BootFiles implements AutoCloseable {
-    /** Stands for a kernel that is found later: all else is checked before anything is fetched. */
+    /** A placeholder for the kernel, so that all else is checked before anything is fetched. */
     private static final Path LATER = Path.of("kernel");
 
+    private final Home home;
     private final VmSpec spec;
-    private final StdioMode attachment;
-    private GuestDevices devices;
+    private final StdioMode stdio;
     private final Consumer<String> progress;
-    private final CacheFolder cache = CacheFolder.of(Home.current());
+    private final Accelerator accelerator;
+    private final CacheFolder cache;
     private final TempFiles files;
-    private byte @Nullable [] particulars;
+    private GuestDevices devices;
+    private byte @Nullable [] settings;
 
     /**
-     * @param home where the VM has what it keeps, or null
-     * @param progress told what takes long, a line each
+     * Decides the devices; nothing is fetched or written yet.
+     *
+     * @param vmFolder the folder for the VM's root disk; null if the disk is deleted with the VM
+     * @param progress receives a line for each slow step
+     * @param accelerator is asked whether it supports the requested machine
      */
     public BootFiles(
-            VmSpec spec, StdioMode attachment, @Nullable Path home, Consumer<String> progress) {
-        files = new TempFiles(cache, home);
+            Home home,
+            VmSpec spec,
+            StdioMode stdio,
+            @Nullable Path vmFolder,
+            Consumer<String> progress,
+            Accelerator accelerator) {
+        this.home = home;
         this.spec = spec;
-        this.attachment = attachment;
+        this.stdio = stdio;
         this.progress = progress;
-        devices = GuestDevices.of(spec, attachment.piped());
+        this.accelerator = accelerator;
+        cache = CacheFolder.of(home);
+        files = new TempFiles(cache, vmFolder);
+        devices = GuestDevices.of(home, spec, stdio.piped());
     }
 
     /**
-     * Does it.
-     *
-     * @param accelerator what runs the VM, which may not have all that is wanted
+     * Prepares the files of a boot, and returns the machine. That of a snapshot needs only its
+     * firmware, and still has the disks of the VM that was saved.
      */
-    public VmConfig config(Accelerator accelerator) throws IOException {
-        MachineBuilder.check(machine(VmConfig.of(LATER)), accelerator);
+    public VmConfig config() throws IOException {
+        VmConfig bare = configWithoutFiles();
         return switch (spec.guest()) {
             case Guest.Stock stock -> {
-                devices = GuestKernel.withDrivers(devices, stock.linux(), cache, progress);
+                devices = devices.withDrivers(home, stock.linux(), progress);
                 yield linux(null, null, stock.exec(), stock.linux());
             }
-            case Guest.Kernel files ->
-                    linux(files.kernel(), files.initrd(), files.exec(), files.linux());
-            case Guest.Image image -> image(image);
+            case Guest.Kernel given ->
+                    linux(given.kernel(), given.initrd(), given.exec(), given.linux());
+            case Guest.Image image -> image(image, false);
             case Guest.Debian debian -> debian(debian);
             case Guest.Disk disk -> disk(disk);
             case Guest.Firmware firmware -> firmware(firmware, CloudSeed.of(firmware.cloudInit()));
-            case Guest.Saved saved -> saved(saved);
+            case Guest.Saved saved ->
+                    saved.origin() instanceof Guest.Firmware firmware
+                            ? firmware(firmware, null)
+                            : bare;
         };
     }
 
-    /** The same for a {@code PrebootedGuest} that has booted: it needs no files. */
-    public VmConfig booted(Accelerator accelerator) {
+    /** Returns the machine of a guest that already has its kernel in memory. */
+    public VmConfig configWithoutFiles() {
         VmConfig config = machine(VmConfig.of(LATER));
         MachineBuilder.check(config, accelerator);
         return config;
     }
 
-    /** What it has booted is in its memory; its disks are those of the snapshot, with overlays. */
-    private VmConfig saved(Guest.Saved saved) throws IOException {
-        VmConfig config =
-                saved.origin() instanceof Guest.Firmware firmware
-                        ? firmware(firmware, null)
-                        : machine(VmConfig.of(LATER));
-        SavedMachine machine = SavedMachine.in(saved.snapshot());
-        return config.withDevices(machine.devices(config.devices(), files.folder()));
+    /** Prepares an image's guest that boots up to its {@link DeferredEntrypoint}. */
+    public VmConfig configUpToEntrypoint() throws IOException {
+        configWithoutFiles();
+        return image((Guest.Image) spec.guest(), true);
+    }
+
+    /** Prepares the disk of an image's guest that was saved at its entrypoint. */
+    public VmConfig configAtEntrypoint(SavedMachine saved) throws IOException {
+        return complete(imageGuest().restored(configWithoutFiles(), saved), null);
+    }
+
+    /** The settings to send to a pre-booted guest that has a disk; null for other guests. */
+    public byte @Nullable [] settings() {
+        return settings;
+    }
+
+    /** Returns a folder for other files that are needed only until the VM is built. */
+    public Path folder() throws IOException {
+        return files.folder();
     }
 
     @Override
@@ -136,7 +161,7 @@ public final class BootFiles implements AutoCloseable {
                         .withUnpackInitrd(linux.unpackInitrd());
         boolean stockInitrd = initrd == null && (kernel == null || exec != null);
         if (kernel == null || stockInitrd) {
-            StockGuest guest = GuestKernel.obtain(linux, devices.flavour(), cache, progress);
+            StockGuest guest = GuestKernel.obtain(home, linux, devices.flavour(), progress);
             if (kernel == null) {
                 config = config.withKernel(guest.kernel());
             }
@@ -148,7 +173,7 @@ public final class BootFiles implements AutoCloseable {
                         devices.waits() ? null : exec,
                         StockModules.files(guest.modules(), devices.modules()),
                         devices.settings(),
-                        devices.waits() ? null : attachment.terminal(spec),
+                        devices.waits() ? null : stdio.terminal(spec),
                         linux.verbose());
                 config = config.withInitrd(file);
             }
@@ -173,49 +198,22 @@ public final class BootFiles implements AutoCloseable {
                 .withUnpackInitrd(linux.unpackInitrd());
     }
 
-    private VmConfig image(Guest.Image image) throws IOException {
-        devices = GuestKernel.withDrivers(devices, image.linux(), cache, progress);
-        ImageGuest guest = imageGuest(image);
-        VmConfig config = guest.prepare(stockKernel(image.linux()), cache, files, progress);
-        particulars = guest.particulars();
+    private VmConfig image(Guest.Image image, boolean deferred) throws IOException {
+        devices = devices.withDrivers(home, image.linux(), progress);
+        ImageGuest guest = imageGuest();
+        VmConfig config = guest.prepare(stockKernel(image.linux()), deferred);
+        settings = guest.settings();
         return complete(config, null);
     }
 
-    /** The same for a guest of an image whose command is said later: its {@link #program}. */
-    public VmConfig forPool(Guest.Image image, Accelerator accelerator) throws IOException {
-        MachineBuilder.check(machine(VmConfig.of(LATER)), accelerator);
-        devices = GuestKernel.withDrivers(devices, image.linux(), cache, progress);
-        ImageGuest guest = imageGuest(image);
-        VmConfig config = guest.prepare(stockKernel(image.linux()), cache, files, progress, true);
-        particulars = guest.particulars();
-        return complete(config, null);
-    }
-
-    /** The same for one that goes on from where an earlier one had come. */
-    public VmConfig forPool(Guest.Image image, SavedMachine saved, Accelerator accelerator)
-            throws IOException {
-        VmConfig config = booted(accelerator);
-        return complete(imageGuest(image).goOn(config, saved, cache, files, progress), null);
-    }
-
-    /** What the agent of such a guest is to run. */
-    public GuestProgram program(Guest.Image image) throws IOException {
-        return new DeferredEntrypoint(image, spec, attachment).program(cache, files);
-    }
-
-    private ImageGuest imageGuest(Guest.Image image) {
-        return new ImageGuest(image, spec, devices, attachment.io().size());
-    }
-
-    /** What a guest that waits is to be told before it has a disk; null for all others. */
-    public byte @Nullable [] particulars() {
-        return particulars;
+    private ImageGuest imageGuest() {
+        return new ImageGuest(home, spec, devices, stdio, files, progress);
     }
 
     private VmConfig debian(Guest.Debian debian) throws IOException {
-        DebianGuest guest = new DebianGuest(debian, devices, attachment.terminal(spec));
-        particulars = guest.particulars();
-        return complete(guest.prepare(stockKernel(debian.linux()), cache, files, progress), null);
+        DebianGuest guest = new DebianGuest(home, debian, devices, stdio.terminal(spec));
+        settings = guest.settings();
+        return complete(guest.prepare(stockKernel(debian.linux()), files, progress), null);
     }
 
     private VmConfig disk(Guest.Disk disk) throws IOException {
@@ -228,7 +226,7 @@ public final class BootFiles implements AutoCloseable {
                 DiskKernel.copy(
                         disks.getFirst(),
                         files.folder(),
-                        line -> attachment.io().err().println("queztl: " + line + "."));
+                        line -> stdio.io().err().println("queztl: " + line + "."));
         VmConfig config =
                 machine(VmConfig.of(kernel.kernel()))
                         .withInitrd(kernel.initrd())

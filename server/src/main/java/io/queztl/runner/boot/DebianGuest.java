@@ -35,6 +35,7 @@ import org.jspecify.annotations.Nullable;
 public final class DebianGuest {
     private static final String COMMAND_LINE = "root=/dev/vda%s ro net.ifnames=0 ";
 
+    private final Home home;
     private final Guest.Debian debian;
     private final GuestDevices devices;
     private final String shares;
@@ -44,7 +45,12 @@ public final class DebianGuest {
      * @param devices of the VM
      * @param terminal the size of the one that the guest's console is on, or null
      */
-    DebianGuest(Guest.Debian debian, GuestDevices devices, Terminal.@Nullable Size terminal) {
+    DebianGuest(
+            Home home,
+            Guest.Debian debian,
+            GuestDevices devices,
+            Terminal.@Nullable Size terminal) {
+        this.home = home;
         this.debian = debian;
         this.devices = devices;
         shares = devices.shares();
@@ -57,8 +63,9 @@ public final class DebianGuest {
      * @param config the VM without them and without a kernel
      * @param progress told what takes long, a line each
      */
-    VmConfig prepare(VmConfig config, CacheFolder cache, TempFiles files, Consumer<String> progress)
+    VmConfig prepare(VmConfig config, TempFiles files, Consumer<String> progress)
             throws IOException {
+        CacheFolder cache = CacheFolder.of(home);
         Path folder = files.folder();
         OwnKernel own = ownKernel();
         DiskConfig disk = disk(cache, files, progress);
@@ -75,7 +82,7 @@ public final class DebianGuest {
             number = DiskKernel.partition(disk);
             byte[] busybox = Files.readAllBytes(StockGuest.obtain(cache, progress).busybox());
             FirstBootArchive.appendInit(initrd, busybox, Map.of(), Map.of());
-        } else if (hasOurInit(debian)) {
+        } else if (Preboot.usesQueztlInit(debian)) {
             DebianStart start = DebianStart.copy(disk, folder, this::fits);
             kernel = start.kernel();
             number = start.partition();
@@ -105,21 +112,16 @@ public final class DebianGuest {
     }
 
     /** What a guest that waits is to be told; null for others. */
-    byte @Nullable [] particulars() throws IOException {
+    byte @Nullable [] settings() throws IOException {
         return devices.waits()
                 ? FirstBootArchive.particulars(
                         debian.firstBoot(), shares, terminal, devices.agent())
                 : null;
     }
 
-    /** Whether it boots without the initramfs of its disk. */
-    public static boolean hasOurInit(Guest.Debian debian) {
-        return debian.persist() == null && debian.linux().append() == null;
-    }
-
     /** The user's, null for the disk's. */
     private @Nullable OwnKernel ownKernel() {
-        OwnKernel own = GuestKernel.own(debian.linux());
+        OwnKernel own = GuestKernel.custom(home, debian.linux());
         if (own != null && !own.has("CONFIG_CGROUPS")) {
             throw new CommandException(
                     ErrorCode.BAD_KERNEL,
@@ -152,13 +154,13 @@ public final class DebianGuest {
             throws IOException {
         String persist = debian.persist();
         if (persist == null) {
-            return files.root(files.hasRoot() ? files.folder() : image(cache, progress));
+            return files.rootDisk(files.hasRootDisk() ? files.folder() : image(cache, progress));
         }
-        if (Files.exists(RootDisk.keptFile(persist, Home.current()))) {
-            return RootDisk.kept(persist, Home.current());
+        if (Files.exists(RootDisk.keptFile(persist, home))) {
+            return RootDisk.kept(persist, home);
         }
         Path image = image(cache, progress);
-        return RootDisk.kept(image, ImageFormat.RAW, persist, Home.current());
+        return RootDisk.kept(image, ImageFormat.RAW, persist, home);
     }
 
     private Path image(CacheFolder cache, Consumer<String> progress) {

@@ -2,7 +2,6 @@ package io.queztl.runner.boot;
 
 import io.queztl.api.spec.Guest;
 import io.queztl.api.spec.ImageConfig;
-import io.queztl.api.spec.ImageReference;
 import io.queztl.api.spec.ProcessSettings;
 import io.queztl.api.spec.VmSpec;
 import io.queztl.base.files.CacheFolder;
@@ -13,7 +12,6 @@ import io.queztl.guests.oci.Account;
 import io.queztl.guests.oci.ContainerStart;
 import io.queztl.guests.oci.ImageStore;
 import io.queztl.linux.Terminal;
-import io.queztl.node.NetworkUse;
 import io.queztl.runner.agent.GuestProgram;
 import io.queztl.runner.console.StdioMode;
 import java.io.IOException;
@@ -62,6 +60,7 @@ public final class DeferredEntrypoint {
 
     private final Guest.Image image;
     private final VmSpec spec;
+    private final boolean detached;
 
     /** The size of the guest's console, if that is the command's terminal. */
     private final Terminal.@Nullable Size terminal;
@@ -72,25 +71,20 @@ public final class DeferredEntrypoint {
     /**
      * @param spec the VM that is wanted
      */
-    DeferredEntrypoint(Guest.Image image, VmSpec spec, StdioMode attachment) {
+    public DeferredEntrypoint(Guest.Image image, VmSpec spec, StdioMode stdio) {
         this.image = image;
         this.spec = spec;
-        Terminal.Size size = attachment.io().size();
+        detached = stdio.detached();
+        Terminal.Size size = stdio.io().size();
         Terminal.Size wanted = size == null && spec.tty() ? HostIo.USUAL_SIZE : size;
-        terminal = attachment.piped() ? null : wanted;
-        carried = attachment.piped() ? wanted : null;
+        terminal = stdio.piped() ? null : wanted;
+        carried = stdio.piped() ? wanted : null;
     }
 
-    /**
-     * What the agent is to run.
-     *
-     * @param files for what is only needed to find the command's user
-     */
-    GuestProgram program(CacheFolder cache, TempFiles files) throws IOException {
-        ImageStore.Image pulled = pulled(image, cache);
-        String user = image.changes().user();
-        Account account =
-                user == null ? pulled.account() : Account.find(user, files.root(pulled.disk()));
+    /** Returns the program for the agent to run. */
+    public GuestProgram program(Home home) throws IOException {
+        ImageStore.Image pulled = ImageGuest.stored(home, image);
+        Account account = account(home, pulled);
         ImageConfig config = image.changes().applyTo(pulled.config());
         List<String> words = ImageGuest.words(image, config, pulled);
         String hostName = image.hostName();
@@ -101,9 +95,9 @@ public final class DeferredEntrypoint {
                         hostName == null ? ImageGuest.HOST_NAME : hostName,
                         streams());
         boolean reads = carried != null || terminal == null && spec.interactive();
-        String first = first(config);
-        String settings = ProcessSettings.of(image).encodedForCommand();
-        if (first.isEmpty()) {
+        String setup = setup(home, config);
+        String settings = ProcessSettings.of(image).encodedForCommand(detached);
+        if (setup.isEmpty()) {
             return new GuestProgram(
                     words,
                     variables,
@@ -113,13 +107,23 @@ public final class DeferredEntrypoint {
                     reads,
                     settings);
         }
-        List<String> all = new ArrayList<>(List.of(SHELL, "-c", BEGIN.formatted(first)));
+        List<String> all = new ArrayList<>(List.of(SHELL, "-c", BEGIN.formatted(setup)));
         all.add("sh");
         all.addAll(variables);
         all.addAll(
                 List.of("/dev/.queztl/agent", "-t", "-u", account.numbers(), "-s", settings, "--"));
         all.addAll(words);
         return new GuestProgram(all, variables, "", "", carried, reads);
+    }
+
+    private Account account(Home home, ImageStore.Image pulled) throws IOException {
+        String user = image.changes().user();
+        if (user == null) {
+            return pulled.account();
+        }
+        try (TempFiles files = new TempFiles(CacheFolder.of(home), null)) {
+            return Account.find(user, files.rootDisk(pulled.disk()));
+        }
     }
 
     private ContainerStart.Streams streams() {
@@ -130,23 +134,17 @@ public final class DeferredEntrypoint {
     }
 
     /** Whether a shell prepares the guest first, and says so on the {@code StatusPort}. */
-    public static boolean prepares(GuestProgram program) {
+    public static boolean hasSetup(GuestProgram program) {
         return program.words().getFirst().equals(SHELL);
     }
 
-    /** An image that is here. */
-    public static ImageStore.Image pulled(Guest.Image image, CacheFolder cache) {
-        return new ImageStore(cache, Home.current(), line -> {})
-                .stored(ImageReference.parse(image.image()));
-    }
-
     /** What is to be done before the command; empty if it can be begun at once. */
-    private String first(ImageConfig config) {
+    private String setup(Home home, ImageConfig config) {
         StringBuilder script = new StringBuilder();
         if (terminal != null) {
             script.append(CONSOLE.formatted(terminal.rows(), terminal.columns()));
         }
-        boolean joins = !NetworkUse.networks(spec).isEmpty();
+        boolean joins = !spec.networks().isEmpty();
         if (joins) {
             script.append(ADDRESS);
         }
@@ -156,8 +154,7 @@ public final class DeferredEntrypoint {
             script.append("set_name ").append(ShellText.quoted(name)).append('\n');
         }
         String around =
-                ContainerScript.of(
-                        Home.current(), image.surroundings(), config.volumes(), spec.devices());
+                ContainerScript.of(home, image.surroundings(), config.volumes(), spec.devices());
         if (!script.isEmpty() || !around.isEmpty() || image.changes().workingFolder() != null) {
             String folder = ShellText.quoted(config.workingFolder());
             script.append("[ -d %1$s ] || mkdir -p %1$s\n".formatted(folder))

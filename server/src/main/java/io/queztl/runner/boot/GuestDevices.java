@@ -2,10 +2,11 @@ package io.queztl.runner.boot;
 
 import io.queztl.api.spec.Guest;
 import io.queztl.api.spec.VmSpec;
+import io.queztl.base.files.CacheFolder;
+import io.queztl.base.files.Home;
 import io.queztl.guests.stock.ShareScript;
 import io.queztl.guests.stock.StockGuest;
 import io.queztl.guests.stock.StockModules;
-import io.queztl.runner.start.PrebootedGuest;
 import io.queztl.vmm.config.AgentConfig;
 import io.queztl.vmm.config.BalloonConfig;
 import io.queztl.vmm.config.ConsoleConfig;
@@ -21,6 +22,7 @@ import io.queztl.vmm.config.WatchdogConfig;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.function.Consumer;
 
 /**
  * The devices of a VM, and what a guest that Queztl starts up must know of them: drivers, networks,
@@ -31,7 +33,7 @@ import java.util.Map;
  * @param agent whether the guest starts the agent for commands to the VM
  * @param piped whether the agent carries the streams of the guest's command
  * @param waits whether the guest is told what it is for when it has come that far: see {@link
- *     PrebootedGuest}
+ *     Preboot}
  */
 public record GuestDevices(
         List<DeviceConfig> all,
@@ -40,13 +42,16 @@ public record GuestDevices(
         boolean piped,
         boolean waits) {
     /** Those of a VM; pipes need the agent's port even if nothing else does. */
-    public static GuestDevices of(VmSpec spec, boolean piped) {
+    public static GuestDevices of(Home home, VmSpec spec, boolean piped) {
         List<DeviceConfig> all = new ArrayList<>();
         for (DeviceConfig device : spec.devices()) {
-            all.add(device instanceof ShareConfig share ? decided(share, spec.guest()) : device);
+            all.add(
+                    device instanceof ShareConfig share
+                            ? decided(home, share, spec.guest())
+                            : device);
         }
         boolean agent = all.stream().anyMatch(AgentConfig.class::isInstance);
-        boolean waits = PrebootedGuest.fits(spec);
+        boolean waits = Preboot.supports(home, spec);
         if ((piped || waits) && !agent) {
             all.add(new AgentConfig());
         }
@@ -59,7 +64,7 @@ public record GuestDevices(
     }
 
     /** A share with its kind of device, and with whether the guest is to fill it. */
-    private static ShareConfig decided(ShareConfig share, Guest guest) {
+    private static ShareConfig decided(Home home, ShareConfig share, Guest guest) {
         // Only a guest whose start-up is all ours may write to a read-only volume to fill it.
         boolean trusted = guest instanceof Guest.Image || guest instanceof Guest.Stock;
         boolean fill =
@@ -68,7 +73,7 @@ public record GuestDevices(
         Protocol asked = share.protocol();
         return share.with(
                 fill ? ShareConfig.Fill.NOW : ShareConfig.Fill.NEVER,
-                asked != null ? asked : GuestKernel.protocol(guest));
+                asked != null ? asked : GuestKernel.protocol(home, guest));
     }
 
     private List<ShareConfig> shareConfigs() {
@@ -91,8 +96,20 @@ public record GuestDevices(
         return false;
     }
 
-    /** The same for a kernel without virtio-fs. */
-    GuestDevices withNineP() {
+    /**
+     * Fetches the virtio-fs driver of Debian's kernel if a share needs it. If an earlier version
+     * fetched the kernel without that driver and the host is offline now, the shares use 9P, as
+     * they did then.
+     */
+    GuestDevices withDrivers(Home home, Guest.Linux linux, Consumer<String> progress) {
+        if (!uses(Protocol.VIRTIOFS) || GuestKernel.custom(home, linux) != null) {
+            return this;
+        }
+        StockGuest guest = StockGuest.obtainWithVirtioFs(CacheFolder.of(home), flavour(), progress);
+        return StockModules.has(guest.modules(), StockModules.VIRTIO_FS) ? this : withNineP();
+    }
+
+    private GuestDevices withNineP() {
         List<DeviceConfig> others = new ArrayList<>(all);
         others.replaceAll(device ->
                 device instanceof ShareConfig s ? s.with(s.fill(), Protocol.NINEP) : device);

@@ -17,8 +17,8 @@ public final class GuestKernel {
     private GuestKernel() {}
 
     /** The user's, null for Debian's. */
-    public static @Nullable OwnKernel own(Guest.Linux linux) {
-        return KernelStore.of(Home.current()).find(linux.kernel());
+    public static @Nullable OwnKernel custom(Home home, Guest.Linux linux) {
+        return KernelStore.of(home).find(linux.kernel());
     }
 
     /** Whether a guest runs our script that fills and mounts shared folders when it starts. */
@@ -29,7 +29,7 @@ public final class GuestKernel {
     }
 
     /** Null for a guest that brings its kernel, or is restored. */
-    private static Guest.@Nullable Linux linux(Guest guest) {
+    public static Guest.@Nullable Linux linux(Guest guest) {
         return switch (guest) {
             case Guest.Stock stock -> stock.linux();
             case Guest.Image image -> image.linux();
@@ -39,32 +39,17 @@ public final class GuestKernel {
     }
 
     /** The device for shared folders: virtio-fs if the guest's kernel is known to have it. */
-    static Protocol protocol(Guest guest) {
+    static Protocol protocol(Home home, Guest guest) {
         Guest.Linux linux = linux(guest);
         if (linux == null) {
             return Protocol.NINEP;
         }
-        OwnKernel own = own(linux);
+        OwnKernel custom = custom(home, linux);
         boolean has =
-                own == null
-                        || Files.exists(own.config())
-                                && StockModules.has(own.folder(), StockModules.VIRTIO_FS);
+                custom == null
+                        || Files.exists(custom.config())
+                                && StockModules.has(custom.folder(), StockModules.VIRTIO_FS);
         return has ? Protocol.VIRTIOFS : Protocol.NINEP;
-    }
-
-    /**
-     * Fetches the virtio-fs driver of Debian's kernel if the devices need it. If an earlier version
-     * has fetched the kernel without, and the host is offline now, they use 9P as they did then.
-     */
-    static GuestDevices withDrivers(
-            GuestDevices devices, Guest.Linux linux, CacheFolder cache, Consumer<String> progress) {
-        if (!devices.uses(Protocol.VIRTIOFS) || own(linux) != null) {
-            return devices;
-        }
-        StockGuest guest = StockGuest.obtainWithVirtioFs(cache, devices.flavour(), progress);
-        return StockModules.has(guest.modules(), StockModules.VIRTIO_FS)
-                ? devices
-                : devices.withNineP();
     }
 
     /**
@@ -74,15 +59,13 @@ public final class GuestKernel {
      * @param progress told what takes long, a line each
      */
     static StockGuest obtain(
-            Guest.Linux linux,
-            StockGuest.Flavour flavour,
-            CacheFolder cache,
-            Consumer<String> progress) {
-        OwnKernel own = own(linux);
-        return own == null
+            Home home, Guest.Linux linux, StockGuest.Flavour flavour, Consumer<String> progress) {
+        CacheFolder cache = CacheFolder.of(home);
+        OwnKernel custom = custom(home, linux);
+        return custom == null
                 ? StockGuest.obtain(cache, flavour, progress)
                 : StockGuest.obtain(cache, progress)
-                        .with(own.kernel(), own.release(), own.folder());
+                        .with(custom.kernel(), custom.release(), custom.folder());
     }
 
     /**
@@ -91,13 +74,14 @@ public final class GuestKernel {
      * @return null if they are not here
      */
     public static @Nullable String identity(
-            Guest.Linux linux, StockGuest.Flavour flavour, CacheFolder cache) {
-        OwnKernel own = own(linux);
-        if (own == null) {
+            Home home, Guest.Linux linux, StockGuest.Flavour flavour) {
+        CacheFolder cache = CacheFolder.of(home);
+        OwnKernel custom = custom(home, linux);
+        if (custom == null) {
             return StockGuest.identity(cache, flavour);
         }
         String stock = StockGuest.identity(cache, StockGuest.Flavour.CLOUD);
-        String kernel = own.identity();
+        String kernel = custom.identity();
         return stock == null || kernel == null ? null : stock + kernel;
     }
 }

@@ -25,6 +25,7 @@ import io.queztl.images.disk.Images;
 import io.queztl.images.ext4.Ext4Reader;
 import io.queztl.images.partition.DiskSlice;
 import io.queztl.linux.Terminal;
+import io.queztl.runner.console.StdioMode;
 import io.queztl.vmm.config.AgentConfig;
 import io.queztl.vmm.config.DeviceConfig;
 import io.queztl.vmm.config.DiskConfig;
@@ -39,63 +40,68 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /** An OCI image as a guest: its disk, and what starts its command on Debian's kernel. */
-final class ImageGuest {
+public final class ImageGuest {
     /** Its guest's name, unless the user gives it another one. */
     static final String HOST_NAME = "queztl";
 
+    private final Home home;
     private final Guest.Image image;
     private final VmSpec spec;
     private final GuestDevices devices;
-    private final Terminal.@Nullable Size terminal;
-    private byte @Nullable [] particulars;
+    private final StdioMode stdio;
+    private final TempFiles files;
+    private final Consumer<String> progress;
+    private byte @Nullable [] settings;
 
     /**
-     * @param terminal the size of the one that the guest's console is on, or null
+     * @param spec whose guest is an image
+     * @param progress receives a line for each slow step
      */
     ImageGuest(
-            Guest.Image image,
+            Home home,
             VmSpec spec,
             GuestDevices devices,
-            Terminal.@Nullable Size terminal) {
-        this.image = image;
+            StdioMode stdio,
+            TempFiles files,
+            Consumer<String> progress) {
+        this.home = home;
         this.spec = spec;
         this.devices = devices;
-        this.terminal = terminal;
+        this.stdio = stdio;
+        this.files = files;
+        this.progress = progress;
+        image = (Guest.Image) spec.guest();
+    }
+
+    /** Opens the image store of a node. */
+    public static ImageStore store(Home home, Consumer<String> progress) {
+        return new ImageStore(CacheFolder.of(home), home, progress);
     }
 
     /**
-     * Makes disk and initial RAM disk.
+     * Returns an image without pulling it.
+     *
+     * @throws CommandException if it is not in the store
+     */
+    public static ImageStore.Image stored(Home home, Guest.Image image) {
+        return store(home, line -> {}).stored(ImageReference.parse(image.image()));
+    }
+
+    /**
+     * Creates the root disk and the initramfs.
      *
      * @param config the VM without them and without a kernel
-     * @param progress told what takes long, a line each
+     * @param deferred whether the agent receives the command later, as a {@link DeferredEntrypoint}
      */
-    VmConfig prepare(VmConfig config, CacheFolder cache, TempFiles files, Consumer<String> progress)
-            throws IOException {
-        return prepare(config, cache, files, progress, false);
-    }
-
-    /**
-     * The same.
-     *
-     * @param forPool whether the guest's agent is to hear of the command later: a {@link
-     *     DeferredEntrypoint}
-     */
-    VmConfig prepare(
-            VmConfig config,
-            CacheFolder cache,
-            TempFiles files,
-            Consumer<String> progress,
-            boolean forPool)
-            throws IOException {
+    VmConfig prepare(VmConfig config, boolean deferred) throws IOException {
         if (image.init() && config.devices().stream().anyMatch(AgentConfig.class::isInstance)) {
             throw new CommandException(
                     ErrorCode.INVALID_ARGUMENT,
                     "the agent comes with a COMMAND; with --init leave --agent out.");
         }
-        ImageReference reference = ImageReference.parse(image.image());
-        ImageStore.Image pulled = image(cache, reference, files, progress);
-        StockGuest guest = GuestKernel.obtain(image.linux(), devices.flavour(), cache, progress);
-        DiskConfig disk = disk(pulled.disk(), files);
+        ImageStore.Image pulled = image();
+        StockGuest guest = GuestKernel.obtain(home, image.linux(), devices.flavour(), progress);
+        DiskConfig disk = disk(pulled.disk());
         if (image.init()) {
             requireInit(disk);
         }
@@ -109,6 +115,7 @@ final class ImageGuest {
         modules.add(StockModules.DISK);
         modules.add(StockModules.ENTROPY);
         boolean carried = devices.piped() && spec.tty();
+        Terminal.Size terminal = stdio.io().size();
         Terminal.Size size =
                 terminal == null && spec.tty() && !carried ? HostIo.USUAL_SIZE : terminal;
         byte[] own =
@@ -116,13 +123,13 @@ final class ImageGuest {
                         devices.settings(),
                         image.init()
                                 ? RootInitramfs.Start.init("/sbin/init")
-                                : forPool
+                                : deferred
                                         ? ContainerStart.later(pulled.config(), HOST_NAME)
                                         : command(pulled, account, streams(size != null, carried)),
                         size,
                         image.linux().verbose());
         RootInitramfs.write(initrd, guest, modules, devices.waits() ? null : own);
-        particulars = devices.waits() ? own : null;
+        settings = devices.waits() ? own : null;
         return config.withKernel(guest.kernel())
                 .withInitrd(initrd)
                 .withCommandLine(named(config.commandLine()))
@@ -130,16 +137,9 @@ final class ImageGuest {
     }
 
     /** The VM that goes on from where one {@code forPool} has come: it needs its disk only. */
-    VmConfig goOn(
-            VmConfig config,
-            SavedMachine saved,
-            CacheFolder cache,
-            TempFiles files,
-            Consumer<String> progress)
-            throws IOException {
-        ImageStore.Image pulled =
-                image(cache, ImageReference.parse(image.image()), files, progress);
-        DiskConfig disk = files.root(pulled.disk(), saved);
+    VmConfig restored(VmConfig config, SavedMachine saved) throws IOException {
+        ImageStore.Image pulled = image();
+        DiskConfig disk = files.rootDisk(pulled.disk(), saved);
         return config.withDevices(
                 devices(disk, config.devices(), pulled.config(), pulled.account()));
     }
@@ -157,21 +157,20 @@ final class ImageGuest {
     }
 
     /** What a guest that waits is to be told, once it is prepared; null for others. */
-    byte @Nullable [] particulars() {
-        return particulars;
+    byte @Nullable [] settings() {
+        return settings;
     }
 
     /** A VM that has run before goes on with the image that its disk was made of. */
-    private ImageStore.Image image(
-            CacheFolder cache, ImageReference reference, TempFiles files, Consumer<String> progress)
-            throws IOException {
-        Path home = files.home();
-        if (home != null && image.persist() == null && files.hasRoot()) {
-            return ImageStore.kept(reference, home);
+    private ImageStore.Image image() throws IOException {
+        ImageReference reference = ImageReference.parse(image.image());
+        Path vmFolder = files.vmFolder();
+        if (vmFolder != null && image.persist() == null && files.hasRootDisk()) {
+            return ImageStore.kept(reference, vmFolder);
         }
-        ImageStore.Image pulled = pull(new ImageStore(cache, Home.current(), progress), reference);
-        if (home != null) {
-            ImageStore.keep(pulled, home);
+        ImageStore.Image pulled = pull(store(home, progress), reference);
+        if (vmFolder != null) {
+            ImageStore.keep(pulled, vmFolder);
         }
         return pulled;
     }
@@ -184,11 +183,11 @@ final class ImageGuest {
         };
     }
 
-    private DiskConfig disk(Path file, TempFiles files) throws IOException {
+    private DiskConfig disk(Path file) throws IOException {
         String persist = image.persist();
         return persist == null
-                ? files.root(file)
-                : RootDisk.kept(file, ImageFormat.RAW, persist, Home.current());
+                ? files.rootDisk(file)
+                : RootDisk.kept(file, ImageFormat.RAW, persist, home);
     }
 
     /** A kernel without an init panics, after a page of messages. */
@@ -227,9 +226,8 @@ final class ImageGuest {
                 words,
                 hostName == null ? HOST_NAME : hostName,
                 streams,
-                ProcessSettings.of(image).encodedForCommand(),
-                ContainerScript.of(
-                        Home.current(), image.surroundings(), config.volumes(), spec.devices()));
+                ProcessSettings.of(image).encodedForCommand(stdio.detached()),
+                ContainerScript.of(home, image.surroundings(), config.volumes(), spec.devices()));
     }
 
     /** An init of the image's own hears its name from the kernel, systemd by a word of its own. */

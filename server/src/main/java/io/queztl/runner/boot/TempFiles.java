@@ -13,26 +13,26 @@ import org.jspecify.annotations.Nullable;
 /** Files of one run, which are deleted once the VM has them; and the folder of what is kept. */
 final class TempFiles implements AutoCloseable {
     private final CacheFolder cache;
-    private final @Nullable Path home;
+    private final @Nullable Path vmFolder;
     private @Nullable Path folder;
 
     /**
      * @param cache where their folder is to be
-     * @param home the folder of a VM that is there also when it does not run; null for others
+     * @param vmFolder the folder of a VM that is there also when it does not run; null for others
      */
-    TempFiles(CacheFolder cache, @Nullable Path home) {
+    TempFiles(CacheFolder cache, @Nullable Path vmFolder) {
         this.cache = cache;
-        this.home = home;
+        this.vmFolder = vmFolder;
     }
 
     /** Where the VM has what it keeps; null if it keeps nothing. */
-    @Nullable Path home() {
-        return home;
+    @Nullable Path vmFolder() {
+        return vmFolder;
     }
 
     /** Whether the VM has a disk of its own from an earlier run. */
-    boolean hasRoot() {
-        return home != null && RootDisk.hasDisk(home);
+    boolean hasRootDisk() {
+        return vmFolder != null && RootDisk.hasDisk(vmFolder);
     }
 
     /**
@@ -40,10 +40,10 @@ final class TempFiles implements AutoCloseable {
      *
      * @param image what it reads as until it is written
      */
-    DiskConfig root(Path image) throws IOException {
-        return home == null
+    DiskConfig rootDisk(Path image) throws IOException {
+        return vmFolder == null
                 ? RootDisk.forOneRun(image, ImageFormat.RAW, folder())
-                : RootDisk.ofVm(image, ImageFormat.RAW, home);
+                : RootDisk.ofVm(image, ImageFormat.RAW, vmFolder);
     }
 
     /**
@@ -51,11 +51,11 @@ final class TempFiles implements AutoCloseable {
      *
      * @param image what it was made of
      */
-    DiskConfig root(Path image, SavedMachine saved) throws IOException {
+    DiskConfig rootDisk(Path image, SavedMachine saved) throws IOException {
         Path written = saved.diskFile(0);
-        return home == null
+        return vmFolder == null
                 ? RootDisk.forOneRun(written, ImageFormat.QCOW2, folder())
-                : RootDisk.ofVm(image, ImageFormat.RAW, written, home);
+                : RootDisk.ofVm(image, ImageFormat.RAW, written, vmFolder);
     }
 
     /** A folder for this run alone, made when it is asked for. */

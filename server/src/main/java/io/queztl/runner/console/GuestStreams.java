@@ -15,7 +15,7 @@ public final class GuestStreams implements AutoCloseable {
     private final SerialConsole console;
     private final @Nullable CommandStreams command;
     private final @Nullable Gate gate;
-    private final boolean waits;
+    private final boolean deferred;
     private final boolean terminal;
 
     /** What is typed before a guest has a terminal for it is lost, however far it has come. */
@@ -42,34 +42,28 @@ public final class GuestStreams implements AutoCloseable {
      * Before the guest starts.
      *
      * @param agent carries a command's pipes; null if there is none
-     * @param waits whether the guest is a {@code PrebootedGuest}: until {@link #begun} it gets
-     *     nothing
-     * @param forgets whether the VM is to end with the command
+     * @param deferred whether the guest is a {@code PrebootedGuest}: until {@link #commandSent} it
+     *     gets nothing
+     * @param disposable whether the VM is to end with the command
      */
     public GuestStreams(
             VirtualMachine vm,
-            StdioMode attachment,
+            StdioMode stdio,
             @Nullable GuestAgent agent,
-            boolean waits,
-            boolean forgets) {
-        this.waits = waits;
-        terminal = attachment.io().terminal() != null;
+            boolean deferred,
+            boolean disposable) {
+        this.deferred = deferred;
+        terminal = stdio.io().terminal() != null;
         command =
-                attachment.piped() && agent != null
+                stdio.piped() && agent != null
                         ? new CommandStreams(
-                                agent,
-                                attachment.io(),
-                                attachment.reads(),
-                                forgets ? vm::switchOff : null)
+                                agent, stdio.io(), stdio.reads(), disposable ? vm::switchOff : null)
                         : null;
-        ConsoleInput input = ConsoleInput.of(vm, attachment.io().terminal());
-        gate = waits && command == null ? new Gate(input) : null;
+        ConsoleInput input = ConsoleInput.of(vm, stdio.io().terminal());
+        gate = deferred && command == null ? new Gate(input) : null;
         console =
                 new SerialConsole(
-                        attachment.io(),
-                        gate == null ? input : gate,
-                        vm::stop,
-                        attachment.tellsEnd());
+                        stdio.io(), gate == null ? input : gate, vm::stop, stdio.tellsEnd());
     }
 
     /**
@@ -85,7 +79,7 @@ public final class GuestStreams implements AutoCloseable {
             console.startReading();
         } else if (command == null) {
             status.whenReady(console::startReading);
-        } else if (!waits) {
+        } else if (!deferred) {
             command.startReading();
         }
     }
@@ -96,7 +90,7 @@ public final class GuestStreams implements AutoCloseable {
     }
 
     /** A guest that has waited has been told its command. */
-    public void begun() {
+    public void commandSent() {
         if (gate != null) {
             gate.open = true;
         }

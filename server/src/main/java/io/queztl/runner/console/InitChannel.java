@@ -21,19 +21,19 @@ public final class InitChannel {
     private final VirtualMachine machine;
     private final StatusPort port;
     private final boolean restored;
-    private final CompletableFuture<Void> begun;
+    private final CompletableFuture<Void> handedOff;
 
     /**
      * @param port hears the other direction
      * @param restored the guest's clock stands where it was saved
-     * @param begun done when the guest has been told what it is for
+     * @param handedOff done when the guest has been told what it is for
      */
     public InitChannel(
             VirtualMachine machine,
             StatusPort port,
             boolean restored,
-            CompletableFuture<Void> begun) {
-        this.begun = begun;
+            CompletableFuture<Void> handedOff) {
+        this.handedOff = handedOff;
         this.machine = machine;
         this.port = port;
         this.restored = restored;
@@ -46,7 +46,7 @@ public final class InitChannel {
      */
     public void stop(@Nullable String signal) {
         String order = signal == null ? "stop" : "stop " + SignalName.number(signal).orElseThrow();
-        port.whenHears(() -> begun.thenRun(() -> send(order)));
+        port.whenListening(() -> handedOff.thenRun(() -> send(order)));
     }
 
     private void send(String order) {
@@ -54,12 +54,12 @@ public final class InitChannel {
     }
 
     /** Starts to look after the guest's clock, until the VM has ended. */
-    public void keepTime() {
+    public void startClockSync() {
         Thread.ofPlatform().daemon().name("queztl-clock").start(this::watch);
     }
 
     /** Has the guest's clock looked at now. */
-    public synchronized void timePassed() {
+    public synchronized void syncClock() {
         notifyAll();
     }
 
@@ -80,7 +80,7 @@ public final class InitChannel {
                     long second = TimeUnit.NANOSECONDS.toSeconds(clock.wallNanos()) + 1;
                     long left = TimeUnit.SECONDS.toNanos(second) - clock.wallNanos();
                     TimeUnit.NANOSECONDS.sleep(left);
-                    if (port.hears()) {
+                    if (port.isListening()) {
                         send("time " + second);
                     }
                     known = now;

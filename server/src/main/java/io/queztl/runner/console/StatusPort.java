@@ -105,12 +105,12 @@ public final class StatusPort extends OutputStream implements Snapshottable<Stat
     }
 
     /** Whether the guest listens to orders. */
-    synchronized boolean hears() {
+    synchronized boolean isListening() {
         return hears.said;
     }
 
     /** Runs {@code action} once the guest listens: now, or on the port's thread. */
-    public void whenHears(Runnable action) {
+    public void whenListening(Runnable action) {
         when(hears, action);
     }
 

@@ -4,7 +4,6 @@ import io.queztl.api.spec.Guest;
 import io.queztl.api.spec.VmSpec;
 import io.queztl.base.process.HostIo;
 import io.queztl.linux.Terminal;
-import io.queztl.node.Launcher;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -15,22 +14,24 @@ import org.jspecify.annotations.Nullable;
  *     else its streams are the guest's console
  * @param reads a command with pipes reads standard input
  * @param tellsEnd the console is told that standard input has ended
+ * @param detached the VM runs in the background
  */
-public record StdioMode(HostIo io, boolean piped, boolean reads, boolean tellsEnd) {
+public record StdioMode(
+        HostIo io, boolean piped, boolean reads, boolean tellsEnd, boolean detached) {
     /**
      * The size of the terminal that a guest's shell is on; null if it is on none. In the background
      * somebody may come later.
      */
     public Terminal.@Nullable Size terminal(VmSpec spec) {
         Terminal.Size size = io.size();
-        return size == null && spec.tty() && Launcher.isHere() && !piped ? HostIo.USUAL_SIZE : size;
+        return size == null && spec.tty() && detached && !piped ? HostIo.USUAL_SIZE : size;
     }
 
     /**
      * As {@code docker run} does it: a command has a terminal if this process has one, or if it is
      * asked for. Pipes need a kernel with the driver for them.
      */
-    public static StdioMode of(VmSpec spec, HostIo io) {
+    public static StdioMode of(VmSpec spec, HostIo io, boolean detached) {
         Guest guest = spec.guest();
         Guest booted = guest instanceof Guest.Saved saved ? saved.origin() : guest;
         boolean image = booted instanceof Guest.Image || booted instanceof Guest.Debian;
@@ -44,6 +45,10 @@ public record StdioMode(HostIo io, boolean piped, boolean reads, boolean tellsEn
         // What is typed is for others unless it is asked for.
         boolean reads = spec.interactive() || !image && io.terminal() == null;
         return new StdioMode(
-                piped ? io.withoutTerminal() : io, piped, reads, spec.interactive() && image);
+                piped ? io.withoutTerminal() : io,
+                piped,
+                reads,
+                spec.interactive() && image,
+                detached);
     }
 }

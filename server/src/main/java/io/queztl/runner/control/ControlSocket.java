@@ -4,62 +4,94 @@ import io.queztl.api.control.ControlServer;
 import io.queztl.base.CommandException;
 import io.queztl.base.files.Home;
 import io.queztl.base.files.RuntimeFolder;
-import io.queztl.base.process.HostIo;
 import io.queztl.store.vm.VmStore;
+import java.io.PrintStream;
+import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
-/** A VM's name, and the socket where others reach it by that. */
+/** A VM's name, and the socket of that name at which other commands reach it. */
 public final class ControlSocket implements AutoCloseable {
-    private final RuntimeFolder folder;
-    private final RuntimeFolder.Endpoint endpoint;
+    private final Home home;
+    private final @Nullable String requestedName;
+    private final PrintStream err;
+    private boolean pending;
+    private volatile @Nullable Bound bound;
+    private @Nullable ControlServer server;
 
-    private ControlSocket(RuntimeFolder folder, RuntimeFolder.Endpoint endpoint) {
-        this.folder = folder;
-        this.endpoint = endpoint;
+    private record Bound(RuntimeFolder folder, RuntimeFolder.Endpoint endpoint) {}
+
+    /**
+     * Creates a socket that does not exist until {@link #reserve}.
+     *
+     * @param name null for any free name
+     * @param err receives the warning if the VM runs without a socket
+     * @param enabled false for a VM that is never to have a socket
+     */
+    public ControlSocket(Home home, @Nullable String name, PrintStream err, boolean enabled) {
+        this.home = home;
+        this.err = err;
+        requestedName = name;
+        pending = enabled;
     }
 
     /**
-     * Takes a name.
+     * Takes the name; later calls do nothing. If no name was requested and the host has no place
+     * for a socket, the VM runs without one.
      *
-     * @param name null for any
-     * @return null if the host has no place for a socket and nobody asked for a name
-     * @throws CommandException if the name is taken
+     * @throws CommandException if the requested name is in use or cannot be listened on
      */
-    public static @Nullable ControlSocket reserve(@Nullable String name, HostIo io) {
+    public void reserve() {
+        if (!pending) {
+            return;
+        }
+        pending = false;
         try {
-            RuntimeFolder folder = RuntimeFolder.of(Home.current());
-            return new ControlSocket(
-                    folder, folder.listen(name, VmStore.of(Home.current())::isTaken));
+            RuntimeFolder folder = RuntimeFolder.of(home);
+            bound = new Bound(folder, folder.listen(requestedName, VmStore.of(home)::isTaken));
         } catch (CommandException e) {
-            if (name != null) {
+            if (requestedName != null) {
                 throw e;
             }
-            io.err().println("queztl: no command will reach this VM: " + e.getMessage());
-            return null;
+            err.println("queztl: no command will reach this VM: " + e.getMessage());
         }
     }
 
-    /** What the VM is called. */
-    public String name() {
-        return endpoint.name();
+    /** The VM's name; null if it has no socket. */
+    public @Nullable String name() {
+        Bound now = bound;
+        return now == null ? null : now.endpoint().name();
     }
 
     /**
-     * Gives the VM another name.
+     * Renames the socket.
      *
-     * @throws CommandException if that is taken or makes no name
+     * @throws CommandException if the name is invalid or in use
      */
-    public void rename(String name) {
-        folder.rename(endpoint, name);
+    void rename(String name) {
+        Bound now = Objects.requireNonNull(bound);
+        now.folder().rename(now.endpoint(), name);
     }
 
-    /** Serves what is asked of the VM from now on. */
-    public ControlServer serve(ControlServer.Handler handler) {
-        return new ControlServer(folder, endpoint, handler).start();
+    /** Starts to serve requests. */
+    public void serve(ControlServer.Handler handler) {
+        Bound now = Objects.requireNonNull(bound);
+        server = new ControlServer(now.folder(), now.endpoint(), handler).start();
     }
 
+    /** Removes the socket and leaves its connections open. Any thread may call this. */
+    public void unlink() {
+        Bound now = bound;
+        if (now != null) {
+            now.folder().close(now.endpoint());
+        }
+    }
+
+    /** Removes the socket and closes its connections. */
     @Override
     public void close() {
-        folder.close(endpoint);
+        if (server != null) {
+            server.close();
+        }
+        unlink();
     }
 }

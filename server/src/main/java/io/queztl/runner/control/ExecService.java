@@ -7,7 +7,6 @@ import io.queztl.api.control.Operation;
 import io.queztl.api.spec.ProcessSettings;
 import io.queztl.base.DebugLog;
 import io.queztl.linux.Terminal;
-import io.queztl.runner.ExitStatus;
 import io.queztl.runner.agent.AgentSession;
 import io.queztl.runner.agent.GuestAgent;
 import io.queztl.runner.agent.GuestProgram;
@@ -45,7 +44,7 @@ public final class ExecService {
         try {
             if (exec.detached()) {
                 detach(agent, program);
-                status(connection, ExitStatus.OK);
+                status(connection, 0);
             } else {
                 run(agent, program, exec.consumed(), connection);
             }
@@ -89,7 +88,7 @@ public final class ExecService {
                 "detached",
                 () -> {
                     try (session) {
-                        while (session.await(TELL_MILLIS).isEmpty() && agent.present()) {
+                        while (session.await(TELL_MILLIS).isEmpty() && agent.isReady()) {
                             // Whoever prints needs somebody who takes it.
                         }
                     } catch (InterruptedException e) {
@@ -117,13 +116,13 @@ public final class ExecService {
             OptionalInt status;
             do {
                 status = session.await(POLL_MILLIS);
-            } while (status.isEmpty() && agent.present() && reader.isAlive());
+            } while (status.isEmpty() && agent.isReady() && reader.isAlive());
             if (status.isPresent()) {
                 if (tell) {
                     tell(connection, session.consumed());
                 }
                 status(connection, status.getAsInt());
-            } else if (!agent.present()) {
+            } else if (!agent.isReady()) {
                 fail(connection, "the agent in the guest has gone away, and the command with it.");
             } else {
                 session.kill(); // whoever wanted it is gone

@@ -105,7 +105,7 @@ public final class HealthProbes implements AutoCloseable {
     private void watch(Future<Void> begun) {
         try {
             begun.get();
-            while (!agent.present()) {
+            while (!agent.isReady()) {
                 Thread.sleep(LOOK_MILLIS);
             }
             long start = own();
@@ -169,19 +169,19 @@ public final class HealthProbes implements AutoCloseable {
         try (AgentSession session = agent.start(program(), output, output)) {
             long begin = own();
             OptionalInt ended = OptionalInt.empty();
-            while (ended.isEmpty() && since(begin) < timeoutMillis && agent.present()) {
+            while (ended.isEmpty() && since(begin) < timeoutMillis && agent.isReady()) {
                 ended = session.await(LOOK_MILLIS);
             }
             if (ended.isPresent()) {
                 status = ended.getAsInt();
-            } else if (agent.present()) {
+            } else if (agent.isReady()) {
                 session.kill();
                 reason = "Health check exceeded timeout (%d ms)".formatted(timeoutMillis);
             }
         } catch (ControlException e) {
             reason = String.valueOf(e.getMessage());
         }
-        if (!agent.present()) {
+        if (!agent.isReady()) {
             return null;
         }
         String printed = output.toString(StandardCharsets.UTF_8);

@@ -133,7 +133,7 @@ final class Hotplug {
     }
 
     /** The same VM, which begins with what the guest has now. */
-    synchronized VmSpec begun(VmSpec kept) {
-        return kept.with(cpus, memoryBytes());
+    synchronized VmSpec withCurrentSize(VmSpec stored) {
+        return stored.with(cpus, memoryBytes());
     }
 }

@@ -35,6 +35,11 @@ import org.jspecify.annotations.Nullable;
 
 /** Takes snapshots of a VM of this process. */
 public final class Snapshotter {
+    private final Home home;
+
+    /** The folder of a persistent VM, or null. */
+    private final @Nullable Path vmFolder;
+
     private final VmSpec spec;
     private final boolean piped;
     private final VmConfig config;
@@ -54,11 +59,15 @@ public final class Snapshotter {
      * @param origin what the VM has gone on from, or null
      */
     public Snapshotter(
+            Home home,
+            @Nullable Path vmFolder,
             VmSpec spec,
             boolean piped,
             VmConfig config,
             VirtualMachine machine,
             SnapshotStore.@Nullable Place origin) {
+        this.home = home;
+        this.vmFolder = vmFolder;
         this.spec = spec;
         this.piped = piped;
         this.config = config;
@@ -88,7 +97,7 @@ public final class Snapshotter {
 
     private Operation.Taken takeNow(String vm, long cpus, @Nullable String wanted, boolean full)
             throws ControlException, InterruptedException {
-        SnapshotStore store = SnapshotStore.of(Home.current());
+        SnapshotStore store = SnapshotStore.of(home);
         long[] stood = new long[1];
         for (int number = 1; ; number++) {
             String name = wanted == null ? vm + "-" + number : wanted;

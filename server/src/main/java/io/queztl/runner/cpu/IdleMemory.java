@@ -57,7 +57,7 @@ public final class IdleMemory {
     }
 
     /** Does it once, for a guest that will be idle, without a look at what that is worth. */
-    public static void giveBack(Runnable forget, Trim guest) throws InterruptedException {
+    public static void release(Runnable forget, Trim guest) throws InterruptedException {
         forget.run();
         collectAndShrink();
         guest.run();
@@ -78,7 +78,7 @@ public final class IdleMemory {
         boolean idle = cpuTime().minus(seen).compareTo(IDLE) <= 0;
         if (used() - usedThen > (idle ? WORTH_BYTES : Math.max(usedThen, GROWTH_BYTES))) {
             if (idle) {
-                giveBack(forget, guest);
+                release(forget, guest);
             } else {
                 forget.run();
                 System.gc();

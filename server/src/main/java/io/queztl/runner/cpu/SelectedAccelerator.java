@@ -11,15 +11,20 @@ import io.queztl.emulator.ExecutionMode;
 import io.queztl.emulator.SoftwareAccelerator;
 import io.queztl.machine.cpu.Accelerator;
 import io.queztl.machine.cpu.AcceleratorException;
-import java.util.function.Consumer;
+import java.io.PrintStream;
 import org.jspecify.annotations.Nullable;
 
 /** What runs the CPUs of one VM, and what only the software CPU can be asked. */
 public final class SelectedAccelerator {
     private final Accelerator accelerator;
+    private final Instruments instruments;
     private final @Nullable SoftwareAccelerator software;
 
-    private SelectedAccelerator(Accelerator accelerator, @Nullable SoftwareAccelerator software) {
+    private SelectedAccelerator(
+            Accelerator accelerator,
+            @Nullable SoftwareAccelerator software,
+            Instruments instruments) {
+        this.instruments = instruments;
         this.accelerator = accelerator;
         this.software = software;
     }
@@ -27,13 +32,13 @@ public final class SelectedAccelerator {
     /**
      * Makes it.
      *
-     * @param told hears why it is the software CPU where that was not certain, a sentence
+     * @param err hears why it is the software CPU where that was not certain, a sentence
      * @throws CommandException if the host does not have what is wanted
      */
-    public static SelectedAccelerator of(
-            VmSpec spec, Instruments instruments, Consumer<String> told) {
+    public static SelectedAccelerator of(Home home, VmSpec spec, PrintStream err) {
+        Instruments instruments = new Instruments(spec.inspection().counters());
         DebugOptions inspection = spec.inspection();
-        CacheFolder cache = CacheFolder.of(Home.current());
+        CacheFolder cache = CacheFolder.of(home);
         boolean looksInside =
                 inspection.check() != DebugOptions.Check.NONE
                         || inspection.counters().profile() != null
@@ -48,7 +53,7 @@ public final class SelectedAccelerator {
                                     + " '--accel kvm' out.");
                 }
                 try {
-                    return kvm(spec, cache);
+                    return kvm(spec, cache, instruments);
                 } catch (AcceleratorException e) {
                     throw new CommandException(
                             ErrorCode.HOST_FAILURE, "--accel kvm: " + e.getMessage(), e);
@@ -62,18 +67,18 @@ public final class SelectedAccelerator {
                     reason = "it can be any CPU that a saved guest has seen";
                 } else {
                     try {
-                        return kvm(spec, cache);
+                        return kvm(spec, cache, instruments);
                     } catch (AcceleratorException e) {
                         reason = String.valueOf(e.getMessage()).replaceFirst("[.]$", "");
                     }
                 }
-                told.accept("--accel auto takes the software CPU: " + reason + ".");
+                err.println("queztl: --accel auto takes the software CPU: " + reason + ".");
             }
         }
         SoftwareAccelerator software =
                 new SoftwareAccelerator(
                         ExecutionMode.byDefault(), check(inspection.check()), instruments.sight());
-        return new SelectedAccelerator(software, software);
+        return new SelectedAccelerator(software, software, instruments);
     }
 
     private static SoftwareAccelerator.Check check(DebugOptions.Check check) {
@@ -88,10 +93,20 @@ public final class SelectedAccelerator {
         return accelerator;
     }
 
-    private static SelectedAccelerator kvm(VmSpec spec, CacheFolder cache)
+    /** The name of the accelerator, such as {@code kvm}. */
+    public String name() {
+        return accelerator.name();
+    }
+
+    /** The counters, profiler and dumps that the spec requests. */
+    public Instruments instruments() {
+        return instruments;
+    }
+
+    private static SelectedAccelerator kvm(VmSpec spec, CacheFolder cache, Instruments instruments)
             throws AcceleratorException {
         SelectedAccelerator processor =
-                new SelectedAccelerator(HostKvm.open(cache, spec.cpus()), null);
+                new SelectedAccelerator(HostKvm.open(cache, spec.cpus()), null, instruments);
         SoftwareAccelerator.leave();
         return processor;
     }

@@ -183,7 +183,8 @@ public final class PoolWorker {
         int status =
                 vm == null
                         ? runner.run(
-                                () -> prepared.session(spec, io, null).asking(wish.health()), io)
+                                () -> prepared.session(spec, io, null).healthCheck(wish.health()),
+                                io)
                         : runner.keep(vm, io, (streams, hold) -> kept(wish, streams, hold));
         tell(client, status, io.terminal() != null || spec.interactive());
         return status;
@@ -191,7 +192,7 @@ public final class PoolWorker {
 
     private VmRunner kept(LaunchRequest wish, HostIo streams, VmLock hold) {
         try {
-            return prepared.session(wish.spec(), streams, hold).asking(wish.health());
+            return prepared.session(wish.spec(), streams, hold).healthCheck(wish.health());
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         }

@@ -3,8 +3,12 @@ package io.queztl.runner.pool;
 import io.queztl.api.LaunchRequest;
 import io.queztl.api.spec.VmSpec;
 import io.queztl.base.files.FileIdentity;
+import io.queztl.base.files.Home;
 import io.queztl.base.process.HostIo;
 import io.queztl.base.process.Progress;
+import io.queztl.runner.ExitStatus;
+import io.queztl.runner.RunListener;
+import io.queztl.runner.StartReport;
 import io.queztl.runner.VmRunner;
 import io.queztl.runner.console.BufferedOutput;
 import io.queztl.runner.cpu.IdleMemory;
@@ -31,9 +35,11 @@ final class StandbyJvm implements Standby {
     StandbyJvm(VmSpec vm) throws IOException, InterruptedException {
         VmRunner.prepare();
         for (int i = 0; i < REHEARSALS; i++) {
-            new VmRunner(vm, new BufferedOutput().streams(), line -> {}).rehearse();
+            new VmRunner(Home.current(), vm, new BufferedOutput().streams(), RunListener.NONE)
+                    .rehearsal()
+                    .run(ending -> ExitStatus.OK);
         }
-        IdleMemory.giveBack(() -> {}, () -> {});
+        IdleMemory.release(() -> {}, () -> {});
     }
 
     @Override
@@ -48,7 +54,9 @@ final class StandbyJvm implements Standby {
 
     @Override
     public VmRunner session(VmSpec spec, HostIo streams, @Nullable VmLock hold) {
-        return new VmRunner(spec, streams, new Progress(streams), hold);
+        return new VmRunner(
+                        Home.current(), spec, streams, new StartReport(new Progress(streams), hold))
+                .persistent(hold);
     }
 
     @Override

@@ -9,12 +9,13 @@ import io.queztl.base.files.Home;
 import io.queztl.base.process.HostIo;
 import io.queztl.guests.oci.ImageStore;
 import io.queztl.guests.oci.RootDisk;
+import io.queztl.runner.StartReport;
 import io.queztl.runner.VmRunner;
 import io.queztl.runner.console.BufferedOutput;
 import io.queztl.runner.console.StdioMode;
 import io.queztl.runner.start.BootCache;
-import io.queztl.runner.start.ReadyVm;
-import io.queztl.runner.start.VmFactory;
+import io.queztl.runner.start.BuiltVm;
+import io.queztl.runner.start.EntrypointBoot;
 import io.queztl.store.pool.PoolKey;
 import io.queztl.store.vm.VmLock;
 import io.queztl.vmm.config.ShareConfig;
@@ -32,7 +33,7 @@ final class StandbyVm implements Standby {
     private final String kind;
     private final BufferedOutput console = new BufferedOutput();
     private final StandbyDisk draft = new StandbyDisk();
-    private final ReadyVm ready;
+    private final BuiltVm ready;
     private final String madeOf;
 
     /** Boots it. */
@@ -40,8 +41,8 @@ final class StandbyVm implements Standby {
         this.vm = vm;
         kind = Objects.requireNonNull(PoolKey.kind(vm));
         ready =
-                VmFactory.of(vm, console.streams(), line -> {})
-                        .atCommand(draft.folder(), REHEARSALS);
+                EntrypointBoot.standby(
+                        Home.current(), vm, console.streams(), draft.folder(), REHEARSALS);
         madeOf = madeOf();
     }
 
@@ -57,19 +58,21 @@ final class StandbyVm implements Standby {
 
     @Override
     public VmRunner session(VmSpec spec, HostIo streams, @Nullable VmLock hold) throws IOException {
-        console.become(StdioMode.of(spec, streams).piped() ? streams.err() : streams.out());
+        console.become(StdioMode.of(spec, streams, false).piped() ? streams.err() : streams.out());
         if (hold == null) {
             RootDisk.leaveUnnamed(draft.folder());
         } else {
             draft.give(hold.vm());
         }
-        return new VmRunner(spec, streams, ready, hold);
+        return new VmRunner(Home.current(), spec, streams, new StartReport(line -> {}, hold))
+                .persistent(hold)
+                .standby(ready);
     }
 
     /** All that the VM is made of: the text is another one if the next would be another VM. */
     private String madeOf() throws IOException {
         CacheFolder cache = CacheFolder.of(Home.current());
-        BootCache start = BootCache.of(vm, ready.processor().accelerator().name(), cache);
+        BootCache start = BootCache.of(Home.current(), vm, ready.accelerator().name());
         ImageStore images = new ImageStore(cache, Home.current(), line -> {});
         String image =
                 vm.guest() instanceof Guest.Image named
@@ -84,7 +87,7 @@ final class StandbyVm implements Standby {
                                     .fileKey()
                             : "none");
         }
-        return image + folders + " " + (start == null ? null : start.madeOf());
+        return image + folders + " " + (start == null ? null : start.key());
     }
 
     @Override

@@ -1,7 +1,6 @@
 package io.queztl.runner.start;
 
 import io.queztl.api.spec.Guest;
-import io.queztl.api.spec.ImageReference;
 import io.queztl.api.spec.VmSpec;
 import io.queztl.base.CommandException;
 import io.queztl.base.DebugLog;
@@ -10,104 +9,101 @@ import io.queztl.base.files.FileIdentity;
 import io.queztl.base.files.Home;
 import io.queztl.guests.debian.DebianImage;
 import io.queztl.guests.kernel.KernelCommandLine;
-import io.queztl.guests.oci.ImageStore;
 import io.queztl.linux.LinuxException;
 import io.queztl.runner.boot.GuestDevices;
 import io.queztl.runner.boot.GuestKernel;
+import io.queztl.runner.boot.ImageGuest;
+import io.queztl.runner.boot.Preboot;
+import io.queztl.store.pool.PoolKey;
 import io.queztl.store.snapshot.WarmStore;
 import io.queztl.vmm.builder.VirtualMachine;
+import io.queztl.vmm.config.DeviceConfig;
 import io.queztl.vmm.config.ShareConfig;
 import io.queztl.vmm.config.VmException;
 import io.queztl.vmm.snapshot.SavedMachine;
 import java.io.IOException;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicBoolean;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Where a guest begins: with one like it that an earlier run has kept, or with its boot. It is a
- * {@link PrebootedGuest} before it has looked at its disk, the same for all images, or that of one
- * image where the command begins. Nothing here ever fails a run.
+ * The cache entry for one kind of pre-booted guest. There are two kinds of entry: a guest that has
+ * not looked at its disk yet, which serves all images, and the guest of one image at its
+ * entrypoint. A failure of the cache never fails a run.
  */
 public final class BootCache {
+    private final Home home;
     private final VmSpec spec;
     private final String accelerator;
     private final CacheFolder cache;
     private final WarmStore store;
+
+    /** The image of an entry that includes the disk; otherwise null. */
+    private final Guest.@Nullable Image image;
+
+    /** The key that {@link #find} looked up; empty if the guest's files were not fetched yet. */
+    private String searchedKey = "";
+
+    private CompletableFuture<Boolean> intact = CompletableFuture.completedFuture(false);
     private volatile boolean written;
 
-    /** Whose guest it is, if its disk is kept, too; else null. */
-    private final @Nullable ImageReference image;
-
-    /** What {@link #find} has looked for; empty if that was not here yet. */
-    private String text = "";
-
-    private CompletableFuture<Boolean> whole = CompletableFuture.completedFuture(false);
-
-    private BootCache(
-            VmSpec spec, String accelerator, CacheFolder cache, @Nullable ImageReference image) {
-        this.image = image;
+    private BootCache(Home home, VmSpec spec, String accelerator, Guest.@Nullable Image image) {
+        this.home = home;
         this.spec = spec;
         this.accelerator = accelerator;
-        this.cache = cache;
+        this.image = image;
+        cache = CacheFolder.of(home);
         store = new WarmStore(cache);
     }
 
     /**
-     * That of a VM; null if it has to boot, and nobody else is to begin there.
+     * Returns the entry for a VM, or null if the VM must boot and is not to be cached.
      *
-     * @param accelerator name of the one that runs it: another's CPU may be another
+     * @param accelerator its name, which is part of the key: accelerators differ in their CPUs
      */
-    public static @Nullable BootCache of(VmSpec spec, String accelerator, CacheFolder cache) {
-        Guest.Linux linux = linux(spec);
-        return PrebootedGuest.fits(spec) && linux != null && !linux.cold()
-                ? new BootCache(spec, accelerator, cache, null)
-                : null;
+    public static @Nullable BootCache of(Home home, VmSpec spec, String accelerator) {
+        return isCacheable(home, spec) ? new BootCache(home, spec, accelerator, null) : null;
     }
 
     /**
-     * That of the guest of an image where the command begins; null if a run has another one, or
-     * sees it on a terminal from the start.
+     * Returns the entry for an image's guest at its entrypoint, or null if there can be none.
      *
-     * @param vm as {@code PoolKey#vm} makes it
+     * @param generic as {@link PoolKey#vm} makes it
      */
-    static @Nullable BootCache ofCommand(VmSpec vm, String accelerator, CacheFolder cache) {
-        return vm.guest() instanceof Guest.Image image && of(vm, accelerator, cache) != null
-                ? new BootCache(vm, accelerator, cache, ImageReference.parse(image.image()))
+    static @Nullable BootCache atEntrypoint(Home home, VmSpec generic, String accelerator) {
+        return generic.guest() instanceof Guest.Image image && isCacheable(home, generic)
+                ? new BootCache(home, generic, accelerator, image)
                 : null;
     }
 
-    private static Guest.@Nullable Linux linux(VmSpec spec) {
-        return switch (spec.guest()) {
-            case Guest.Stock stock -> stock.linux();
-            case Guest.Image image -> image.linux();
-            case Guest.Debian debian -> debian.linux();
-            default -> null;
-        };
+    private static boolean isCacheable(Home home, VmSpec spec) {
+        Guest.Linux linux = GuestKernel.linux(spec.guest());
+        return linux != null && !linux.cold() && Preboot.supports(home, spec);
     }
 
-    /** All that the guest is made of; null if that is not here yet. */
-    public @Nullable String madeOf() throws IOException {
-        Guest.Linux linux = linux(spec);
-        String files = linux == null ? null : files(linux);
-        if (linux == null || files == null) {
+    /** Describes all that the guest is built from; null if its files are not fetched yet. */
+    public @Nullable String key() throws IOException {
+        Guest.Linux linux = GuestKernel.linux(spec.guest());
+        if (linux == null) {
             return null;
         }
-        // What they are like, the guest sees later. The agent's port is always there.
-        List<String> devices =
-                GuestDevices.of(spec, false).all().stream()
-                        .map(device ->
-                                device instanceof ShareConfig share
-                                        ? share.protocol() + " " + share.tag()
-                                        : device.getClass().getSimpleName())
-                        .toList();
-        String disk =
-                image == null
-                        ? ""
-                        : new ImageStore(cache, Home.current(), line -> {}).stored(image).digest()
-                                + "\n";
+        GuestDevices devices = GuestDevices.of(home, spec, false);
+        String files = files(linux, devices);
+        if (files == null) {
+            return null;
+        }
+        // Only the kinds count: the guest probes the devices later. The agent port is always there.
+        List<String> kinds = new ArrayList<>();
+        for (DeviceConfig device : devices.all()) {
+            kinds.add(
+                    device instanceof ShareConfig share
+                            ? share.protocol() + " " + share.tag()
+                            : device.getClass().getSimpleName());
+        }
+        String disk = image == null ? "" : ImageGuest.stored(home, image).digest() + "\n";
         return disk
                 + "%s%s%s%n%s with %s%nunpacked %b, restarts %b, %d vCPUs %s under %s, %d bytes%n"
                         .formatted(
@@ -115,7 +111,7 @@ public final class BootCache {
                                 files,
                                 KernelCommandLine.of(null, linux.append(), linux.verbose()),
                                 spec.guest().getClass().getSimpleName(),
-                                devices,
+                                kinds,
                                 linux.unpackInitrd(),
                                 spec.restarts(),
                                 spec.cpus(),
@@ -124,25 +120,25 @@ public final class BootCache {
                                 spec.memoryBytes());
     }
 
-    private @Nullable String files(Guest.Linux linux) throws IOException {
+    private @Nullable String files(Guest.Linux linux, GuestDevices devices) throws IOException {
         if (spec.guest() instanceof Guest.Debian) {
-            DebianImage image = DebianImage.cached(cache);
-            return image == null ? null : FileIdentity.of(image.disk());
+            DebianImage debian = DebianImage.cached(cache);
+            return debian == null ? null : FileIdentity.of(debian.disk());
         }
-        return GuestKernel.identity(linux, GuestDevices.of(spec, false).flavour(), cache);
+        return GuestKernel.identity(home, linux, devices.flavour());
     }
 
-    /** Looks for a guest to begin with, and begins to check it; null if there is none. */
-    public @Nullable SavedMachine find() {
+    /** Looks up the entry and starts to verify it in the background; null if there is none. */
+    @Nullable SavedMachine find() {
         try {
-            String now = madeOf();
-            text = now == null ? "" : now;
-            Path folder = now == null ? null : store.find(now);
+            String key = key();
+            searchedKey = key == null ? "" : key;
+            Path folder = key == null ? null : store.find(key);
             if (folder == null) {
                 return null;
             }
             SavedMachine found = SavedMachine.in(folder);
-            whole =
+            intact =
                     CompletableFuture.supplyAsync(
                                     found::isWhole,
                                     check ->
@@ -157,56 +153,51 @@ public final class BootCache {
         }
     }
 
-    /** Waits until what was found is checked. */
-    boolean isWhole() {
-        return whole.join();
+    /** Waits until the checksums of the found entry are verified, and returns the result. */
+    boolean isIntact() {
+        return intact.join();
     }
 
-    /** What was found is of no use. */
+    /** Deletes the found entry. */
     void discard() {
-        store.discard(text);
+        store.discard(searchedKey);
     }
 
-    /** Whether {@link #keep} has written the machine; syncing it to the disk follows. */
+    /** Whether {@link #save} has written the machine; syncing it to the disk follows. */
     boolean isWritten() {
         return written;
     }
 
-    private void keep(VirtualMachine machine, Path folder, Runnable once)
-            throws IOException, InterruptedException {
-        if (image == null) {
-            machine.keep(folder, once);
-        } else {
-            machine.keepWithDisks(folder, once);
-        }
-    }
-
     /**
-     * Keeps a guest that waits, if that can be done.
+     * Saves a pre-booted guest as this entry, if possible.
      *
-     * @param taken run in any case, as soon as the guest may go on
+     * @param captured run exactly once, even on failure, as soon as the guest may continue
      */
-    void keep(VirtualMachine machine, Runnable taken) throws InterruptedException {
-        AtomicBoolean told = new AtomicBoolean();
+    void save(VirtualMachine machine, Runnable captured) throws InterruptedException {
+        AtomicBoolean called = new AtomicBoolean();
         Runnable once =
                 () -> {
-                    if (told.compareAndSet(false, true)) {
-                        taken.run();
+                    if (called.compareAndSet(false, true)) {
+                        captured.run();
                     }
                 };
         try {
-            String now = madeOf();
-            // If something has changed meanwhile, nobody knows what the guest has booted.
-            if (now != null && (text.isEmpty() || text.equals(now))) {
+            String key = key();
+            // If the files have changed since the lookup, it is unknown which the guest booted.
+            if (key != null && (searchedKey.isEmpty() || searchedKey.equals(key))) {
                 store.keep(
-                        now,
+                        key,
                         folder -> {
-                            keep(machine, folder, once);
+                            if (image == null) {
+                                machine.keep(folder, once);
+                            } else {
+                                machine.keepWithDisks(folder, once);
+                            }
                             written = true;
                         });
             }
         } catch (IOException | CommandException | VmException | LinuxException e) {
-            DebugLog.ended(BootCache.class, "what later runs could begin with", e);
+            DebugLog.ended(BootCache.class, "the caching of a booted guest", e);
         } finally {
             once.run();
         }

@@ -3,103 +3,95 @@ package io.queztl.runner.start;
 import io.queztl.api.control.ControlException;
 import io.queztl.api.spec.Guest;
 import io.queztl.api.spec.VmSpec;
-import io.queztl.base.process.ByteText;
 import io.queztl.linux.Terminal;
 import io.queztl.runner.agent.GuestAgent;
 import io.queztl.runner.agent.GuestProgram;
-import io.queztl.runner.boot.DebianGuest;
 import io.queztl.runner.boot.DeferredEntrypoint;
-import io.queztl.runner.boot.GuestKernel;
-import io.queztl.runner.console.StatusPort;
 import io.queztl.runner.console.StdioMode;
-import io.queztl.runner.console.TrackedOutput;
 import io.queztl.vmm.builder.VirtualMachine;
-import io.queztl.vmm.config.AgentConfig;
-import io.queztl.vmm.config.DeviceConfig;
 import io.queztl.vmm.config.DiskConfig;
-import io.queztl.vmm.config.NetConfig;
 import io.queztl.vmm.config.ShareConfig;
 import java.io.OutputStream;
 import java.time.Duration;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CountDownLatch;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A guest whose boot is that of any other like it: its init starts the agent without a program, and
- * hears from there what this run is for. So that moment can be kept for later runs ({@link
- * BootCache}).
+ * A guest whose boot is the same for every run: its init starts the agent without a program, and
+ * then waits for a {@link GuestHandoff}. That moment can be saved in the {@link BootCache}.
  *
- * <p>The stock guest is told its command. An image's guest, or Debian, is told all that its scripts
- * need, before it has looked at its disk, networks and folders: so it is the same for all images.
+ * <p>The stock guest receives its command. An image's guest, or Debian, receives the settings for
+ * its scripts before it has looked at its disk, networks and shares, so one cached guest serves all
+ * images. A guest that is waiting at its entrypoint receives the image's command.
  *
- * <p>If nothing that the guest writes outlives the VM, that ends when the command's status is
- * known.
+ * <p>If nothing that the guest writes outlives the VM, the VM is switched off as soon as the
+ * command's exit status is known.
  */
 public final class PrebootedGuest {
-    /** One string of a program's arguments may have 128 KiB. */
-    private static final int LONGEST = 40_000;
-
-    /** Leaves the command where init looks for it, or runs it. The shell counts itself. */
+    /** Stores the command where init looks for it, and runs it. The shell increments SHLVL. */
     private static final String RUN =
             """
             printf '%s\\n' "$1" >/etc/queztl/command
             SHLVL=$((SHLVL - 1)) exec sh /etc/queztl/command
             """;
 
-    private static final String LEAVE =
+    /** Stores the command and the terminal's settings, for init to run it on the console. */
+    private static final String STORE =
             """
             [ -z "$2" ] || printf '%s\\n' "$1" >/etc/queztl/command
             echo "$3" >/etc/queztl/terminal
             """;
 
-    /** The part of its time that a run which is over waits until its guest is kept for others. */
-    private static final int KEEPING = 2;
+    /** A finished run waits for its guest to be cached for its own duration divided by this. */
+    private static final int CACHE_WAIT_DIVISOR = 2;
 
-    /** How much longer it waits if the guest is written, and only has to reach the host's disk. */
-    private static final Duration SYNCING = Duration.ofSeconds(30);
+    /** The extra wait if the guest is written and only has to be synced to the host's disk. */
+    private static final Duration SYNC_WAIT = Duration.ofSeconds(30);
 
-    private final VirtualMachine machine;
+    private final BuiltVm built;
     private final GuestAgent agent;
-    private final StatusPort status;
     private final GuestProgram program;
 
-    /** What the program reads, and its end; null for the stock guest. */
-    private final byte @Nullable [] particulars;
+    /** The standard input of {@link #program}; null if that is the guest's command. */
+    private final byte @Nullable [] settings;
 
-    /** Nothing that it writes outlives the VM. */
-    private final boolean forgets;
-
-    private final CompletableFuture<Void> begun = new CompletableFuture<>();
+    private final @Nullable BootCache saveTo;
+    private final boolean disposable;
+    private final CompletableFuture<Void> handedOff = new CompletableFuture<>();
     private final long started = System.nanoTime();
     private @Nullable Thread thread;
-    private @Nullable BootCache warmStart;
 
     /**
-     * The guest of a VM that is built, but does not run yet.
+     * Prepares the agent of a VM that is not running yet for the handoff.
      *
-     * @param spec which {@link #fits}
-     * @param attachment where its streams are
-     * @param particulars what a guest with a disk is to be told; null for the stock guest
-     * @param kept its disk is there for the next run
+     * @param persistent whether the VM's disk outlives the run
+     * @return null if the guest is not pre-booted
      */
-    public PrebootedGuest(
-            VirtualMachine machine,
+    public static @Nullable PrebootedGuest of(
+            BuiltVm built, VmSpec spec, StdioMode stdio, boolean persistent) {
+        GuestHandoff handoff = built.handoff();
+        GuestAgent agent = built.agent();
+        return handoff == null || agent == null
+                ? null
+                : new PrebootedGuest(built, agent, handoff, spec, stdio, persistent);
+    }
+
+    private PrebootedGuest(
+            BuiltVm built,
             GuestAgent agent,
-            StatusPort status,
+            GuestHandoff handoff,
             VmSpec spec,
-            StdioMode attachment,
-            byte @Nullable [] particulars,
-            boolean kept) {
-        this.machine = machine;
+            StdioMode stdio,
+            boolean persistent) {
+        this.built = built;
         this.agent = agent;
-        this.status = status;
-        this.particulars = particulars;
-        forgets = !kept && forgets(spec);
-        if (particulars != null) {
-            agent.early();
+        settings = handoff.settings();
+        saveTo = handoff.saveTo();
+        disposable = !persistent && leavesNothing(spec);
+        if (settings != null) {
+            agent.expectEarly();
             program =
                     GuestProgram.script(
                             spec.guest() instanceof Guest.Debian
@@ -107,201 +99,143 @@ public final class PrebootedGuest {
                                     : "exec cat >/etc/queztl/environment");
             return;
         }
+        if (!stdio.piped()) {
+            // The command uses the console, so the agent has no output to carry.
+            agent.command(OutputStream.nullOutputStream(), OutputStream.nullOutputStream());
+        }
+        GuestProgram entrypoint = handoff.entrypoint();
+        if (entrypoint != null) {
+            agent.blockClients();
+        }
+        program = entrypoint != null ? entrypoint : stockProgram(spec, stdio);
+    }
+
+    private static GuestProgram stockProgram(VmSpec spec, StdioMode stdio) {
         String command = spec.guest() instanceof Guest.Stock stock ? stock.exec() : null;
         String line = command == null ? "" : command;
-        List<String> words = new ArrayList<>(List.of("sh", "-c"));
-        if (attachment.piped()) {
-            words.addAll(List.of(RUN, "sh", line));
-        } else {
-            String given = command == null ? "" : "1";
-            words.addAll(List.of(LEAVE, "sh", line, given, settings(attachment.terminal(spec))));
-            // The agent has nothing more to do then.
-            agent.command(OutputStream.nullOutputStream(), OutputStream.nullOutputStream());
-        }
-        program = new GuestProgram(words, List.of(), "", "", null);
+        String given = command == null ? "" : "1";
+        List<String> arguments =
+                stdio.piped()
+                        ? List.of("sh", "-c", RUN, "sh", line)
+                        : List.of("sh", "-c", STORE, "sh", line, given, terminal(spec, stdio));
+        return new GuestProgram(arguments, List.of(), "", "", null);
     }
 
-    /**
-     * The guest of a VM of a pool: its agent waits for the command already.
-     *
-     * @param spec what was wanted of it
-     * @param program the command
-     * @param kept its disk is there for the next run
-     */
-    public PrebootedGuest(
-            VirtualMachine machine,
-            GuestAgent agent,
-            StatusPort status,
-            VmSpec spec,
-            StdioMode attachment,
-            GuestProgram program,
-            boolean kept) {
-        this.machine = machine;
-        this.agent = agent;
-        this.status = status;
-        this.program = program;
-        particulars = null;
-        forgets = !kept && forgets(spec);
-        if (!attachment.piped()) {
-            agent.command(OutputStream.nullOutputStream(), OutputStream.nullOutputStream());
-        }
-        agent.stood();
+    private static String terminal(VmSpec spec, StdioMode stdio) {
+        Terminal.Size size = stdio.terminal(spec);
+        return size == null
+                ? "PIPES= INTERACTIVE="
+                : "PIPES= INTERACTIVE=1 ROWS=%d COLUMNS=%d".formatted(size.rows(), size.columns());
     }
 
-    /** Whether a VM's guest can wait for what is its own. */
-    public static boolean fits(VmSpec spec) {
-        return spec.inspection().isNone()
-                && spec.maximum().equals(VmSpec.Maximum.NONE)
-                && switch (spec.guest()) {
-                    case Guest.Stock stock ->
-                            !stock.linux().verbose()
-                                    && spec.devices().isEmpty()
-                                    && (stock.exec() == null || fits(stock.exec()));
-                    case Guest.Image image ->
-                            !image.linux().verbose()
-                                    && !image.init()
-                                    && spec.devices().stream().allMatch(PrebootedGuest::isLater);
-                    case Guest.Debian debian ->
-                            !debian.linux().verbose()
-                                    && DebianGuest.hasOurInit(debian)
-                                    && GuestKernel.own(debian.linux()) == null
-                                    && spec.devices().stream().allMatch(PrebootedGuest::isLater);
-                    default -> false;
-                };
-    }
-
-    /** Whether the guest does not look at a device before it hears what it is for. */
-    private static boolean isLater(DeviceConfig device) {
-        return switch (device) {
-            case AgentConfig _, DiskConfig _, ShareConfig _ -> true;
-            // The driver reads both when it is loaded, so a saved guest would keep those of another
-            // VM.
-            case NetConfig net ->
-                    net.link() instanceof NetConfig.UserLink && net.mac() == null && net.mtu() == 0;
-            default -> false;
-        };
-    }
-
-    private static boolean forgets(VmSpec spec) {
+    private static boolean leavesNothing(VmSpec spec) {
         return !(spec.guest() instanceof Guest.Debian)
                 && !(spec.guest() instanceof Guest.Image image && image.persist() != null)
                 && spec.devices(DiskConfig.class).isEmpty()
                 && spec.devices(ShareConfig.class).isEmpty();
     }
 
-    /** Whether nothing that it writes outlives the VM, which then ends with its command. */
-    public boolean forgets() {
-        return forgets;
+    /** Whether nothing that the guest writes outlives the VM, which then ends with its command. */
+    public boolean isDisposable() {
+        return disposable;
     }
 
-    /** Whether its streams have to wait for what it is told, since that is its command. */
-    public boolean holdsStreams() {
-        return particulars == null;
+    /** Whether the handoff is the guest's command, so that input must wait for it. */
+    public boolean awaitsCommand() {
+        return settings == null;
     }
 
-    private static boolean fits(String command) {
-        return command.length() <= LONGEST
-                && command.indexOf('\0') < 0
-                && !ByteText.hasBytes(command);
+    /** Completes when the handoff has been sent. */
+    public CompletableFuture<Void> handedOff() {
+        return handedOff;
     }
 
-    private static String settings(Terminal.@Nullable Size terminal) {
-        return terminal == null
-                ? "PIPES= INTERACTIVE="
-                : "PIPES= INTERACTIVE=1 ROWS=%d COLUMNS=%d"
-                        .formatted(terminal.rows(), terminal.columns());
-    }
-
-    /**
-     * Has it begin, once it waits. Returns at once.
-     *
-     * @param keep keeps it for later runs first; null to leave that out
-     * @param console what its console has printed
-     */
-    public void begin(@Nullable BootCache keep, TrackedOutput console) {
-        if (forgets) {
-            status.whenEnded(machine::switchOff);
+    /** In the background: waits for the guest, caches it if requested, and sends the handoff. */
+    public void start() {
+        VirtualMachine machine = built.vm();
+        if (disposable) {
+            built.status().whenEnded(machine::switchOff);
         }
-        warmStart = keep;
         thread =
                 Thread.ofPlatform()
                         .daemon()
                         .name("queztl-command")
-                        // The guest would wait for its command for ever.
+                        // Otherwise the guest would wait for its command forever.
                         .uncaughtExceptionHandler((failed, e) -> {
                             e.printStackTrace();
-                            machine.fail("the guest's command cannot be started: " + e);
+                            machine.fail("cannot start the guest's command: " + e);
                         })
-                        .start(() -> {
-                            try {
-                                if (keep == null || !isAlike(console)) {
-                                    tell();
-                                } else {
-                                    keep.keep(machine, this::tell);
-                                }
-                            } catch (InterruptedException e) {
-                                Thread.currentThread().interrupt();
-                            }
-                        });
+                        .start(this::cacheAndSend);
     }
 
-    /** Done when it has been told. */
-    public CompletableFuture<Void> begun() {
-        return begun;
+    private void cacheAndSend() {
+        try {
+            if (saveTo != null && awaitCacheable()) {
+                saveTo.save(built.vm(), this::send);
+            } else {
+                send();
+            }
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+        }
     }
 
-    /** Waits for the guest; what it has printed by then, the next one would not print again. */
-    private boolean isAlike(TrackedOutput console) throws InterruptedException {
-        machine.prepareSaving();
-        if (particulars != null) {
+    /**
+     * Waits until the guest is pre-booted. Returns false if it has printed anything, since a
+     * restored guest would not print that again.
+     */
+    private boolean awaitCacheable() throws InterruptedException {
+        built.vm().prepareSaving();
+        if (settings != null) {
             agent.awaitEarly();
         } else {
             agent.awaitFirst();
-            // The rest of it has to come as far as it comes, too.
-            CountDownLatch hears = new CountDownLatch(1);
-            status.whenHears(hears::countDown);
-            hears.await();
+            // The rest of init must have reached its idle state, too.
+            CountDownLatch listening = new CountDownLatch(1);
+            built.status().whenListening(listening::countDown);
+            listening.await();
         }
-        machine.flush();
-        return !console.isUsed();
+        built.vm().flush();
+        return !built.console().isUsed();
     }
 
-    private void tell() {
+    private void send() {
         try {
-            if (particulars != null) {
-                agent.beginEarly(program, particulars);
+            if (settings != null) {
+                agent.startEarly(program, settings);
             } else {
-                agent.begin(program);
-                if (DeferredEntrypoint.prepares(program)) {
-                    status.whenPrepared(agent::letIn);
+                agent.startCommand(program);
+                if (DeferredEntrypoint.hasSetup(program)) {
+                    built.status().whenPrepared(agent::admitClients);
                 } else {
-                    agent.letIn();
+                    agent.admitClients();
                 }
             }
-            begun.complete(null);
+            handedOff.complete(null);
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
         } catch (ControlException e) {
-            // Its length was looked at.
+            // The program's length has been checked.
             throw new IllegalStateException(e);
         }
     }
 
     /**
-     * After the end of the VM: has it kept, if that takes no longer than it should.
+     * After the VM has ended: waits a limited time for the cache entry to be written.
      *
-     * @param stopped the user waits for nothing more
+     * @param stopped whether the user stopped the VM, and so does not want to wait
      */
-    public void end(boolean stopped) throws InterruptedException {
+    public void awaitCached(boolean stopped) throws InterruptedException {
         Thread running = thread;
-        Duration patience = Duration.ofNanos(System.nanoTime() - started).dividedBy(KEEPING);
-        if (running != null && (stopped || !(running.join(patience) || awaitSync(running)))) {
+        Duration limit =
+                Duration.ofNanos(System.nanoTime() - started).dividedBy(CACHE_WAIT_DIVISOR);
+        if (running != null && (stopped || !(running.join(limit) || awaitSync(running)))) {
             running.interrupt();
         }
     }
 
-    /** On a slow disk no short run would ever leave a warm start without this. */
+    /** Without this, no short run on a slow disk would ever leave a cache entry. */
     private boolean awaitSync(Thread running) throws InterruptedException {
-        return warmStart != null && warmStart.isWritten() && running.join(SYNCING);
+        return saveTo != null && saveTo.isWritten() && running.join(SYNC_WAIT);
     }
 }

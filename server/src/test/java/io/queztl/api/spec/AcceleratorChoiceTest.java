@@ -5,9 +5,10 @@ import static org.junit.jupiter.api.Assertions.assertThrows;
 
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
-import io.queztl.runner.cpu.Instruments;
+import io.queztl.base.files.Home;
 import io.queztl.runner.cpu.SelectedAccelerator;
-import java.util.ArrayList;
+import java.io.ByteArrayOutputStream;
+import java.io.PrintStream;
 import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.Test;
@@ -50,10 +51,14 @@ class AcceleratorChoiceTest {
                         false,
                         false,
                         all);
-        List<String> told = new ArrayList<>();
+        ByteArrayOutputStream err = new ByteArrayOutputStream();
         SelectedAccelerator processor =
-                SelectedAccelerator.of(spec, new Instruments(all.counters()), told::add);
+                SelectedAccelerator.of(new Home(System.getenv()), spec, new PrintStream(err, true));
         assertThat(processor.accelerator().name()).isEqualTo("software");
-        assertThat(told).singleElement().asString().contains("--check").endsWith("look into it.");
+        assertThat(err.toString().lines())
+                .singleElement()
+                .asString()
+                .contains("--check")
+                .endsWith("look into it.");
     }
 }

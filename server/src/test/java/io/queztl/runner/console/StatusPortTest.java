@@ -66,24 +66,24 @@ class StatusPortTest {
 
     @Test
     void status_behindManyOrdersThatTheTerminalRepeats_isFound() throws IOException {
-        assertThat(port.hears()).isFalse();
+        assertThat(port.isListening()).isFalse();
         guestSends("hears\r\nready\r\n");
         for (int i = 0; i < 100; i++) {
             guestSends("time 1790000000\r\n");
         }
         guestSends("status=5\r\n");
-        assertThat(port.hears()).isTrue();
+        assertThat(port.isListening()).isTrue();
         assertThat(port.status()).hasValue(5);
     }
 
     @Test
-    void whenHears_saidBeforeOrAfter_runsOnce() throws IOException {
+    void whenListening_reportedBeforeOrAfter_runsOnce() throws IOException {
         int[] runs = new int[2];
-        port.whenHears(() -> runs[0]++);
+        port.whenListening(() -> runs[0]++);
         assertThat(runs[0]).isZero();
         guestSends("hears\r\n");
         guestSends("hears\r\n");
-        port.whenHears(() -> runs[1]++);
+        port.whenListening(() -> runs[1]++);
         assertThat(runs).containsExactly(1, 1);
     }
 }

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.queztl.api.spec.VmSpec;
 import io.queztl.base.CommandException;
+import io.queztl.base.files.Home;
 import io.queztl.base.process.HostIo;
 import io.queztl.emulator.SoftwareAccelerator;
 import io.queztl.runner.boot.BootFiles;
@@ -11,6 +12,7 @@ import io.queztl.runner.console.StdioMode;
 import io.queztl.testkit.random.Seeds;
 import io.queztl.vmm.builder.MachineBuilder;
 import io.queztl.vmm.builder.VirtualMachine;
+import io.queztl.vmm.config.VmConfig;
 import io.queztl.vmm.config.VmException;
 import io.queztl.vmm.snapshot.SavedMachine;
 import java.io.IOException;
@@ -73,14 +75,21 @@ class SnapshotFuzzTest {
                 return ""; // not on the machine that runs the tests
             }
             SoftwareAccelerator accelerator = new SoftwareAccelerator();
-            StdioMode attachment = StdioMode.of(spec, HostIo.NONE);
-            try (BootFiles preparation = new BootFiles(spec, attachment, null, line -> {});
-                    VirtualMachine machine =
-                            new MachineBuilder(preparation.config(accelerator), accelerator)
-                                    .from(SavedMachine.in(saved))
-                                    .build()) {
-                machine.restarts();
-                machine.restore();
+            StdioMode stdio = StdioMode.of(spec, HostIo.NONE, false);
+            Home home = new Home(System.getenv());
+            try (BootFiles files =
+                    new BootFiles(home, spec, stdio, null, line -> {}, accelerator)) {
+                VmConfig config = files.config();
+                config =
+                        config.withDevices(
+                                SavedMachine.in(saved).devices(config.devices(), files.folder()));
+                try (VirtualMachine machine =
+                        new MachineBuilder(config, accelerator)
+                                .from(SavedMachine.in(saved))
+                                .build()) {
+                    machine.restarts();
+                    machine.restore();
+                }
             }
             return "";
         } catch (VmException | CommandException e) {

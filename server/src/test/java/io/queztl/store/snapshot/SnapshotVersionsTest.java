@@ -3,7 +3,9 @@ package io.queztl.store.snapshot;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.queztl.api.spec.VmSpec;
+import io.queztl.base.files.Home;
 import io.queztl.base.process.HostIo;
+import io.queztl.runner.RunListener;
 import io.queztl.runner.VmRunner;
 import io.queztl.vmm.builder.Outcome;
 import java.io.ByteArrayInputStream;
@@ -37,7 +39,7 @@ class SnapshotVersionsTest {
                         null);
         AtomicReference<Outcome> outcome = new AtomicReference<>();
         VmSpec spec = SnapshotManifest.read(saved).restored(saved, null);
-        new VmRunner(spec, io, line -> {})
+        new VmRunner(new Home(System.getenv()), spec, io, RunListener.NONE)
                 .run(ending -> {
                     outcome.set(ending.outcome());
                     return 0;

@@ -1,0 +1,21 @@
+package io.queztl.runner;
+
+import io.queztl.vmm.builder.Outcome;
+import java.util.OptionalInt;
+
+/**
+ * How a VM ended.
+ *
+ * @param outcome how the machine ended
+ * @param commanded whether the guest had a command to run
+ * @param status the command's exit status, if the guest reported one
+ * @param outOfMemory whether the guest's kernel killed the command for lack of memory
+ * @param differs whether {@code --check} ended the VM because translated code and the interpreter
+ *     disagreed
+ */
+public record Ending(
+        Outcome outcome,
+        boolean commanded,
+        OptionalInt status,
+        boolean outOfMemory,
+        boolean differs) {}

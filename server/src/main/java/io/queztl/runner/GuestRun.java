@@ -1,0 +1,266 @@
+package io.queztl.runner;
+
+import io.queztl.api.spec.HealthCheck;
+import io.queztl.api.spec.ProcessSettings;
+import io.queztl.api.spec.VmSpec;
+import io.queztl.base.CommandException;
+import io.queztl.base.ErrorCode;
+import io.queztl.base.files.CacheFolder;
+import io.queztl.base.process.OpenJars;
+import io.queztl.base.process.Privileges;
+import io.queztl.base.process.ShutdownHook;
+import io.queztl.runner.agent.GuestAgent;
+import io.queztl.runner.console.GuestStreams;
+import io.queztl.runner.console.InitChannel;
+import io.queztl.runner.console.StatusPort;
+import io.queztl.runner.console.StdioMode;
+import io.queztl.runner.control.ControlService;
+import io.queztl.runner.control.ControlSocket;
+import io.queztl.runner.control.HealthProbes;
+import io.queztl.runner.control.ResourceControl;
+import io.queztl.runner.control.RunningVm;
+import io.queztl.runner.control.Snapshotter;
+import io.queztl.runner.control.TerminalControl;
+import io.queztl.runner.cpu.IdleMemory;
+import io.queztl.runner.cpu.SelectedAccelerator;
+import io.queztl.runner.start.BuiltVm;
+import io.queztl.runner.start.PrebootedGuest;
+import io.queztl.runner.start.StartContext;
+import io.queztl.store.vm.VmLock;
+import io.queztl.vmm.builder.Outcome;
+import io.queztl.vmm.builder.VirtualMachine;
+import io.queztl.vmm.config.AgentConfig;
+import io.queztl.vmm.gdb.GdbServer;
+import java.io.IOException;
+import java.io.PrintStream;
+import java.util.OptionalInt;
+import java.util.concurrent.CompletableFuture;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Takes a built VM from its start to its end, whatever its source: attaches the streams, serves the
+ * control socket, starts the vCPUs and waits. Runs on the thread that called the runner.
+ */
+final class GuestRun {
+    private final StartContext context;
+    private final VmSpec spec;
+    private final StdioMode stdio;
+    private final BuiltVm built;
+    private final VirtualMachine vm;
+    private final ControlSocket socket;
+    private final RunListener listener;
+    private final @Nullable PrebootedGuest prebooted;
+
+    /** Completes when the guest has received its command or settings. */
+    private final CompletableFuture<Void> handedOff;
+
+    /** The agent, if it stays available for {@code exec} and health checks. */
+    private final @Nullable GuestAgent lastingAgent;
+
+    private final GuestStreams streams;
+    private @Nullable CommandWatch commandWatch;
+
+    GuestRun(StartContext context, BuiltVm built, ControlSocket socket, RunListener listener) {
+        this.context = context;
+        this.built = built;
+        this.socket = socket;
+        this.listener = listener;
+        spec = context.spec();
+        stdio = context.stdio();
+        vm = built.vm();
+        prebooted = PrebootedGuest.of(built, spec, stdio, context.lock() != null);
+        handedOff =
+                prebooted == null ? CompletableFuture.completedFuture(null) : prebooted.handedOff();
+        // On a terminal, the agent may exist only to deliver the command.
+        boolean lasts =
+                prebooted == null || stdio.piped() || !spec.devices(AgentConfig.class).isEmpty();
+        lastingAgent = lasts ? built.agent() : null;
+        boolean deferred = prebooted != null && prebooted.awaitsCommand();
+        boolean disposable = prebooted != null && deferred && prebooted.isDisposable();
+        streams = new GuestStreams(vm, stdio, built.agent(), deferred, disposable);
+    }
+
+    /**
+     * Starts the guest and waits until it has ended and its output is written.
+     *
+     * @param health null for no health check
+     * @param dropPrivileges false if this process must be able to start other VMs afterwards
+     */
+    Ending awaitEnd(@Nullable HealthCheck health, boolean dropPrivileges)
+            throws IOException, InterruptedException {
+        OpenJars.holdSoon();
+        Thread memory = IdleMemory.watch(built.accelerator()::dropCold, vm::trim);
+        Outcome outcome;
+        OptionalInt pipedStatus;
+        try (ShutdownHook _ = ShutdownHook.add("queztl-shutdown", this::shutDown);
+                streams;
+                HealthProbes probes =
+                        HealthProbes.start(
+                                health,
+                                ProcessSettings.of(spec.guest()),
+                                context.lock(),
+                                vm,
+                                lastingAgent,
+                                handedOff)) {
+            // Before any input is consumed or the VM is announced: a snapshot may be damaged.
+            restore();
+            streams.start(spec.guest().commanded(), built.status());
+            String name = socket.name();
+            if (name != null) {
+                socket.serve(controlService(probes));
+                announce(name);
+            }
+            if (dropPrivileges) {
+                Privileges.drop();
+            }
+            startVcpus();
+            handOff();
+            outcome = vm.awaitExit();
+            vm.flush();
+            pipedStatus = streams.finish(outcome);
+        } finally {
+            memory.interrupt();
+        }
+        vm.finish();
+        return ending(outcome, pipedStatus);
+    }
+
+    /** Reports a command that failed to start, and lets the boot cache finish writing. */
+    void finish(Ending ending, int status) throws InterruptedException {
+        if (commandWatch != null) {
+            commandWatch.ended(ending, status);
+        }
+        if (prebooted != null) {
+            prebooted.awaitCached(ending.outcome() instanceof Outcome.Stopped);
+        }
+    }
+
+    private void shutDown() {
+        streams.close();
+        vm.stop();
+        socket.unlink();
+    }
+
+    private void restore() {
+        if (spec.restarts() && !vm.restarts()) {
+            warn(
+                    "a reboot ends this VM: its snapshot was taken by an earlier version of Queztl"
+                            + " and has no boot state.");
+        }
+        if (built.phase() == BuiltVm.Phase.TO_RESTORE) {
+            vm.restore();
+        }
+    }
+
+    private ControlService controlService(@Nullable HealthProbes probes) {
+        boolean restored = built.phase() == BuiltVm.Phase.TO_RESTORE;
+        InitChannel init = new InitChannel(vm, built.status(), restored, handedOff);
+        init.startClockSync();
+        vm.peripherals().onPaused(this::pausedByWatchdog);
+        RunningVm running =
+                new RunningVm(
+                        context.home(),
+                        socket,
+                        context.lock(),
+                        vm,
+                        spec,
+                        lastingAgent,
+                        init,
+                        handedOff);
+        return new ControlService(
+                running,
+                new ResourceControl(running, built.config(), spec),
+                new TerminalControl(running, stdio, streams.command()),
+                new Snapshotter(
+                        context.home(),
+                        context.vmFolder(),
+                        spec,
+                        stdio.piped(),
+                        built.config(),
+                        vm,
+                        built.origin()),
+                probes);
+    }
+
+    private void pausedByWatchdog() {
+        warn("the watchdog has paused the guest; see 'queztl resume'.");
+    }
+
+    private void announce(String name) {
+        VmLock lock = context.lock();
+        try {
+            if (lock != null) {
+                lock.started(name, line -> warn(line + "."));
+            }
+            commandWatch = CommandWatch.start(spec, built.status(), handedOff, lock, listener);
+            listener.guestStarted(name, commandWatch != null);
+        } catch (IOException e) {
+            throw new CommandException(
+                    ErrorCode.HOST_FAILURE,
+                    "cannot write the log or the state of VM '%s': %s."
+                            .formatted(name, CacheFolder.reason(e)),
+                    e);
+        }
+    }
+
+    private void startVcpus() {
+        Integer gdbPort = spec.inspection().gdb();
+        if (built.phase() == BuiltVm.Phase.PAUSED) {
+            vm.resume();
+        } else if (gdbPort == null) {
+            vm.start();
+        } else {
+            startForGdb(gdbPort);
+        }
+    }
+
+    private void startForGdb(int port) {
+        try {
+            GdbServer server = vm.debug(port);
+            vm.startPaused();
+            warn("waiting for GDB: target remote 127.0.0.1:" + server.port());
+        } catch (IOException e) {
+            throw new CommandException(
+                    ErrorCode.HOST_FAILURE,
+                    "cannot listen on port %d of 127.0.0.1 (%s); choose another for --gdb."
+                            .formatted(port, e.getMessage()));
+        }
+    }
+
+    private void handOff() {
+        GuestAgent agent = built.agent();
+        if (prebooted != null) {
+            if (prebooted.awaitsCommand()) {
+                handedOff.thenRun(streams::commandSent);
+            }
+            prebooted.start();
+        } else if (agent != null && built.phase() == BuiltVm.Phase.TO_RESTORE) {
+            agent.resume();
+        }
+    }
+
+    private Ending ending(Outcome outcome, OptionalInt pipedStatus) {
+        SelectedAccelerator accelerator = built.accelerator();
+        PrintStream err = stdio.io().err();
+        accelerator.instruments().report(err, vm.statistics());
+        String checked = accelerator.checked();
+        if (checked != null) {
+            warn("--check: " + checked);
+        }
+        String difference = accelerator.difference();
+        if (difference != null) {
+            err.print(difference);
+        }
+        StatusPort port = built.status();
+        return new Ending(
+                outcome,
+                spec.guest().commanded(),
+                pipedStatus.isPresent() ? pipedStatus : port.status(),
+                port.isOutOfMemory(),
+                difference != null);
+    }
+
+    private void warn(String message) {
+        stdio.io().err().println("queztl: " + message);
+    }
+}

@@ -1,0 +1,107 @@
+package io.queztl.runner.control;
+
+import io.queztl.api.control.Arguments;
+import io.queztl.api.control.ControlConnection;
+import io.queztl.api.control.ControlException;
+import io.queztl.api.control.ControlServer;
+import io.queztl.api.control.Operation;
+import io.queztl.api.control.Operations;
+import io.queztl.base.json.RecordJson;
+import java.io.IOException;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Serves the operations on a VM's control socket ({@code docs/use/control.md}): decodes each
+ * request and passes it to the class that does that job. Each connection has its own thread.
+ */
+public final class ControlService implements ControlServer.Handler {
+    private final RunningVm vm;
+    private final ResourceControl resources;
+    private final NetworkControl networks;
+    private final TerminalControl terminal;
+    private final Snapshotter snapshots;
+    private final VmReports reports;
+
+    /**
+     * Creates the service.
+     *
+     * @param probes null if the VM has no health check
+     */
+    public ControlService(
+            RunningVm vm,
+            ResourceControl resources,
+            TerminalControl terminal,
+            Snapshotter snapshots,
+            @Nullable HealthProbes probes) {
+        this.vm = vm;
+        this.resources = resources;
+        this.terminal = terminal;
+        this.snapshots = snapshots;
+        networks = new NetworkControl(vm);
+        reports = new VmReports(vm, resources, probes);
+    }
+
+    @Override
+    public void serve(String name, Arguments arguments, ControlConnection connection)
+            throws ControlException, IOException, InterruptedException {
+        Operation<?> operation = Operations.read(name, arguments);
+        if (operation instanceof Operation.Exec exec) {
+            ExecService.serve(vm.agent(), vm.settings(), exec, connection);
+        } else if (operation instanceof Operation.Attach) {
+            terminal.attach(connection);
+        } else {
+            connection.answer(RecordJson.PLAIN.write(perform(operation)));
+        }
+    }
+
+    private Record perform(Operation<?> operation) throws ControlException, InterruptedException {
+        switch (operation) {
+            case Operation.Info _ -> {
+                return reports.summary();
+            }
+            case Operation.Statistics _ -> {
+                return reports.statistics();
+            }
+            case Operation.Traffic _ -> {
+                return reports.traffic();
+            }
+            case Operation.Balloon balloon -> {
+                return resources.balloon(balloon.bytes());
+            }
+            case Operation.Limit limit -> {
+                return resources.limit(limit.limits());
+            }
+            case Operation.Size size -> {
+                return resources.resize(size.cpus(), size.memoryBytes());
+            }
+            case Operation.Snapshot snapshot -> {
+                vm.awaitHandoff();
+                return snapshots.take(
+                        vm.name(), resources.size().cpus(), snapshot.name(), snapshot.full());
+            }
+            case Operation.NetworkConnect connect -> {
+                return networks.connect(connect);
+            }
+            case Operation.NetworkDisconnect leave -> networks.disconnect(leave.network());
+            case Operation.HostPorts ports -> networks.hostPorts(ports.ports());
+            case Operation.Stop stop -> vm.stop(stop.force());
+            case Operation.Shutdown _ -> vm.shutdown();
+            case Operation.Pause _ -> vm.pause();
+            case Operation.Resume _ -> vm.resume();
+            case Operation.Rename rename -> vm.rename(rename.name());
+            case Operation.Begun _ -> vm.awaitCommand();
+            case Operation.Fork fork -> {
+                vm.awaitHandoff();
+                snapshots.forCopies(vm.name(), resources.size().cpus(), fork.folder());
+            }
+            case Operation.Input input -> terminal.type(input.text());
+            case Operation.Resize size -> terminal.resize(size.rows(), size.columns());
+            case Operation.Signal signal -> terminal.signal(signal.number());
+            case Operation.DiskCopy copy -> resources.copyDisk(copy.disk(), copy.file());
+            case Operation.DiskResize disk -> resources.resizeDisk(disk.disk(), disk.bytes());
+            case Operation.Exec _, Operation.Attach _ ->
+                    throw new IllegalStateException("streaming operations have no single result");
+        }
+        return new Operation.Done();
+    }
+}

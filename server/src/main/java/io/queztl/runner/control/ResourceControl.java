@@ -1,0 +1,154 @@
+package io.queztl.runner.control;
+
+import io.queztl.api.control.ControlException;
+import io.queztl.api.control.Operation;
+import io.queztl.api.spec.VmSpec;
+import io.queztl.devices.virtio.balloon.BalloonStatistics;
+import io.queztl.devices.virtio.balloon.VirtioBalloon;
+import io.queztl.vmm.builder.VirtualMachine;
+import io.queztl.vmm.config.Limits;
+import io.queztl.vmm.config.MemorySize;
+import io.queztl.vmm.config.VmConfig;
+import io.queztl.vmm.config.VmException;
+import java.io.IOException;
+import java.nio.file.InvalidPathException;
+import java.nio.file.Path;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/** Changes the resources of a running VM: limits, vCPUs, memory, balloon and disks. */
+public final class ResourceControl {
+    /** How long the guest may take to report its memory statistics. */
+    private static final long STATISTICS_MILLIS = 3000;
+
+    private final RunningVm vm;
+    private final VirtualMachine machine;
+    private final VmConfig config;
+    private final Hotplug hotplug;
+
+    /**
+     * Creates the control of a VM.
+     *
+     * @param config the whole machine, with the maximum of vCPUs and memory
+     * @param spec gives the vCPUs and memory that the guest starts with
+     */
+    public ResourceControl(RunningVm vm, VmConfig config, VmSpec spec) {
+        this.vm = vm;
+        this.config = config;
+        machine = vm.machine();
+        hotplug = new Hotplug(machine, config, spec);
+    }
+
+    /**
+     * Sets the limits that {@code text} names, if it is not null, and returns all limits.
+     *
+     * @throws ControlException if a limit is invalid
+     */
+    Operation.LimitState limit(@Nullable String text) throws ControlException {
+        if (text != null) {
+            try {
+                machine.limit(machine.limits().parse(text));
+            } catch (VmException e) {
+                throw new ControlException(e);
+            }
+            vm.persist(spec -> spec.with(machine.limits()));
+        }
+        Limits now = machine.limits();
+        return new Operation.LimitState(
+                now.cpuPercent(),
+                now.diskBytes(),
+                now.diskOperations(),
+                now.netBytes(),
+                now.cpuShares());
+    }
+
+    /** The current and the maximum vCPUs and memory. */
+    Operation.SizeState size() {
+        return hotplug.state();
+    }
+
+    /**
+     * Changes the guest's vCPUs and memory; null leaves a value as it is.
+     *
+     * @throws ControlException if a value exceeds the maximum, or the guest refuses it
+     */
+    Operation.SizeState resize(@Nullable Long cpus, @Nullable Long memoryBytes)
+            throws ControlException, InterruptedException {
+        if (cpus != null) {
+            hotplug.check(cpus);
+        }
+        if (memoryBytes != null) {
+            hotplug.memory(memoryBytes);
+        }
+        if (cpus != null && cpus != hotplug.state().cpus()) {
+            hotplug.cpus(cpus, vm.agent());
+        }
+        if (cpus != null || memoryBytes != null) {
+            vm.persist(hotplug::withCurrentSize);
+        }
+        return hotplug.state();
+    }
+
+    /**
+     * Sets the balloon's target, if {@code bytes} is not null.
+     *
+     * @return the balloon's size and the guest's memory statistics
+     * @throws ControlException if the VM has no balloon, or the target leaves the guest no memory
+     */
+    Operation.BalloonState balloon(@Nullable Long bytes)
+            throws ControlException, InterruptedException {
+        List<VirtioBalloon> balloons = machine.devices(VirtioBalloon.class);
+        if (balloons.isEmpty()) {
+            throw new ControlException("the VM has no balloon; start it with --balloon 0.");
+        }
+        VirtioBalloon balloon = balloons.getFirst();
+        if (bytes != null) {
+            if (bytes < 0 || bytes >= config.memoryBytes()) {
+                throw new ControlException(
+                        "the balloon cannot hold all of the guest's %s; give a smaller size."
+                                .formatted(MemorySize.format(config.memoryBytes())));
+            }
+            balloon.target(bytes);
+        }
+        BalloonStatistics s = balloon.statistics(STATISTICS_MILLIS);
+        return s == null
+                ? new Operation.BalloonState(
+                        balloon.target(), balloon.actual(), null, null, null, null)
+                : new Operation.BalloonState(
+                        balloon.target(),
+                        balloon.actual(),
+                        s.totalBytes(),
+                        s.freeBytes(),
+                        s.availableBytes(),
+                        s.cachesBytes());
+    }
+
+    /**
+     * Grows a disk.
+     *
+     * @throws ControlException if there is no such disk, or it cannot grow
+     */
+    void resizeDisk(long disk, long bytes) throws ControlException {
+        try {
+            machine.resizeDisk(Math.clamp(disk, -1, Integer.MAX_VALUE), bytes);
+        } catch (VmException e) {
+            throw new ControlException(e);
+        }
+    }
+
+    /**
+     * Copies the current content of a disk to a file.
+     *
+     * @throws ControlException if there is no such disk, or the copy fails
+     */
+    void copyDisk(long disk, String file) throws ControlException, InterruptedException {
+        try {
+            machine.copyDisk(Math.clamp(disk, -1, Integer.MAX_VALUE), Path.of(file));
+        } catch (VmException e) {
+            throw new ControlException(e);
+        } catch (IOException | InvalidPathException e) {
+            throw new ControlException(
+                    "cannot copy disk %d to %s: %s.".formatted(disk, file, e.getMessage()), e);
+        }
+    }
+}

@@ -1,0 +1,160 @@
+package io.queztl.runner.start;
+
+import io.queztl.api.control.ControlException;
+import io.queztl.api.spec.VmSpec;
+import io.queztl.base.CommandException;
+import io.queztl.base.DebugLog;
+import io.queztl.base.ErrorCode;
+import io.queztl.base.files.Home;
+import io.queztl.base.process.HostIo;
+import io.queztl.base.process.Privileges;
+import io.queztl.guests.oci.RootDisk;
+import io.queztl.runner.agent.AgentSession;
+import io.queztl.runner.agent.GuestAgent;
+import io.queztl.runner.agent.GuestProgram;
+import io.queztl.runner.console.StdioMode;
+import io.queztl.runner.cpu.IdleMemory;
+import io.queztl.runner.cpu.SelectedAccelerator;
+import io.queztl.store.pool.PoolKey;
+import io.queztl.vmm.builder.VirtualMachine;
+import io.queztl.vmm.config.VmConfig;
+import io.queztl.vmm.snapshot.SavedMachine;
+import java.io.IOException;
+import java.io.OutputStream;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Objects;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Brings the guest of an image to its entrypoint, where its agent waits for a command. Such a VM
+ * has nothing that is specific to a run, so it can wait in a pool or in the entrypoint cache.
+ */
+public final class EntrypointBoot {
+    private static final int POLL_MILLIS = 20;
+    private static final int WARM_UP_MILLIS = 10_000;
+
+    private final Home home;
+    private final VmSpec spec;
+    private final StdioMode stdio;
+    private final @Nullable Path vmFolder;
+    private final Consumer<String> progress;
+    private final SelectedAccelerator accelerator;
+
+    /**
+     * @param spec as {@link PoolKey#vm} makes it
+     * @param vmFolder the folder for the root disk; null if the disk is deleted with the VM
+     */
+    EntrypointBoot(
+            Home home,
+            VmSpec spec,
+            HostIo streams,
+            @Nullable Path vmFolder,
+            Consumer<String> progress,
+            SelectedAccelerator accelerator) {
+        this.home = home;
+        this.spec = spec;
+        stdio = StdioMode.of(spec, streams, false);
+        this.vmFolder = vmFolder;
+        this.progress = progress;
+        this.accelerator = accelerator;
+    }
+
+    /**
+     * Boots a pool's VM and pauses it at its entrypoint.
+     *
+     * @param folder for its root disk
+     * @param warmUps how many programs the guest starts first, so that its command starts quickly
+     * @throws CommandException if the guest ends before its entrypoint
+     */
+    public static BuiltVm standby(Home home, VmSpec spec, HostIo streams, Path folder, int warmUps)
+            throws IOException, InterruptedException {
+        SelectedAccelerator accelerator = SelectedAccelerator.of(home, spec, streams.err());
+        return new EntrypointBoot(home, spec, streams, folder, line -> {}, accelerator)
+                .boot(warmUps);
+    }
+
+    /** Runs the guest, from the boot cache if possible, and pauses it at its entrypoint. */
+    BuiltVm boot(int warmUps) throws IOException, InterruptedException {
+        try (VmFactory factory = newFactory()) {
+            BootCache cache = factory.bootCache();
+            SavedMachine saved = cache == null ? null : cache.find();
+            VmConfig config = factory.files().configUpToEntrypoint();
+            BuiltVm restored =
+                    cache == null || saved == null ? null : factory.restore(config, saved, cache);
+            BuiltVm built = restored != null ? restored : factory.build(config, null);
+            GuestHandoff handoff =
+                    new GuestHandoff(
+                            factory.files().settings(), null, restored != null ? null : cache);
+            runToEntrypoint(built.awaiting(config, handoff), warmUps);
+            return built.in(BuiltVm.Phase.PAUSED, null);
+        }
+    }
+
+    private void runToEntrypoint(BuiltVm built, int warmUps) throws InterruptedException {
+        VirtualMachine vm = built.vm();
+        GuestAgent agent = Objects.requireNonNull(built.agent());
+        PrebootedGuest guest = Objects.requireNonNull(PrebootedGuest.of(built, spec, stdio, true));
+        Privileges.drop();
+        vm.start();
+        guest.start();
+        while (!agent.isReady()) {
+            if (vm.ended()) {
+                vm.close();
+                throw new CommandException(
+                        ErrorCode.NO_EXIT_STATUS, "the guest ended before it was ready.");
+            }
+            Thread.sleep(POLL_MILLIS);
+        }
+        if (warmUps > 0) {
+            warmUp(agent, warmUps);
+            IdleMemory.release(accelerator::dropCold, vm::trim);
+            warmUp(agent, 2);
+        }
+        vm.pause();
+    }
+
+    /**
+     * Starts programs that do nothing: the first start of a program is the slowest, and it loads
+     * the image's shell into memory. The error of an image without a shell is ignored.
+     */
+    private static void warmUp(GuestAgent agent, int times) throws InterruptedException {
+        GuestProgram nothing = GuestProgram.script(":");
+        OutputStream discard = OutputStream.nullOutputStream();
+        for (int i = 0; i < times; i++) {
+            try (AgentSession session = agent.start(nothing, discard, discard)) {
+                session.await(WARM_UP_MILLIS);
+            } catch (ControlException e) {
+                throw new IllegalStateException(e);
+            }
+        }
+    }
+
+    /** Restores the guest that an earlier run has cached; null if there is no usable one. */
+    @Nullable BuiltVm restore(BootCache cache) throws IOException {
+        SavedMachine saved = cache.find();
+        if (saved == null) {
+            return null;
+        }
+        try (VmFactory factory = newFactory()) {
+            BuiltVm built =
+                    factory.restore(factory.files().configAtEntrypoint(saved), saved, cache);
+            if (built != null) {
+                return built;
+            }
+        } catch (IOException | CommandException e) {
+            // Another process may have deleted the entry.
+            DebugLog.ended(EntrypointBoot.class, "the restore of a cached entrypoint", e);
+        }
+        if (vmFolder != null) {
+            RootDisk.leaveUnnamed(vmFolder);
+        }
+        return null;
+    }
+
+    private VmFactory newFactory() {
+        NetworkAccess networks = new NetworkAccess(home, List::of);
+        return new VmFactory(home, spec, stdio, vmFolder, progress, accelerator, networks);
+    }
+}

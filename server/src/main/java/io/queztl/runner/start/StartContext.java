@@ -1,0 +1,157 @@
+package io.queztl.runner.start;
+
+import io.queztl.api.spec.Guest;
+import io.queztl.api.spec.VmSpec;
+import io.queztl.base.CommandException;
+import io.queztl.base.files.Home;
+import io.queztl.base.process.Progress;
+import io.queztl.runner.console.StdioMode;
+import io.queztl.runner.control.ControlSocket;
+import io.queztl.runner.cpu.SelectedAccelerator;
+import io.queztl.store.vm.VmLock;
+import io.queztl.vmm.builder.MachineBuilder;
+import io.queztl.vmm.config.VmConfig;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * What the sources of one run share: the request, and the work that an earlier source has done and
+ * a later one need not repeat. Closing it deletes the files that the VM booted from.
+ */
+public final class StartContext implements AutoCloseable {
+    /** The digits of a VM's id that other VMs can use as its host name, as in Docker. */
+    private static final int SHORT_ID = 12;
+
+    private final Home home;
+    private final VmSpec spec;
+    private final StdioMode stdio;
+    private final @Nullable VmLock lock;
+    private final ControlSocket socket;
+    private final Consumer<String> progress;
+    private @Nullable VmFactory factory;
+    private boolean warned;
+
+    /**
+     * Creates the context of a run.
+     *
+     * @param lock of a persistent VM, or null
+     * @param socket not yet reserved
+     * @param progress receives a line for each slow step
+     */
+    public StartContext(
+            Home home,
+            VmSpec spec,
+            StdioMode stdio,
+            @Nullable VmLock lock,
+            ControlSocket socket,
+            Consumer<String> progress) {
+        this.home = home;
+        this.spec = spec;
+        this.stdio = stdio;
+        this.lock = lock;
+        this.socket = socket;
+        this.progress = progress;
+    }
+
+    /** The folders of the node. */
+    public Home home() {
+        return home;
+    }
+
+    /** The requested VM. */
+    public VmSpec spec() {
+        return spec;
+    }
+
+    /** How the guest's streams are attached. */
+    public StdioMode stdio() {
+        return stdio;
+    }
+
+    /** The lock of a persistent VM; null for an ephemeral one. */
+    public @Nullable VmLock lock() {
+        return lock;
+    }
+
+    /** The folder of a persistent VM; null for an ephemeral one. */
+    public @Nullable Path vmFolder() {
+        return lock == null ? null : lock.vm().folder();
+    }
+
+    Consumer<String> progress() {
+        return progress;
+    }
+
+    /**
+     * Returns the factory for the requested VM. The first call selects the accelerator, which a
+     * standby VM already has.
+     */
+    public VmFactory factory() {
+        if (factory == null) {
+            SelectedAccelerator accelerator = SelectedAccelerator.of(home, spec, stdio.io().err());
+            factory =
+                    new VmFactory(home, spec, stdio, vmFolder(), progress, accelerator, networks());
+        }
+        return factory;
+    }
+
+    /** Connects the VM to named networks, under the host names that it has when it joins. */
+    NetworkAccess networks() {
+        return new NetworkAccess(home, this::hostNames);
+    }
+
+    /** The names by which other VMs find this one, as they would with Docker. */
+    private List<String> hostNames() {
+        List<String> names = new ArrayList<>();
+        String name = socket.name();
+        if (name != null) {
+            names.add(name);
+        }
+        String hostName =
+                switch (spec.guest()) {
+                    case Guest.Image image -> image.hostName();
+                    case Guest.Debian debian -> debian.firstBoot().hostName();
+                    default -> null;
+                };
+        if (hostName != null) {
+            names.add(hostName);
+        }
+        if (lock != null) {
+            names.add(lock.vm().id().substring(0, SHORT_ID));
+        }
+        return names;
+    }
+
+    /**
+     * Reserves the VM's name. Clients can connect from then on but get no reply until the guest
+     * starts, so a source does this as late as it can.
+     *
+     * @throws CommandException if the name is in use
+     */
+    void reserveName() {
+        socket.reserve();
+    }
+
+    /** Ends the progress display and prints the warning about the configuration, if any. */
+    void prepared(VmConfig config) {
+        Progress.end();
+        if (warned) {
+            return;
+        }
+        warned = true;
+        String warning = MachineBuilder.warning(config);
+        if (!warning.isEmpty()) {
+            stdio.io().err().println("queztl: " + warning);
+        }
+    }
+
+    @Override
+    public void close() {
+        if (factory != null) {
+            factory.close();
+        }
+    }
+}
