@@ -4,6 +4,9 @@ import io.queztl.api.control.ExecClient;
 import io.queztl.api.control.Follower;
 import io.queztl.api.control.Operation;
 import io.queztl.api.control.VmStream;
+import io.queztl.api.resource.ImageService;
+import io.queztl.api.resource.NetworkService;
+import io.queztl.api.resource.VolumeService;
 import io.queztl.base.CommandException;
 import io.queztl.base.process.InputSource;
 import java.io.IOException;
@@ -128,4 +131,13 @@ public interface Node {
      */
     void watch(Instant from, Consumer<VmEvent> listener, Follower follower)
             throws IOException, InterruptedException;
+
+    /** Returns the named networks. */
+    NetworkService networks();
+
+    /** Returns the named volumes. */
+    VolumeService volumes();
+
+    /** Returns the stored images. */
+    ImageService images();
 }

@@ -1,5 +1,6 @@
 package io.queztl.cli;
 
+import io.queztl.api.Node;
 import io.queztl.api.spec.VmSpec;
 import io.queztl.base.ErrorCode;
 import io.queztl.base.files.Home;
@@ -22,6 +23,7 @@ import io.queztl.cli.run.RunHelp;
 import io.queztl.cli.snapshot.ForkCommand;
 import io.queztl.cli.snapshot.RestoreCommand;
 import io.queztl.cli.vm.VmCommands;
+import io.queztl.node.LocalNode;
 import io.queztl.runner.AotTraining;
 import io.queztl.runner.Failures;
 import io.queztl.runner.KeptRun;
@@ -110,11 +112,12 @@ public final class Cli extends CommandGroup {
     }
 
     private static void addOthers(CommandLine line, Home home, HostIo io) {
+        Node node = new LocalNode(home);
         CommandLine images = new CommandLine(new ImageCommand(io));
-        line.addSubcommand(ImageStoreCommands.addTo(images, io));
-        line.addSubcommand(KernelCommands.line(io));
-        line.addSubcommand(NetworkCommands.line(io));
-        line.addSubcommand(VolumeCommands.line(io));
+        line.addSubcommand(ImageStoreCommands.addTo(images, io, node));
+        line.addSubcommand(KernelCommands.line(io, home));
+        line.addSubcommand(NetworkCommands.line(io, node));
+        line.addSubcommand(VolumeCommands.line(io, node));
         VmCommands.addTo(line, home, io);
         line.addSubcommand(PoolCommand.line(io));
         line.addSubcommand(new DaemonCommand(io));

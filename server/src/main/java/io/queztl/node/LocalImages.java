@@ -19,11 +19,10 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /** The images of this host. */
-public final class LocalImages implements ImageService {
+final class LocalImages implements ImageService {
     private final Home home;
 
-    /** The images in the cache and data folders of {@code home}. */
-    public LocalImages(Home home) {
+    LocalImages(Home home) {
         this.home = home;
     }
 

@@ -23,14 +23,15 @@ import java.util.function.UnaryOperator;
 import org.jspecify.annotations.Nullable;
 
 /** The named networks of this host, and the VMs that are connected to them. */
-public final class LocalNetworks implements NetworkService {
+final class LocalNetworks implements NetworkService {
     private final NetworkStore networks;
-    private final Vms vms;
+    private final VmCatalog vms;
+    private final Home home;
 
-    /** The networks in the data folder of {@code home}. */
-    public LocalNetworks(Home home) {
+    LocalNetworks(Home home, VmCatalog vms) {
+        this.home = home;
         networks = NetworkStore.of(home);
-        vms = Vms.of(home);
+        this.vms = vms;
     }
 
     @Override
@@ -70,7 +71,7 @@ public final class LocalNetworks implements NetworkService {
         Set<String> names = new HashSet<>();
         for (StoredVm vm : vms.store().list()) {
             try {
-                VmSpecJson.read(vm.description())
+                VmSpecJson.read(vm.description(), home)
                         .networks()
                         .forEach(each -> names.add(each.network()));
             } catch (CommandException e) {
@@ -139,7 +140,9 @@ public final class LocalNetworks implements NetworkService {
             return false;
         }
         try (VmLock lock = VmLock.take(stored)) {
-            lock.describe(VmSpecJson.write(change.apply(VmSpecJson.read(stored.description()))));
+            lock.describe(
+                    VmSpecJson.write(
+                            change.apply(VmSpecJson.read(stored.description(), home)), home));
         }
         return true;
     }

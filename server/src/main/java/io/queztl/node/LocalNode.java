@@ -16,6 +16,9 @@ import io.queztl.api.control.Follower;
 import io.queztl.api.control.Operation;
 import io.queztl.api.control.Operations;
 import io.queztl.api.control.VmStream;
+import io.queztl.api.resource.ImageService;
+import io.queztl.api.resource.NetworkService;
+import io.queztl.api.resource.VolumeService;
 import io.queztl.api.spec.Restart;
 import io.queztl.api.spec.VmSpecJson;
 import io.queztl.base.CommandException;
@@ -85,6 +88,21 @@ public final class LocalNode implements Node {
     /** Returns the queue that all starts of this node pass through. */
     public StartQueue queue() {
         return queue;
+    }
+
+    @Override
+    public NetworkService networks() {
+        return new LocalNetworks(home, catalog);
+    }
+
+    @Override
+    public VolumeService volumes() {
+        return new LocalVolumes(home);
+    }
+
+    @Override
+    public ImageService images() {
+        return new LocalImages(home);
     }
 
     // ---- creating and starting

@@ -3,6 +3,7 @@ package io.queztl.node;
 import io.queztl.api.resource.VolumeInfo;
 import io.queztl.api.resource.VolumeService;
 import io.queztl.api.spec.VmSpecJson;
+import io.queztl.api.spec.VolumePaths;
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
 import io.queztl.base.files.Home;
@@ -21,14 +22,15 @@ import org.jspecify.annotations.Nullable;
  * The volumes of this host. A persistent VM uses those that its description names; every running VM
  * also holds a shared lock on each of its volumes.
  */
-public final class LocalVolumes implements VolumeService {
+final class LocalVolumes implements VolumeService {
     private static final String RUNNING = "a running VM";
 
     private final VolumeStore volumes;
     private final VmStore vms;
+    private final Home home;
 
-    /** The volumes in the data folder of {@code home}. */
-    public LocalVolumes(Home home) {
+    LocalVolumes(Home home) {
+        this.home = home;
         volumes = VolumeStore.of(home);
         vms = VmStore.of(home);
     }
@@ -86,7 +88,7 @@ public final class LocalVolumes implements VolumeService {
         return vms.unsorted().stream().filter(vm -> uses(vm, volume)).map(StoredVm::title).toList();
     }
 
-    private static boolean uses(StoredVm vm, String volume) {
+    private boolean uses(StoredVm vm, String volume) {
         String text;
         try {
             text = Files.readString(vm.description(), StandardCharsets.ISO_8859_1);
@@ -97,8 +99,8 @@ public final class LocalVolumes implements VolumeService {
             return false;
         }
         try {
-            return VmSpecJson.read(vm.description()).devices(ShareConfig.class).stream()
-                    .anyMatch(share -> volume.equals(VolumeStore.nameAround(share.folder())));
+            return VmSpecJson.read(vm.description(), home).devices(ShareConfig.class).stream()
+                    .anyMatch(share -> volume.equals(VolumePaths.nameAround(share.folder())));
         } catch (CommandException e) {
             // A description that is truncated, or of a newer version, still protects what it names.
             return text.contains("/" + volume + "/_data");

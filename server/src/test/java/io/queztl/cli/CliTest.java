@@ -74,7 +74,7 @@ class CliTest {
                 "run --restart no --dns 9 x     | --dns takes an IP address",
                 "run --network host x           | '--net user,host-access'",
                 "run --platform=linux/arm64 x   | linux/amd64 only",
-                "run --cpus 1.x x               | is no number of CPUs",
+                "run --cpus 1.x x               | is not a number of CPUs",
                 "run --mount type=volume,source=a,target=/a x | type=bind,source=FOLDER",
                 "run --tmpfs tmp x              | --tmpfs takes /PATH",
                 "run --read-only                | name one",

@@ -1,7 +1,9 @@
 package io.queztl.api.resource;
 
+import io.queztl.base.json.RecordJson;
 import java.time.Instant;
 import java.util.LinkedHashMap;
+import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 
@@ -37,6 +39,13 @@ public record NetworkInfo(
         members.put("gateway", gateway);
         members.put("internal", internal);
         members.put("labels", new TreeMap<>(labels));
+        return members;
+    }
+
+    /** The JSON object of {@link #json()}, with the running VMs in the network. */
+    public Map<String, Object> json(List<NetworkService.Member> vms) {
+        Map<String, Object> members = json();
+        members.put("members", vms.stream().map(RecordJson.PLAIN::write).toList());
         return members;
     }
 }

@@ -3,7 +3,6 @@ package io.queztl.api.resource;
 import io.queztl.base.CommandException;
 import io.queztl.vmm.config.Membership;
 import java.util.List;
-import java.util.Map;
 import java.util.Set;
 import java.util.SortedMap;
 import org.jspecify.annotations.Nullable;
@@ -23,11 +22,6 @@ public interface NetworkService {
         /** Copies the names. */
         public Member {
             names = List.copyOf(names);
-        }
-
-        /** The JSON object that the command line and REST show. */
-        public Map<String, Object> json() {
-            return Map.of("address", address, "names", names);
         }
     }
 

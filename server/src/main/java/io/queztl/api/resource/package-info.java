@@ -1,5 +1,2 @@
-/** The services of a node for networks, volumes and images, and the records that they exchange. */
-@NullMarked
+/** The services of a node for networks, volumes and images, and their records. */
 package io.queztl.api.resource;
-
-import org.jspecify.annotations.NullMarked;

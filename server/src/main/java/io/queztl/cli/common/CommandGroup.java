@@ -5,7 +5,7 @@ import picocli.CommandLine;
 import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Spec;
 
-/** A command that does nothing by itself: there are others below it. */
+/** A command that only groups subcommands. */
 public abstract class CommandGroup implements Runnable {
     @Spec private @Nullable CommandSpec spec;
 

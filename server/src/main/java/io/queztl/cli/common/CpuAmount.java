@@ -4,11 +4,11 @@ import picocli.CommandLine.ITypeConverter;
 import picocli.CommandLine.TypeConversionException;
 
 /**
- * CPUs as {@code docker run} takes them: a guest has whole ones, and what is said beyond that is
- * the most that they take of the host.
+ * A number of CPUs as {@code docker run} takes it. A guest has whole vCPUs, so a fraction is
+ * rounded up and also becomes a limit on host CPU time.
  *
  * @param count of vCPUs
- * @param percent of a core that all of them take at most, or 0
+ * @param percent the limit for all vCPUs together, in percent of a core; 0 for none
  */
 public record CpuAmount(int count, int percent) {
     private static final int HUNDRED = 100;
@@ -28,7 +28,7 @@ public record CpuAmount(int count, int percent) {
                 return new CpuAmount(Integer.parseInt(whole), 0);
             }
             if (!text.matches("[0-9]{0,4}\\.[0-9]{1,9}")) {
-                throw new TypeConversionException("'%s' is no number of CPUs".formatted(text));
+                throw new TypeConversionException("'%s' is not a number of CPUs".formatted(text));
             }
             double cores = Double.parseDouble(text);
             return new CpuAmount(

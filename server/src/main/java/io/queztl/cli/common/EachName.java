@@ -6,21 +6,21 @@ import io.queztl.runner.ExitStatus;
 import java.io.IOException;
 import java.util.List;
 
-/** Commands that do the same to several things, whatever comes of each. */
+/** Applies a command to several names. A failure on one does not skip the rest. */
 public final class EachName {
     private EachName() {}
 
-    /** What is done to one. */
+    /** The work for one name. */
     @FunctionalInterface
     public interface Work {
-        /** Does it, or throws why not. */
+        /** Does the work; a {@link CommandException} is reported to the user. */
         void run(String name) throws IOException, InterruptedException;
     }
 
     /**
-     * Does it to all of them, and says of each why it could not be done.
+     * Does the work for all names, and prints each failure.
      *
-     * @return the exit status: that of the last of those
+     * @return the exit status of the last failure, or 0
      */
     public static int run(HostIo io, List<String> names, Work work)
             throws IOException, InterruptedException {

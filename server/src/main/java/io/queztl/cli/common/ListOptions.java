@@ -2,13 +2,13 @@ package io.queztl.cli.common;
 
 import picocli.CommandLine.Option;
 
-/** What commands that list things print instead of a table. */
+/** The output formats of list commands, other than the table. */
 public final class ListOptions {
-    @Option(names = "--json", description = "one JSON array instead of a table")
+    @Option(names = "--json", description = "print a JSON array instead of a table")
     public boolean json;
 
     @Option(
             names = {"-q", "--quiet"},
-            description = "names only, as 'rm' takes them")
+            description = "print names only, as 'rm' accepts them")
     public boolean quiet;
 }

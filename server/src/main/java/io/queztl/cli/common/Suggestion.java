@@ -4,9 +4,9 @@ import java.util.Collection;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
-/** What somebody may have meant who typed a word that there is not. */
+/** Suggests a command or option for a typo. */
 public final class Suggestion {
-    /** Other programs' words for what is here. */
+    /** Other tools' names for our commands and options. */
     private static final Map<String, String> ELSEWHERE =
             Map.ofEntries(
                     Map.entry("inspect", "image inspect"),
@@ -23,14 +23,14 @@ public final class Suggestion {
     private Suggestion() {}
 
     /**
-     * The nearest of the words that there are.
+     * The candidate that is closest to what was typed.
      *
-     * @return null if none is near
+     * @return null if none is close
      */
-    public static @Nullable String of(String typed, Collection<String> there) {
+    public static @Nullable String of(String typed, Collection<String> candidates) {
         String word = typed.split("=", 2)[0];
         String known = ELSEWHERE.get(word);
-        if (known != null && there.contains(known.split(" ", 2)[0])) {
+        if (known != null && candidates.contains(known.split(" ", 2)[0])) {
             return known;
         }
         if (word.length() < 3) {
@@ -38,7 +38,7 @@ public final class Suggestion {
         }
         String best = null;
         int least = Math.max(1, word.replace("-", "").length() / 3) + 1;
-        for (String each : there) {
+        for (String each : candidates) {
             int distance = distance(word, each);
             if (distance < least) {
                 least = distance;
@@ -48,7 +48,7 @@ public final class Suggestion {
         return best;
     }
 
-    /** Letters to add, leave out, exchange or swap with the next. */
+    /** The edit distance: insertions, deletions, substitutions and swaps of adjacent letters. */
     static int distance(String a, String b) {
         int[][] d = new int[a.length() + 1][b.length() + 1];
         for (int i = 0; i <= a.length(); i++) {

@@ -9,21 +9,21 @@ import java.nio.file.LinkOption;
 import java.nio.file.Path;
 import java.util.UUID;
 
-/** New files that take long to write: one that is not whole must not look like it. */
+/** Creates a large file under a temporary name, so that a partial file never looks complete. */
 public final class WholeFile {
     private WholeFile() {}
 
     /** Writes a file. */
     @FunctionalInterface
     public interface Work {
-        /** Makes one of this name, which nobody knows yet. */
+        /** Creates the file at a temporary path. */
         void write(Path part) throws IOException;
     }
 
     /**
-     * Makes a file, or none if this process is ended meanwhile.
+     * Creates a file; nothing is left behind if the process is interrupted.
      *
-     * @throws FileAlreadyExistsException if it is there
+     * @throws FileAlreadyExistsException if it exists
      */
     public static void write(Path file, Work work) throws IOException {
         if (Files.exists(file, LinkOption.NOFOLLOW_LINKS)) {
@@ -42,7 +42,7 @@ public final class WholeFile {
         try {
             Files.deleteIfExists(part);
         } catch (IOException e) {
-            System.err.println("queztl: " + part + " is left over and cannot be deleted.");
+            System.err.println("queztl: cannot delete the temporary file " + part + ".");
         }
     }
 }

@@ -34,25 +34,25 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
-/** {@code queztl image}: makes, copies, describes, checks and resizes disk images. */
+/** {@code queztl image}: creates, copies, describes, checks and resizes disk images. */
 @Command(
         name = "image",
         description = {
-            "Works on disk images: raw and qcow2 files; where it reads one, also NBD exports,"
-                    + " named by a URI nbd:// or nbd+unix://.",
-            "A format is stated, recorded when Queztl makes the image, or the ending of its name;"
-                    + " never guessed from what is in it.",
-            "'pull', 'ls' and 'rm' are about OCI images, which 'queztl run NAME' makes disks of.",
+            "Manages disk images: raw and qcow2 files. Commands that read one also accept an NBD export,"
+                    + " given as an nbd:// or nbd+unix:// URI.",
+            "The format comes from --format, the record that Queztl makes when it creates the image, or the file extension;"
+                    + " it is never guessed from the contents.",
+            "'pull', 'ls' and 'rm' manage OCI images, which 'queztl run NAME' turns into disks.",
         },
         mixinStandardHelpOptions = true,
         versionProvider = Version.class,
         synopsisSubcommandLabel = "COMMAND",
         exitCodeListHeading = "%nExit statuses:%n",
         exitCodeList = {
-            "0:done; for check: nothing is wrong",
-            "2:wrong arguments",
+            "0:success; for check: no errors",
+            "2:invalid arguments",
             "9:the image cannot be used; for check: it has errors",
-            "10:for check: space is lost, but nothing is wrong",
+            "10:for check: leaked clusters, but no errors",
         })
 public final class ImageCommand extends CommandGroup {
     private final HostIo io;
@@ -70,10 +70,12 @@ public final class ImageCommand extends CommandGroup {
             return work.run();
         } catch (FileAlreadyExistsException e) {
             throw new CommandException(
-                    ErrorCode.BAD_IMAGE, e.getFile() + " exists already; name a new file.", e);
+                    ErrorCode.BAD_IMAGE,
+                    e.getFile() + " already exists; choose a new file name.",
+                    e);
         } catch (NoSuchFileException e) {
             throw new CommandException(
-                    ErrorCode.BAD_IMAGE, "there is no folder for " + e.getFile() + ".", e);
+                    ErrorCode.BAD_IMAGE, "the folder of " + e.getFile() + " does not exist.", e);
         } catch (IOException e) {
             throw new CommandException(ErrorCode.BAD_IMAGE, Images.reason(e) + ".", e);
         }
@@ -88,7 +90,8 @@ public final class ImageCommand extends CommandGroup {
                     ErrorCode.BAD_IMAGE, "the image " + path + " does not exist.");
         }
         ImageFormat format;
-        String why = "the format of " + path + " is not recorded, nor does its name say it";
+        String why =
+                "the format of " + path + " is not recorded, and its extension does not show it";
         try {
             format = FormatRule.find(path);
         } catch (IOException e) {
@@ -98,13 +101,13 @@ public final class ImageCommand extends CommandGroup {
         if (format == null) {
             throw new CommandException(
                     ErrorCode.INVALID_ARGUMENT,
-                    "%s: --format qcow2 or --format raw (--from-format for 'convert')."
+                    "%s; add --format qcow2 or --format raw (--from-format for 'convert')."
                             .formatted(why));
         }
         return format;
     }
 
-    /** The format of a new image: as stated, or as its name ends; else qcow2. */
+    /** The format of a new image: as specified, or by its extension; otherwise qcow2. */
     private static ImageFormat newFormat(String path, @Nullable String stated, String option) {
         if (stated != null) {
             return parse(stated);
@@ -137,17 +140,18 @@ public final class ImageCommand extends CommandGroup {
                 return n;
             }
         } catch (NumberFormatException | ArithmeticException e) {
-            // The sentence below says it.
+            // Reported below.
         }
         throw new CommandException(
-                ErrorCode.INVALID_ARGUMENT, "'" + text + "' is no size; an example is 10G.");
+                ErrorCode.INVALID_ARGUMENT,
+                "invalid size '" + text + "'; expected a size such as 10G.");
     }
 
     private static void make(Path path, ImageFormat format, long size, int cluster, int version)
             throws IOException {
         if (format == ImageFormat.NBD) {
             throw new CommandException(
-                    ErrorCode.INVALID_ARGUMENT, "an nbd export cannot be created.");
+                    ErrorCode.INVALID_ARGUMENT, "cannot create an NBD export; name a file.");
         }
         Images.create(path, format, size, cluster, version);
         Images.record(path, format);
@@ -167,7 +171,7 @@ public final class ImageCommand extends CommandGroup {
 
     @Command(
             name = "create",
-            description = "Makes an empty image.",
+            description = "Creates an empty image.",
             mixinStandardHelpOptions = true)
     int create(
             @Parameters(index = "0", paramLabel = "FILE") String path,
@@ -175,14 +179,16 @@ public final class ImageCommand extends CommandGroup {
             @Option(
                             names = "--format",
                             description =
-                                    "raw or qcow2; without it, the one that FILE's name ends with,"
-                                            + " else qcow2")
+                                    "raw or qcow2 (default: by FILE's extension, otherwise qcow2)")
                     @Nullable String format,
-            @Option(names = "--cluster-size", defaultValue = "64K", description = "of a qcow2")
+            @Option(
+                            names = "--cluster-size",
+                            defaultValue = "64K",
+                            description = "cluster size of a qcow2 image")
                     String cluster,
             @Option(names = "--qcow2-version", defaultValue = "3", description = "2 or 3")
                     int version,
-            @Option(names = "--json", description = "print facts as JSON") boolean json) {
+            @Option(names = "--json", description = "print the result as JSON") boolean json) {
         return guarded(() -> {
             int unit = (int) Math.min(Integer.MAX_VALUE, bytes(cluster));
             ImageFormat f = newFormat(path, format, "--format");
@@ -245,7 +251,7 @@ public final class ImageCommand extends CommandGroup {
 
     @Command(
             name = "resize",
-            description = "Changes an image's size; what is new reads as zero.",
+            description = "Changes an image's size; added space reads as zeros.",
             mixinStandardHelpOptions = true)
     int resize(
             @Parameters(index = "0", paramLabel = "FILE") String path,
@@ -262,7 +268,7 @@ public final class ImageCommand extends CommandGroup {
                 if (bytes < image.size() && !shrink) {
                     throw new CommandException(
                             ErrorCode.INVALID_ARGUMENT,
-                            "the image has %d bytes; --shrink allows to lose data."
+                            "the image has %d bytes, so this would discard data; add --shrink to allow that."
                                     .formatted(image.size()));
                 }
                 image.resize(bytes);
@@ -276,7 +282,7 @@ public final class ImageCommand extends CommandGroup {
 
     @Command(
             name = "convert",
-            description = "Copies an image to a new one; what is zero takes no space.",
+            description = "Copies an image to a new one; zeros take no space.",
             mixinStandardHelpOptions = true)
     int convert(
             @Parameters(index = "0", paramLabel = "FROM") String from,
@@ -286,16 +292,21 @@ public final class ImageCommand extends CommandGroup {
             @Option(
                             names = "--to-format",
                             description =
-                                    "raw, qcow2, or nbd for an export that is there; without it, the"
-                                            + " one that TO's name ends with, else qcow2")
+                                    "raw, qcow2, or nbd for an existing export (default: by TO's"
+                                            + " extension, otherwise qcow2)")
                     @Nullable String toFormat,
             @Option(names = "--backing", description = "follow FROM's backing files")
                     boolean backing,
-            @Option(names = "--cluster-size", defaultValue = "64K", description = "of a qcow2")
+            @Option(
+                            names = "--cluster-size",
+                            defaultValue = "64K",
+                            description = "cluster size of a qcow2 image")
                     String cluster,
-            @Option(names = "--progress", description = "print percents on standard error")
+            @Option(
+                            names = "--progress",
+                            description = "print progress in percent on standard error")
                     boolean progress,
-            @Option(names = "--json", description = "print facts as JSON") boolean json) {
+            @Option(names = "--json", description = "print the result as JSON") boolean json) {
         return guarded(() -> {
             int unit = (int) Math.min(Integer.MAX_VALUE, bytes(cluster));
             ImageFormat target = newFormat(to, toFormat, "--to-format");
@@ -321,8 +332,8 @@ public final class ImageCommand extends CommandGroup {
     @Command(
             name = "serve",
             description = {
-                "Exports an image by NBD until it is ended.",
-                "There is no authentication: whoever reaches the address has the disk.",
+                "Exports an image over NBD until it is interrupted.",
+                "There is no authentication: any client that can connect has access to the disk.",
             },
             mixinStandardHelpOptions = true)
     int serve(
@@ -341,7 +352,9 @@ public final class ImageCommand extends CommandGroup {
                     int port,
             @Option(names = "--json", description = "print the address as JSON") boolean json) {
         if (port < 0 || port > 65535) {
-            throw new CommandException(ErrorCode.INVALID_ARGUMENT, port + " is no TCP port.");
+            throw new CommandException(
+                    ErrorCode.INVALID_ARGUMENT,
+                    "invalid TCP port " + port + "; expected 0 to 65535.");
         }
         return guarded(() -> {
             SocketAddress address =
@@ -360,7 +373,7 @@ public final class ImageCommand extends CommandGroup {
         });
     }
 
-    /** What a signal leaves to do: the image's tables to the disk, the socket away. */
+    /** Cleans up after a signal: flushes the image's tables, and deletes the socket. */
     private static void end(DiskImage image, @Nullable Path socket) {
         try {
             image.close();
@@ -386,13 +399,13 @@ public final class ImageCommand extends CommandGroup {
                 });
     }
 
-    /** An export is there already, and what it has where the source is zero is to be zero. */
+    /** An export has old contents, so the ranges that the copy skips must be zeroed. */
     private void copyToExport(DiskImage source, String to, boolean progress) throws IOException {
         try (DiskImage copy = Images.open(to, ImageFormat.NBD, ImageOptions.WRITABLE)) {
             if (copy.size() < source.size()) {
                 throw new CommandException(
                         ErrorCode.BAD_IMAGE,
-                        "the export %s has %d bytes, %d are needed."
+                        "export %s is too small: it has %d bytes, and %d are needed."
                                 .formatted(to, copy.size(), source.size()));
             }
             copy.writeZeroes(0, source.size(), true);

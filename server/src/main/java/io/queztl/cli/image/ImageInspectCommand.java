@@ -27,12 +27,12 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
-/** {@code queztl image inspect}: what is on a disk. */
+/** {@code queztl image inspect}: the partitions and kernels of a disk. */
 @Command(
         name = "inspect",
         description = {
-            "Lists a disk's partitions and the kernels on it, in the order in which its boot loader has"
-                    + " them; 'queztl run --boot disk' boots the first.",
+            "Lists a disk's partitions and the kernels on it, in its boot loader's"
+                    + " order; 'queztl run --boot disk' boots the first.",
         },
         mixinStandardHelpOptions = true)
 final class ImageInspectCommand implements Callable<Integer> {

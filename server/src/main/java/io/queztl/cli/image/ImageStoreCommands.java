@@ -1,28 +1,26 @@
 package io.queztl.cli.image;
 
+import io.queztl.api.Node;
+import io.queztl.api.resource.ImageService;
+import io.queztl.api.resource.ImageSummary;
 import io.queztl.api.spec.ImageReference;
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
-import io.queztl.base.files.CacheFolder;
-import io.queztl.base.files.Home;
-import io.queztl.base.json.Json;
 import io.queztl.base.process.HostIo;
 import io.queztl.base.process.Progress;
-import io.queztl.cli.common.ListOptions;
-import io.queztl.guests.debian.DebianImage;
-import io.queztl.guests.oci.ImageStore;
+import io.queztl.cli.common.ListCommand;
+import io.queztl.cli.common.RemoveCommand;
 import io.queztl.runner.ExitStatus;
 import java.io.PrintStream;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
-import java.util.Locale;
 import java.util.Map;
 import java.util.concurrent.Callable;
 import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
-import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
@@ -31,64 +29,51 @@ public final class ImageStoreCommands {
     private ImageStoreCommands() {}
 
     /** Adds them, {@code push}, {@code tag} and {@code inspect} to {@code queztl image}. */
-    public static CommandLine addTo(CommandLine image, HostIo io) {
-        return image.addSubcommand(new Pull(io))
-                .addSubcommand(new ImagePushCommand(io))
-                .addSubcommand(new ImageTagCommand())
-                .addSubcommand(new Ls(io))
-                .addSubcommand(new Rm(io))
+    public static CommandLine addTo(CommandLine image, HostIo io, Node node) {
+        return image.addSubcommand(new Pull(io, node))
+                .addSubcommand(new ImagePushCommand(io, node))
+                .addSubcommand(new ImageTagCommand(node))
+                .addSubcommand(new Ls(io, node))
+                .addSubcommand(new Rm(io, node))
                 .addSubcommand(new ImageInspectCommand(io));
     }
 
-    private static ImageStore store(HostIo io) {
-        return new ImageStore(cache(), Home.current(), progress(io));
-    }
-
-    private static CacheFolder cache() {
-        return CacheFolder.of(Home.current());
-    }
-
-    private static Consumer<String> progress(HostIo io) {
-        return new Progress(io);
-    }
-
-    /** Fetches images from their registries. */
+    /** Pulls images from their registries. */
     @Command(
             name = "pull",
             description = {
-                "Fetches OCI images, or what has changed of them, from their registries.",
-                "'debian' is built again, of the packages that there are now."
+                "Pulls OCI images, or their current versions, from their registries.",
+                "'debian' is rebuilt from the current packages."
             },
             mixinStandardHelpOptions = true)
     static final class Pull implements Callable<Integer> {
         private final HostIo io;
+        private final Node node;
 
         @Parameters(paramLabel = "NAME", arity = "1..*", description = "such as alpine:3.20")
         private List<String> names = List.of();
 
         @Option(
                 names = {"-q", "--quiet"},
-                description = "say nothing of what is fetched")
+                description = "do not print progress")
         private boolean quiet;
 
-        Pull(HostIo io) {
+        Pull(HostIo io, Node node) {
             this.io = io;
+            this.node = node;
         }
 
         @Override
         public Integer call() {
             PrintStream out = io.lines();
-            Consumer<String> progress = quiet ? what -> {} : progress(io);
+            Consumer<String> progress = quiet ? line -> {} : new Progress(io);
             for (String name : names) {
-                if (name.equals(DebianImage.NAME)) {
-                    DebianImage image = DebianImage.build(cache(), progress);
-                    out.println(DebianImage.NAME + " " + image.release());
-                    continue;
+                if (name.equals(ImageService.DEBIAN)) {
+                    out.println(name + " " + node.images().buildDebian(progress).release());
+                } else {
+                    ImageSummary image = node.images().pull(ImageReference.parse(name), progress);
+                    out.println(image.name() + " " + image.digest());
                 }
-                ImageStore.Image image =
-                        new ImageStore(cache(), Home.current(), progress)
-                                .pull(ImageReference.parse(name));
-                out.println(image.reference() + " " + image.digest());
             }
             return ExitStatus.OK;
         }
@@ -99,106 +84,86 @@ public final class ImageStoreCommands {
             name = "ls",
             description = "Lists the images on this host: Debian and OCI images.",
             mixinStandardHelpOptions = true)
-    static final class Ls implements Callable<Integer> {
-        private static final String FORMAT = "%-50s %-20s %12s%n";
+    static final class Ls extends ListCommand {
+        private static final String FORMAT = "%-50s %-20s %12s";
 
-        private final HostIo io;
+        private final Node node;
 
-        @Mixin private ListOptions form = new ListOptions();
-
-        Ls(HostIo io) {
-            this.io = io;
+        Ls(HostIo io, Node node) {
+            super(io);
+            this.node = node;
         }
 
         @Override
-        public Integer call() {
-            PrintStream out = io.lines();
-            List<ImageStore.Image> images = store(io).list();
-            List<ImageStore.Damaged> damaged = store(io).damaged();
-            DebianImage debian = DebianImage.cached(cache());
-            if (form.json) {
-                List<Map<String, Object>> all = new ArrayList<>();
-                if (debian != null) {
-                    all.add(fields(DebianImage.NAME, "", debian.bytes()));
-                }
-                images.forEach(i -> all.add(fields(i.reference(), i.digest(), i.bytes())));
-                for (ImageStore.Damaged each : damaged) {
-                    Map<String, Object> fields = fields(each.reference(), each.digest(), 0);
-                    fields.put("damaged", each.reason());
-                    all.add(fields);
-                }
-                out.println(Json.write(all));
-                return ExitStatus.OK;
-            }
-            if (form.quiet) {
-                if (debian != null) {
-                    out.println(DebianImage.NAME);
-                }
-                images.forEach(image -> out.println(image.reference()));
-                damaged.forEach(image -> out.println(image.reference()));
-                return ExitStatus.OK;
-            }
-            out.printf(FORMAT, "NAME", "DIGEST", "SIZE");
-            if (debian != null) {
-                String size = "%d MiB".formatted(debian.bytes() >> 20);
-                out.printf(Locale.ROOT, FORMAT, DebianImage.NAME, "built here", size);
-            }
-            for (ImageStore.Image image : images) {
-                out.printf(
-                        Locale.ROOT,
-                        FORMAT,
-                        image.reference(),
-                        image.digest().substring(0, 19),
-                        "%d MiB".formatted(image.bytes() >> 20));
-            }
-            damaged.forEach(
-                    each -> out.printf("%-50s damaged: %s%n", each.reference(), each.reason()));
-            return ExitStatus.OK;
+        protected boolean prefersJson() {
+            return true;
         }
 
-        private static Map<String, Object> fields(String name, String digest, long bytes) {
-            Map<String, Object> fields = new LinkedHashMap<>();
-            fields.put("name", name);
-            fields.put("digest", digest);
-            fields.put("bytes", bytes);
-            return fields;
+        @Override
+        protected List<String> heading() {
+            return List.of(FORMAT.formatted("NAME", "DIGEST", "SIZE"));
+        }
+
+        @Override
+        protected List<Row> rows() {
+            List<Row> rows = new ArrayList<>();
+            ImageService.Debian debian = node.images().debian();
+            if (debian != null) {
+                rows.add(row(new ImageSummary(ImageService.DEBIAN, "", debian.bytes(), null)));
+            }
+            node.images().list().forEach(image -> rows.add(row(image)));
+            return rows;
+        }
+
+        private static Row row(ImageSummary image) {
+            Map<String, Object> json = new LinkedHashMap<>();
+            json.put("name", image.name());
+            json.put("digest", image.digest());
+            json.put("bytes", image.bytes());
+            if (image.damage() != null) {
+                json.put("damaged", image.damage());
+                return new Row(
+                        image.name(),
+                        json,
+                        "%-50s damaged: %s".formatted(image.name(), image.damage()));
+            }
+            String digest =
+                    image.digest().isEmpty() ? "built here" : image.digest().substring(0, 19);
+            return new Row(
+                    image.name(),
+                    json,
+                    FORMAT.formatted(image.name(), digest, (image.bytes() >> 20) + " MiB"));
         }
     }
 
     /** Removes images. */
     @Command(name = "rm", description = "Removes images.", mixinStandardHelpOptions = true)
-    static final class Rm implements Callable<Integer> {
-        private final HostIo io;
-
-        @Parameters(paramLabel = "NAME", arity = "1..*", description = "as 'queztl image ls' says")
-        private List<String> names = List.of();
+    static final class Rm extends RemoveCommand {
+        private final Node node;
 
         @Option(
                 names = {"-f", "--force"},
-                description = "an image that is not there is no error")
+                description = "ignore images that do not exist")
         private boolean force;
 
-        Rm(HostIo io) {
-            this.io = io;
+        Rm(HostIo io, Node node) {
+            super(io);
+            this.node = node;
         }
 
         @Override
-        public Integer call() {
-            for (String name : names) {
-                boolean debian = name.equals(DebianImage.NAME);
-                String whole = debian ? name : ImageReference.parse(name).toString();
-                boolean there =
-                        debian
-                                ? DebianImage.remove(cache())
-                                : store(io).remove(ImageReference.parse(name));
-                if (!there && !force) {
-                    throw new CommandException(
-                            ErrorCode.BAD_IMAGE,
-                            "the image %s is not in the cache; 'queztl image ls' lists those that are."
-                                    .formatted(whole));
-                }
+        protected @Nullable String remove(String name) {
+            ImageReference image =
+                    name.equals(ImageService.DEBIAN) ? null : ImageReference.parse(name);
+            boolean removed =
+                    image == null ? node.images().removeDebian() : node.images().remove(image);
+            if (!removed && !force) {
+                throw new CommandException(
+                        ErrorCode.BAD_IMAGE,
+                        "image %s is not in the cache; 'queztl image ls' lists the images."
+                                .formatted(image == null ? name : image));
             }
-            return ExitStatus.OK;
+            return null;
         }
     }
 }

@@ -4,18 +4,17 @@ import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
 import io.queztl.base.files.CacheFolder;
 import io.queztl.base.files.Home;
-import io.queztl.base.json.Json;
 import io.queztl.base.process.HostIo;
 import io.queztl.base.process.Progress;
 import io.queztl.cli.common.CommandGroup;
-import io.queztl.cli.common.ListOptions;
+import io.queztl.cli.common.ListCommand;
+import io.queztl.cli.common.RemoveCommand;
 import io.queztl.guests.kernel.Fragment;
 import io.queztl.guests.kernel.KernelBuild;
 import io.queztl.guests.kernel.KernelStore;
 import io.queztl.guests.kernel.OwnKernel;
 import io.queztl.runner.ExitStatus;
 import java.io.IOException;
-import java.io.PrintStream;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -23,23 +22,21 @@ import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
-import java.util.Locale;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.Callable;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
-import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
-/** {@code queztl kernel} and the commands below it: kernels for guests that bring none. */
+/** {@code queztl kernel} and its subcommands: kernels for guests that have none of their own. */
 @Command(
         name = "kernel",
         description = {
-            "Builds and chooses the kernel of guests that bring none: 'queztl run', images, Debian."
-                    + " One that is built here boots twice as fast as Debian's stock kernel.",
+            "Builds and selects the kernel for the stock guest, OCI images and Debian."
+                    + " A kernel built here boots twice as fast as Debian's stock kernel.",
         },
         mixinStandardHelpOptions = true,
         synopsisSubcommandLabel = "COMMAND")
@@ -48,40 +45,37 @@ public final class KernelCommands extends CommandGroup {
 
     private KernelCommands() {}
 
-    /** With the commands below it. */
-    public static CommandLine line(HostIo io) {
+    /** The command with its subcommands. */
+    public static CommandLine line(HostIo io, Home home) {
         return new CommandLine(new KernelCommands())
-                .addSubcommand(new Build(io))
-                .addSubcommand(new Ls(io))
-                .addSubcommand(new Use(io))
-                .addSubcommand(new Config(io))
-                .addSubcommand(new Rm());
-    }
-
-    private static KernelStore store() {
-        return KernelStore.of(Home.current());
+                .addSubcommand(new Build(io, home))
+                .addSubcommand(new Ls(io, home))
+                .addSubcommand(new Use(io, home))
+                .addSubcommand(new Config(io, home))
+                .addSubcommand(new Rm(io, home));
     }
 
     /** Builds a kernel. */
     @Command(
             name = "build",
             description = {
-                "Builds a kernel that has what guests of Queztl can use, and nothing else; guests boot"
-                        + " it from then on. It takes from minutes to an hour and 2 GB below"
-                        + " ~/.cache/queztl. If it is ended, the same command goes on.",
-                "%nIts options are in parts: 'base', 'virtio' and 'containers', if nothing else is"
-                        + " said.%n",
+                "Builds a kernel with only the features that guests of Queztl can use; guests boot"
+                        + " it from then on. The build takes minutes to an hour, and 2 GB in"
+                        + " ~/.cache/queztl. If it is interrupted, the same command resumes it.",
+                "%nThe configuration consists of fragments; the default ones are 'base', 'virtio' and"
+                        + " 'containers'.%n",
             },
             mixinStandardHelpOptions = true)
     static final class Build implements Callable<Integer> {
         private final HostIo io;
+        private final Home home;
 
         @Option(
                 names = "--fragment",
                 paramLabel = "NAME",
                 description = {
-                    "add a part: ${COMPLETION-CANDIDATES};",
-                    "'tiny' takes the place of 'containers'"
+                    "add a fragment: ${COMPLETION-CANDIDATES};",
+                    "'tiny' replaces 'containers'"
                 })
         private Set<Fragment> fragments = new LinkedHashSet<>();
 
@@ -89,44 +83,46 @@ public final class KernelCommands extends CommandGroup {
                 names = "--config",
                 paramLabel = "FILE",
                 description =
-                        "options of your own, in place of all parts; with --fragment, beyond them")
+                        "your own configuration, instead of all fragments; with --fragment, in addition to them")
         private @Nullable Path config;
 
         @Option(
                 names = "--source",
                 paramLabel = "FOLDER",
-                description = "Linux's source; default: Debian's, fetched with this host's apt")
+                description =
+                        "the Linux source tree (default: Debian's, downloaded with this host's apt)")
         private @Nullable Path source;
 
         @Option(
                 names = "--name",
                 paramLabel = "NAME",
-                description = "what to call the kernel (default: its version and parts)")
+                description = "the name of the kernel (default: its version and fragments)")
         private @Nullable String name;
 
         @Option(
                 names = {"-j", "--jobs"},
                 paramLabel = "N",
-                description = "how many compilers run at the same time (default: one a CPU)")
+                description = "number of parallel compiler jobs (default: one per CPU)")
         private int jobs = Runtime.getRuntime().availableProcessors();
 
         @Option(
                 names = "--install-tools",
-                description = "as root, have apt install the compiler and tools that are missing")
+                description = "install the missing compiler and tools with apt; needs root")
         private boolean installTools;
 
         @Option(
                 names = "--keep",
-                description = "keep Debian's source and object files, for another build soon")
+                description = "keep Debian's source and object files, to speed up the next build")
         private boolean keep;
 
         @Option(
                 names = "--no-use",
-                description = "leave the choice of 'queztl kernel use' as it is")
+                description = "do not select the new kernel; see 'queztl kernel use'")
         private boolean unused;
 
-        Build(HostIo io) {
+        Build(HostIo io, Home home) {
             this.io = io;
+            this.home = home;
         }
 
         @Override
@@ -134,7 +130,7 @@ public final class KernelCommands extends CommandGroup {
             if (jobs < 1) {
                 throw new CommandException(
                         ErrorCode.INVALID_ARGUMENT,
-                        "--jobs takes a number from 1 on, not %d.".formatted(jobs));
+                        "--jobs must be at least 1, not %d.".formatted(jobs));
             }
             KernelBuild.Order order =
                     new KernelBuild.Order(
@@ -142,17 +138,18 @@ public final class KernelCommands extends CommandGroup {
             OwnKernel kernel =
                     new KernelBuild(
                                     order,
-                                    CacheFolder.of(Home.current()),
-                                    store(),
-                                    Home.current(),
+                                    CacheFolder.of(home),
+                                    KernelStore.of(home),
+                                    home,
                                     new Progress(io))
                             .run();
             Progress.end();
             if (unused) {
                 io.lines().println(kernel.name());
             } else {
-                store().choose(kernel.name());
-                io.lines().printf(IN_USE, kernel.name(), "; 'queztl kernel use stock' goes back");
+                KernelStore.of(home).choose(kernel.name());
+                io.lines()
+                        .printf(IN_USE, kernel.name(), "; 'queztl kernel use stock' switches back");
             }
             return ExitStatus.OK;
         }
@@ -161,101 +158,92 @@ public final class KernelCommands extends CommandGroup {
     /** Lists kernels. */
     @Command(
             name = "ls",
-            description = "Lists kernels; the one that guests boot has a star.",
+            description = "Lists kernels; a star marks the one that guests boot.",
             mixinStandardHelpOptions = true)
-    static final class Ls implements Callable<Integer> {
-        private static final String FORMAT = "%-1s %-30s %-30s %8s%n";
+    static final class Ls extends ListCommand {
+        private static final String FORMAT = "%-1s %-30s %-30s %8s";
 
-        private final HostIo io;
+        private final Home home;
 
-        @Mixin private ListOptions form = new ListOptions();
+        Ls(HostIo io, Home home) {
+            super(io);
+            this.home = home;
+        }
 
-        Ls(HostIo io) {
-            this.io = io;
+        /** The stock kernel is in the table only: {@code rm} does not accept it. */
+        @Override
+        protected List<String> heading() {
+            boolean used = KernelStore.of(home).chosen().equals(KernelStore.STOCK);
+            return List.of(
+                    FORMAT.formatted("", "NAME", "RELEASE", "SIZE"),
+                    FORMAT.formatted(used ? "*" : "", KernelStore.STOCK, "Debian's", ""));
         }
 
         @Override
-        public Integer call() throws IOException {
-            PrintStream out = io.lines();
-            String chosen = store().chosen();
-            List<OwnKernel> all = store().all();
-            if (form.quiet) {
-                all.forEach(kernel -> out.println(kernel.name()));
-                store().damaged().forEach(out::println);
-                return ExitStatus.OK;
+        protected List<Row> rows() {
+            KernelStore store = KernelStore.of(home);
+            String chosen = store.chosen();
+            List<Row> rows = new ArrayList<>();
+            for (OwnKernel kernel : store.all()) {
+                rows.add(row(kernel, kernel.name().equals(chosen)));
             }
-            if (form.json) {
-                List<Map<String, Object>> entries = new ArrayList<>();
-                for (OwnKernel kernel : all) {
-                    Map<String, Object> fields = new LinkedHashMap<>();
-                    fields.put("name", kernel.name());
-                    fields.put("release", kernel.release());
-                    fields.put("used", kernel.name().equals(chosen));
-                    fields.put("file", kernel.kernel().toString());
-                    fields.put("bytes", kernel.kernel().toFile().length());
-                    entries.add(fields);
-                }
-                store().damaged()
-                        .forEach(name ->
-                                entries.add(
-                                        Map.of(
-                                                "name",
-                                                name,
-                                                "damaged",
-                                                "its files are missing or cannot be read")));
-                out.println(Json.write(entries));
-                return ExitStatus.OK;
+            for (String name : store.damaged()) {
+                Map<String, String> json =
+                        Map.of("name", name, "damaged", "its files are missing or cannot be read");
+                rows.add(new Row(name, json, FORMAT.formatted("", name, "damaged", "")));
             }
-            out.printf(FORMAT, "", "NAME", "RELEASE", "SIZE");
-            out.printf(
-                    FORMAT,
-                    chosen.equals(KernelStore.STOCK) ? "*" : "",
-                    KernelStore.STOCK,
-                    "Debian's",
-                    "");
-            for (OwnKernel kernel : all) {
-                out.printf(
-                        Locale.ROOT,
-                        FORMAT,
-                        kernel.name().equals(chosen) ? "*" : "",
-                        kernel.name(),
-                        kernel.release(),
-                        "%d MiB".formatted(kernel.kernel().toFile().length() >> 20));
-            }
-            store().damaged().forEach(name -> out.printf(FORMAT, "", name, "damaged", ""));
-            return ExitStatus.OK;
+            return rows;
+        }
+
+        private static Row row(OwnKernel kernel, boolean used) {
+            long bytes = kernel.kernel().toFile().length();
+            Map<String, Object> json = new LinkedHashMap<>();
+            json.put("name", kernel.name());
+            json.put("release", kernel.release());
+            json.put("used", used);
+            json.put("file", kernel.kernel().toString());
+            json.put("bytes", bytes);
+            String line =
+                    FORMAT.formatted(
+                            used ? "*" : "",
+                            kernel.name(),
+                            kernel.release(),
+                            (bytes >> 20) + " MiB");
+            return new Row(kernel.name(), json, line);
         }
     }
 
-    /** Chooses a kernel. */
+    /** Selects a kernel. */
     @Command(
             name = "use",
             description = {
-                "Has guests boot a kernel that bring none: 'queztl run', images and Debian.",
-                "'queztl run --kernel NAME' has one guest do so."
+                "Selects the kernel for the stock guest, OCI images and Debian.",
+                "'queztl run --kernel NAME' selects it for one VM."
             },
             mixinStandardHelpOptions = true)
     static final class Use implements Callable<Integer> {
         private final HostIo io;
+        private final Home home;
 
         @Parameters(
                 paramLabel = "KERNEL",
                 description =
-                        "as 'queztl kernel ls' says; 'stock' for Debian's; or a file with a kernel that"
+                        "a name from 'queztl kernel ls'; 'stock' for Debian's; or a kernel file that"
                                 + " has all drivers built in, which is copied")
         private String kernel = "";
 
-        Use(HostIo io) {
+        Use(HostIo io, Home home) {
             this.io = io;
+            this.home = home;
         }
 
         @Override
         public Integer call() {
             String name = kernel;
-            if (!store().knows(name) && Files.isRegularFile(Path.of(kernel))) {
-                name = store().add(Path.of(kernel)).name();
+            if (!KernelStore.of(home).knows(name) && Files.isRegularFile(Path.of(kernel))) {
+                name = KernelStore.of(home).add(Path.of(kernel)).name();
             }
-            store().choose(name);
+            KernelStore.of(home).choose(name);
             io.lines()
                     .printf(IN_USE, name.equals(KernelStore.STOCK) ? "Debian's kernel" : name, "");
             return ExitStatus.OK;
@@ -266,17 +254,18 @@ public final class KernelCommands extends CommandGroup {
     @Command(
             name = "config",
             description = {
-                "Prints the options of a kernel; without NAME those that 'queztl kernel build' would set.",
-                "'queztl kernel build --config FILE' takes them, changed as you like."
+                "Prints a kernel's configuration; without NAME, the options that 'queztl kernel build' would set.",
+                "Edit the output, and pass it to 'queztl kernel build --config FILE'."
             },
             mixinStandardHelpOptions = true)
     static final class Config implements Callable<Integer> {
         private final HostIo io;
+        private final Home home;
 
         @Parameters(
                 arity = "0..1",
                 paramLabel = "NAME",
-                description = "a kernel, as 'queztl kernel ls' says")
+                description = "a name from 'queztl kernel ls'")
         private @Nullable String name;
 
         @Option(
@@ -287,11 +276,12 @@ public final class KernelCommands extends CommandGroup {
 
         @Option(
                 names = "--sizes",
-                description = "print what each option adds to the kernel NAME instead")
+                description = "print the bytes that each option adds to kernel NAME instead")
         private boolean sizes;
 
-        Config(HostIo io) {
+        Config(HostIo io, Home home) {
             this.io = io;
+            this.home = home;
         }
 
         @Override
@@ -300,7 +290,7 @@ public final class KernelCommands extends CommandGroup {
                 if (sizes) {
                     throw new CommandException(
                             ErrorCode.INVALID_ARGUMENT,
-                            "--sizes needs a kernel that is built; name it.");
+                            "--sizes needs the NAME of a kernel that was built here.");
                 }
                 for (Fragment fragment : Fragment.with(fragments)) {
                     io.out().write(fragment.text().getBytes(StandardCharsets.UTF_8));
@@ -308,12 +298,12 @@ public final class KernelCommands extends CommandGroup {
                 }
                 return ExitStatus.OK;
             }
-            OwnKernel found = store().get(name);
+            OwnKernel found = KernelStore.of(home).get(name);
             Path file = sizes ? found.sizes() : found.config();
             if (Files.notExists(file)) {
                 throw new CommandException(
                         ErrorCode.BAD_KERNEL,
-                        "the kernel '%s' was not built here, so its options are not known."
+                        "the configuration of kernel '%s' is unknown: it was not built here."
                                 .formatted(name));
             }
             io.out().write(Files.readAllBytes(file));
@@ -324,16 +314,20 @@ public final class KernelCommands extends CommandGroup {
     /** Deletes kernels. */
     @Command(
             name = "rm",
-            description = "Deletes kernels; VMs that run go on.",
+            description = "Deletes kernels; running VMs are not affected.",
             mixinStandardHelpOptions = true)
-    static final class Rm implements Callable<Integer> {
-        @Parameters(paramLabel = "NAME", arity = "1..*", description = "as 'queztl kernel ls' says")
-        private List<String> names = List.of();
+    static final class Rm extends RemoveCommand {
+        private final Home home;
+
+        Rm(HostIo io, Home home) {
+            super(io);
+            this.home = home;
+        }
 
         @Override
-        public Integer call() {
-            names.forEach(store()::remove);
-            return ExitStatus.OK;
+        protected @Nullable String remove(String name) {
+            KernelStore.of(home).remove(name);
+            return null;
         }
     }
 }

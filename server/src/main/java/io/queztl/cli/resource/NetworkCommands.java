@@ -1,248 +1,231 @@
 package io.queztl.cli.resource;
 
+import io.queztl.api.Node;
 import io.queztl.api.resource.NetworkInfo;
 import io.queztl.api.resource.NetworkRequest;
-import io.queztl.base.files.Home;
+import io.queztl.api.resource.NetworkService;
 import io.queztl.base.json.Json;
 import io.queztl.base.process.HostIo;
 import io.queztl.cli.common.CommandGroup;
-import io.queztl.cli.common.EachName;
-import io.queztl.cli.common.ListOptions;
-import io.queztl.devices.net.NetworkMember;
-import io.queztl.devices.net.Subnet;
-import io.queztl.node.NetworkUse;
+import io.queztl.cli.common.ListCommand;
+import io.queztl.cli.common.RemoveCommand;
+import io.queztl.cli.common.RemoveUnusedCommand;
 import io.queztl.runner.ExitStatus;
-import io.queztl.store.network.NetworkStore;
-import io.queztl.store.vm.VmFile;
 import io.queztl.vmm.config.Membership;
-import java.io.IOException;
-import java.io.PrintStream;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.Set;
 import java.util.concurrent.Callable;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
-import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
-/** {@code queztl network} and the commands below it: networks between VMs. */
+/** {@code queztl network} and its subcommands. */
 @Command(
         name = "network",
         description = {
-            "Networks in which VMs have addresses and find each other by name.",
-            "'queztl run --network NAME' has a VM be in one."
+            "Manages networks, in which VMs have addresses and find each other by name.",
+            "'queztl run --network NAME' connects a new VM to one."
         },
         mixinStandardHelpOptions = true,
         synopsisSubcommandLabel = "COMMAND")
 public final class NetworkCommands extends CommandGroup {
     private NetworkCommands() {}
 
-    /** With the commands below it. */
-    public static CommandLine line(HostIo io) {
+    /** The command with its subcommands. */
+    public static CommandLine line(HostIo io, Node node) {
         return new CommandLine(new NetworkCommands())
-                .addSubcommand(new Create(io))
-                .addSubcommand(new Ls(io))
-                .addSubcommand(new Inspect(io))
-                .addSubcommand(new Connect(io))
-                .addSubcommand(new Disconnect())
-                .addSubcommand(new Rm(io))
-                .addSubcommand(new Prune(io));
+                .addSubcommand(new Create(io, node))
+                .addSubcommand(new Ls(io, node))
+                .addSubcommand(new Inspect(io, node))
+                .addSubcommand(new Connect(io, node))
+                .addSubcommand(new Disconnect(node))
+                .addSubcommand(new Rm(io, node))
+                .addSubcommand(new Prune(io, node));
     }
 
-    private static NetworkStore store() {
-        return NetworkStore.of(Home.current());
-    }
-
-    /** Makes a network. */
+    /** Creates a network. */
     @Command(
             name = "create",
-            description = "Makes a network, and prints its name.",
+            description = "Creates a network, and prints its name.",
             mixinStandardHelpOptions = true)
     static final class Create implements Callable<Integer> {
         private final HostIo io;
+        private final Node node;
 
-        @Parameters(paramLabel = "NAME", description = "what it is to be called")
+        @Parameters(paramLabel = "NAME", description = "the name of the new network")
         private String name = "";
 
         @Option(
                 names = "--subnet",
                 paramLabel = "ADDRESS/BITS",
-                description = "its addresses (default: 256 that no other network has)")
+                description = "its IPv4 addresses (default: a free /24)")
         private @Nullable String subnet;
 
         @Option(
                 names = "--gateway",
                 paramLabel = "ADDRESS",
-                description = "that of the way out (default: the first)")
+                description = "the gateway's address (default: the first of the subnet)")
         private @Nullable String gateway;
 
-        @Option(names = "--internal", description = "the VMs reach each other, and nothing outside")
+        @Option(names = "--internal", description = "VMs reach each other, but nothing outside")
         private boolean internal;
 
         @Option(
                 names = "--label",
                 paramLabel = "NAME=VALUE",
-                description = "something to remember of it; may be given several times")
+                description = "set a label; repeatable")
         private Map<String, String> labels = new LinkedHashMap<>();
 
-        Create(HostIo io) {
+        Create(HostIo io, Node node) {
             this.io = io;
+            this.node = node;
         }
 
         @Override
         public Integer call() {
-            NetworkRequest wanted = new NetworkRequest(name, subnet, gateway, internal, labels);
-            io.lines().println(store().create(wanted).name());
+            NetworkRequest request = new NetworkRequest(name, subnet, gateway, internal, labels);
+            io.lines().println(node.networks().create(request).name());
             return ExitStatus.OK;
         }
     }
 
     /** Lists networks. */
     @Command(name = "ls", description = "Lists networks.", mixinStandardHelpOptions = true)
-    static final class Ls implements Callable<Integer> {
-        private static final String FORMAT = "%-24s %-20s %-8s%n";
+    static final class Ls extends ListCommand {
+        private static final String FORMAT = "%-24s %-20s %-8s";
 
-        private final HostIo io;
+        private final Node node;
 
-        @Mixin private ListOptions form = new ListOptions();
-
-        Ls(HostIo io) {
-            this.io = io;
+        Ls(HostIo io, Node node) {
+            super(io);
+            this.node = node;
         }
 
         @Override
-        public Integer call() {
-            PrintStream out = io.lines();
-            List<NetworkInfo> all = store().list();
-            Map<String, String> damaged = store().damaged();
-            if (form.quiet) {
-                all.forEach(network -> out.println(network.name()));
-                damaged.keySet().forEach(out::println);
-            } else if (form.json) {
-                List<Object> lines = new ArrayList<>(all.stream().map(VmFile::members).toList());
-                damaged.forEach(
-                        (name, reason) -> lines.add(Map.of("name", name, "damaged", reason)));
-                out.println(Json.write(lines));
-            } else {
-                out.printf(FORMAT, "NAME", "ADDRESSES", "OUTSIDE");
-                for (NetworkInfo each : all) {
-                    out.printf(FORMAT, each.name(), each.subnet(), each.internal() ? "no" : "yes");
-                }
-                damaged.forEach((name, reason) -> out.printf(FORMAT, name, "damaged", reason));
+        protected List<String> heading() {
+            return List.of(FORMAT.formatted("NAME", "ADDRESSES", "OUTSIDE"));
+        }
+
+        @Override
+        protected List<Row> rows() {
+            List<Row> rows = new ArrayList<>();
+            for (NetworkInfo each : node.networks().list()) {
+                String line =
+                        FORMAT.formatted(
+                                each.name(), each.subnet(), each.internal() ? "no" : "yes");
+                rows.add(new Row(each.name(), each.json(), line));
             }
-            return ExitStatus.OK;
+            for (Map.Entry<String, String> each : node.networks().damaged().entrySet()) {
+                String name = each.getKey();
+                String line = FORMAT.formatted(name, "damaged", each.getValue());
+                rows.add(new Row(name, Map.of("name", name, "damaged", each.getValue()), line));
+            }
+            return rows;
         }
     }
 
-    /** Says all that is known. */
+    /** Prints networks as JSON. */
     @Command(
             name = "inspect",
-            description = "Says all that is known of networks and the VMs in them, in JSON.",
+            description = "Prints networks and the running VMs in them, as JSON.",
             mixinStandardHelpOptions = true)
     static final class Inspect implements Callable<Integer> {
         private final HostIo io;
+        private final Node node;
 
-        @Parameters(
-                paramLabel = "NAME",
-                arity = "1..*",
-                description = "as 'queztl network ls' says")
+        @Parameters(paramLabel = "NAME", arity = "1..*", description = "name or id of a network")
         private List<String> names = List.of();
 
-        private static Map<String, Object> of(NetworkMember member) {
-            return Map.of("address", Subnet.text(member.address()), "names", member.names());
-        }
-
-        Inspect(HostIo io) {
+        Inspect(HostIo io, Node node) {
             this.io = io;
+            this.node = node;
         }
 
         @Override
         public Integer call() {
-            List<Map<String, @Nullable Object>> all = new ArrayList<>();
+            NetworkService networks = node.networks();
+            List<Map<String, Object>> all = new ArrayList<>();
             for (String name : names) {
-                NetworkInfo network = store().get(name);
-                Map<String, @Nullable Object> known = VmFile.members(network);
-                known.put("members", store().members(network).stream().map(Inspect::of).toList());
-                all.add(known);
+                NetworkInfo network = networks.get(name);
+                all.add(network.json(networks.members(network)));
             }
             io.lines().println(Json.write(all));
             return ExitStatus.OK;
         }
     }
 
-    /** Brings a VM into a network. */
+    /** Connects a VM to a network. */
     @Command(
             name = "connect",
             description = {
-                "Brings a VM into a network, also one that runs: the other VMs find it there by name.",
-                "Prints its address in the network, if it runs."
+                "Connects a running or stopped VM to a network, where other VMs find it by name.",
+                "Prints its address in the network, if it is running."
             },
             mixinStandardHelpOptions = true)
     static final class Connect implements Callable<Integer> {
         private final HostIo io;
+        private final Node node;
 
-        @Parameters(
-                index = "0",
-                paramLabel = "NETWORK",
-                description = "as 'queztl network ls' says")
+        @Parameters(index = "0", paramLabel = "NETWORK", description = "name or id of a network")
         private String network = "";
 
-        @Parameters(index = "1", paramLabel = "VM", description = "as 'queztl ps -a' says")
+        @Parameters(index = "1", paramLabel = "VM", description = "name or id of a VM")
         private String vm = "";
 
         @Option(
                 names = "--alias",
                 paramLabel = "NAME",
-                description = "another name for the VM there; may be given several times")
+                description = "an additional host name in this network; repeatable")
         private List<String> aliases = new ArrayList<>();
 
         @Option(
                 names = "--ip",
                 paramLabel = "ADDRESS",
-                description = "its address there (default: one that no other VM has)")
+                description = "the VM's address in this network (default: a free one)")
         private @Nullable String address;
 
-        Connect(HostIo io) {
+        Connect(HostIo io, Node node) {
             this.io = io;
+            this.node = node;
         }
 
         @Override
-        public Integer call() throws IOException {
-            Membership wanted = new Membership(store().get(network).name(), aliases, address);
-            String there = NetworkUse.of(Home.current()).connect(vm, wanted);
-            if (there != null) {
-                io.lines().println(there);
+        public Integer call() {
+            Membership membership =
+                    new Membership(node.networks().get(network).name(), aliases, address);
+            String assigned = node.networks().connect(vm, membership);
+            if (assigned != null) {
+                io.lines().println(assigned);
             }
             return ExitStatus.OK;
         }
     }
 
-    /** Takes a VM out of a network. */
+    /** Disconnects a VM from a network. */
     @Command(
             name = "disconnect",
-            description = "Takes a VM out of a network, also one that runs.",
+            description = "Disconnects a running or stopped VM from a network.",
             mixinStandardHelpOptions = true)
     static final class Disconnect implements Callable<Integer> {
-        @Parameters(
-                index = "0",
-                paramLabel = "NETWORK",
-                description = "as 'queztl network ls' says")
+        private final Node node;
+
+        @Parameters(index = "0", paramLabel = "NETWORK", description = "name or id of a network")
         private String network = "";
 
-        @Parameters(index = "1", paramLabel = "VM", description = "as 'queztl ps -a' says")
+        @Parameters(index = "1", paramLabel = "VM", description = "name or id of a VM")
         private String vm = "";
 
+        Disconnect(Node node) {
+            this.node = node;
+        }
+
         @Override
-        public Integer call() throws IOException {
-            // It may have been deleted meanwhile.
-            NetworkInfo found = store().find(network);
-            String name = found == null ? network : found.name();
-            NetworkUse.of(Home.current()).disconnect(vm, name);
+        public Integer call() {
+            node.networks().disconnect(vm, network);
             return ExitStatus.OK;
         }
     }
@@ -250,66 +233,48 @@ public final class NetworkCommands extends CommandGroup {
     /** Deletes networks. */
     @Command(
             name = "rm",
-            description = "Deletes networks that no VM is in now.",
+            description = "Deletes networks that no running VM is in.",
             mixinStandardHelpOptions = true)
-    static final class Rm implements Callable<Integer> {
-        private final HostIo io;
+    static final class Rm extends RemoveCommand {
+        private final Node node;
 
-        @Parameters(
-                paramLabel = "NAME",
-                arity = "1..*",
-                description = "as 'queztl network ls' says")
-        private List<String> names = List.of();
-
-        Rm(HostIo io) {
-            this.io = io;
+        Rm(HostIo io, Node node) {
+            super(io);
+            this.node = node;
         }
 
         @Override
-        public Integer call() throws IOException, InterruptedException {
-            return EachName.run(
-                    io,
-                    names,
-                    name -> {
-                        if (store().removeDamaged(name)) {
-                            io.lines().println(name);
-                            return;
-                        }
-                        NetworkInfo network = store().get(name);
-                        store().remove(network);
-                        io.lines().println(network.name());
-                    });
+        protected String remove(String name) {
+            return node.networks().remove(name);
         }
     }
 
-    /** Deletes all that nobody uses. */
+    /** Deletes unused networks. */
     @Command(
             name = "prune",
-            description =
-                    "Deletes all networks that no VM is in now, and no VM that is kept names.",
+            description = "Deletes all networks that no VM, running or stopped, is connected to.",
             mixinStandardHelpOptions = true)
-    static final class Prune implements Callable<Integer> {
-        private final HostIo io;
+    static final class Prune extends RemoveUnusedCommand {
+        private final Node node;
 
         @Option(
                 names = {"-f", "--force"},
-                description = "for scripts of Docker's: nobody is asked anyway")
+                description = "accepted for compatibility with Docker; this command never asks")
         private boolean force;
 
-        Prune(HostIo io) {
-            this.io = io;
+        Prune(HostIo io, Node node) {
+            super(io);
+            this.node = node;
         }
 
         @Override
-        public Integer call() {
-            Set<String> named = NetworkUse.of(Home.current()).named();
-            for (NetworkInfo network : store().list()) {
-                if (!named.contains(network.name()) && store().members(network).isEmpty()) {
-                    store().remove(network);
-                    io.lines().println(network.name());
-                }
-            }
-            return ExitStatus.OK;
+        protected List<String> unused() {
+            return node.networks().unused().stream().map(NetworkInfo::name).toList();
+        }
+
+        @Override
+        protected void remove(String name) {
+            node.networks().remove(name);
         }
     }
 }

@@ -10,7 +10,7 @@ import java.util.ArrayList;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/** Blocks of addresses for networks that ask for none. */
+/** Chooses a subnet for a network that is created without one. */
 final class FreeSubnets {
     private static final Subnet POOL = Subnet.parse("10.89.0.0/16");
     private static final int BITS = 24;
@@ -18,8 +18,8 @@ final class FreeSubnets {
     private FreeSubnets() {}
 
     /**
-     * The first that is neither in {@code used} nor one of the host's own networks, whose machines
-     * its members could not reach; null if there is none.
+     * The first subnet that is neither in {@code used} nor one of the host's own networks, whose
+     * machines its members could not reach; null if there is none.
      */
     static @Nullable Subnet next(List<Subnet> used) {
         List<Subnet> taken = new ArrayList<>(used);
@@ -46,7 +46,7 @@ final class FreeSubnets {
                 }
             }
         } catch (SocketException e) {
-            // Then nothing is known of them.
+            // The host's networks are unknown, so none can be avoided.
         }
         return found;
     }

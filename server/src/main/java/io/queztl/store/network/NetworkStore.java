@@ -35,11 +35,11 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The user's named networks, a file each: {@code $XDG_DATA_HOME/queztl/networks/NAME.json}. They
+ * The user's named networks, one file each: {@code $XDG_DATA_HOME/queztl/networks/NAME.json}. They
  * need no process; VMs find each other in the runtime folder.
  */
 public final class NetworkStore {
-    /** What {@code --network} means by these is something else. */
+    /** Values of {@code --network} that have another meaning. */
     private static final Set<String> RESERVED =
             Set.of(
                     "user",
@@ -58,7 +58,7 @@ public final class NetworkStore {
     private static final int ID_BYTES = 32;
     private static final int SHORT_ID = 12;
 
-    /** A gateway, a member, and the two addresses that nobody has. */
+    /** A gateway, a member, and the network and broadcast addresses. */
     private static final int MOST_BITS = 30;
 
     private static final int LEAST_BITS = 8;
@@ -71,103 +71,100 @@ public final class NetworkStore {
         root = DataFolder.of(home).resolve("networks");
     }
 
-    /** The one of the user of this environment. */
+    /** The store in the data folder of {@code home}. */
     public static NetworkStore of(Home home) {
         return new NetworkStore(home);
     }
 
     /**
-     * Makes a network.
+     * Creates a network.
      *
-     * @throws CommandException if it makes no sense, its name is taken, or its addresses are those
-     *     of another one
+     * @throws CommandException if the request is invalid, or its name or subnet is in use
      */
-    public NetworkInfo create(NetworkRequest wanted) {
-        checkName(wanted.name());
+    public NetworkInfo create(NetworkRequest request) {
+        checkName(request.name());
         return locked(
-                "the network cannot be kept",
+                "cannot save the network",
                 () -> {
-                    Path file = file(wanted.name());
+                    Path file = file(request.name());
                     if (Files.exists(file)) {
                         throw new CommandException(
                                 ErrorCode.CONFLICT,
-                                "there is a network '%s' already; choose another name."
-                                        .formatted(wanted.name()));
+                                "network '%s' already exists; choose another name."
+                                        .formatted(request.name()));
                     }
-                    Subnet subnet = subnet(wanted.subnet());
+                    Subnet subnet = subnet(request.subnet());
                     byte[] id = new byte[ID_BYTES];
                     new SecureRandom().nextBytes(id);
                     NetworkInfo network =
                             new NetworkInfo(
                                     HexFormat.of().formatHex(id),
-                                    wanted.name(),
+                                    request.name(),
                                     Instant.now(),
                                     subnet.toString(),
-                                    Subnet.text(gateway(subnet, wanted.gateway())),
-                                    wanted.internal(),
-                                    wanted.labels());
+                                    Subnet.text(gateway(subnet, request.gateway())),
+                                    request.internal(),
+                                    request.labels());
                     VmFile.checkSize(network, "the labels of the network");
                     VmFile.write(file, network);
                     return network;
                 });
     }
 
-    /**
-     * Whether a word can be the name of a network, and nothing else that a VM can be connected to.
-     */
-    public static boolean isName(String word) {
-        return NAME.matcher(word).matches() && !RESERVED.contains(word);
+    /** Whether a network can have this name. */
+    public static boolean isName(String nameOrId) {
+        return NAME.matcher(nameOrId).matches() && !RESERVED.contains(nameOrId);
     }
 
     private static void checkName(String name) {
         if (!NAME.matcher(name).matches()) {
             throw usage(
-                    "'%s' is no name for a network: letters, digits, '.', '_' and '-', at most 63, a letter or digit first."
+                    "invalid network name '%s'; use at most 63 letters, digits, '.', '_' and '-', starting with a letter or digit."
                             .formatted(name));
         }
         if (RESERVED.contains(name)) {
-            throw usage(
-                    "'%s' means something else for '--network'; choose another name for the network."
-                            .formatted(name));
+            throw usage("network name '%s' is reserved; choose another name.".formatted(name));
         }
     }
 
-    private Subnet subnet(@Nullable String wanted) {
+    private Subnet subnet(@Nullable String requested) {
         List<NetworkInfo> all = list();
         List<Subnet> used = all.stream().map(each -> Subnet.parse(each.subnet())).toList();
-        if (wanted == null) {
+        if (requested == null) {
             Subnet free = FreeSubnets.next(used);
             if (free == null) {
                 throw new CommandException(
                         ErrorCode.CONFLICT,
-                        "no addresses are left for another network; name some with --subnet, or delete networks with 'queztl network prune'.");
+                        "no free subnet is left; specify a subnet, or delete unused networks with 'queztl network prune'.");
             }
             return free;
         }
-        Subnet subnet = parsed(() -> Subnet.parse(wanted), "--subnet");
+        Subnet subnet = parsed(() -> Subnet.parse(requested), "subnet");
         if (subnet.bits() < LEAST_BITS || subnet.bits() > MOST_BITS) {
             throw usage(
-                    "--subnet: a network has %d to %d bits, not those of '%s'."
-                            .formatted(LEAST_BITS, MOST_BITS, wanted));
+                    "invalid subnet '%s': the prefix must have %d to %d bits."
+                            .formatted(requested, LEAST_BITS, MOST_BITS));
         }
         for (int i = 0; i < used.size(); i++) {
             if (subnet.overlaps(used.get(i))) {
                 throw new CommandException(
                         ErrorCode.CONFLICT,
-                        "the network '%s' has addresses of %s already (%s); choose others."
-                                .formatted(all.get(i).name(), subnet, used.get(i)));
+                        "subnet %s overlaps network '%s' (%s); choose another subnet."
+                                .formatted(subnet, all.get(i).name(), used.get(i)));
             }
         }
         return subnet;
     }
 
-    private static int gateway(Subnet subnet, @Nullable String wanted) {
-        if (wanted == null) {
+    private static int gateway(Subnet subnet, @Nullable String requested) {
+        if (requested == null) {
             return subnet.base() + 1;
         }
-        int gateway = parsed(() -> Subnet.address(wanted), "--gateway");
+        int gateway = parsed(() -> Subnet.address(requested), "gateway");
         if (!subnet.hosts(gateway)) {
-            throw usage("--gateway: %s is no address of %s.".formatted(wanted, subnet));
+            throw usage(
+                    "invalid gateway: %s is not a host address of %s."
+                            .formatted(requested, subnet));
         }
         return gateway;
     }
@@ -176,11 +173,11 @@ public final class NetworkStore {
         T read();
     }
 
-    private static <T> T parsed(Reading<T> reading, String option) {
+    private static <T> T parsed(Reading<T> reading, String setting) {
         try {
             return reading.read();
         } catch (IllegalArgumentException e) {
-            throw usage("%s: %s.".formatted(option, e.getMessage()));
+            throw usage("invalid %s: %s.".formatted(setting, e.getMessage()));
         }
     }
 
@@ -216,7 +213,7 @@ public final class NetworkStore {
     public boolean removeDamaged(String name) {
         return damaged().containsKey(name)
                 && locked(
-                        "the network '%s' cannot be deleted".formatted(name),
+                        "cannot delete network '%s'".formatted(name),
                         () -> {
                             if (!damaged().containsKey(name)) {
                                 return false;
@@ -239,7 +236,7 @@ public final class NetworkStore {
                     .sorted()
                     .toList();
         } catch (IOException e) {
-            throw DataFolder.refused(root, "the networks cannot be listed", e);
+            throw DataFolder.refused(root, "cannot list the networks", e);
         }
     }
 
@@ -265,40 +262,40 @@ public final class NetworkStore {
         } catch (IOException e) {
             throw new CommandException(
                     ErrorCode.HOST_FAILURE,
-                    "the network '%s' is damaged: %s cannot be read: %s; delete it with 'queztl network rm %s'."
+                    "network '%s' is damaged: %s cannot be read: %s; delete it with 'queztl network rm %s'."
                             .formatted(name, file(name), CacheFolder.reason(e), name),
                     e);
         }
     }
 
     /**
-     * The network that somebody means.
+     * Finds a network.
      *
-     * @param word its name, its id, or a beginning of that which no other has
+     * @param nameOrId its name, its id, or a unique prefix of its id
      * @return null if there is none
      */
-    public @Nullable NetworkInfo find(String word) {
-        NetworkInfo named = NAME.matcher(word).matches() ? read(word) : null;
-        if (named != null || !word.matches("[0-9a-f]{4,64}")) {
+    public @Nullable NetworkInfo find(String nameOrId) {
+        NetworkInfo named = NAME.matcher(nameOrId).matches() ? read(nameOrId) : null;
+        if (named != null || !nameOrId.matches("[0-9a-f]{4,64}")) {
             return named;
         }
         List<NetworkInfo> found =
-                list().stream().filter(each -> each.id().startsWith(word)).toList();
+                list().stream().filter(each -> each.id().startsWith(nameOrId)).toList();
         return found.size() == 1 ? found.getFirst() : null;
     }
 
     /**
-     * The same.
+     * Returns a network that must exist.
      *
      * @throws CommandException if there is none
      */
-    public NetworkInfo get(String word) {
-        NetworkInfo network = find(word);
+    public NetworkInfo get(String nameOrId) {
+        NetworkInfo network = find(nameOrId);
         if (network == null) {
             throw new CommandException(
                     ErrorCode.NOT_FOUND,
-                    "there is no network '%s'; 'queztl network ls' lists those that there are."
-                            .formatted(word));
+                    "there is no network '%s'; 'queztl network ls' lists the networks."
+                            .formatted(nameOrId));
         }
         return network;
     }
@@ -313,7 +310,7 @@ public final class NetworkStore {
         if (!members.isEmpty()) {
             throw new CommandException(
                     ErrorCode.CONFLICT,
-                    "the network '%s' has VMs in it: %s; stop them, or take them out with 'queztl network disconnect'."
+                    "network '%s' is in use by %s; stop these VMs, or use 'queztl network disconnect'."
                             .formatted(
                                     network.name(),
                                     members.stream()
@@ -321,7 +318,7 @@ public final class NetworkStore {
                                             .collect(Collectors.joining(", "))));
         }
         locked(
-                "the network '%s' cannot be deleted".formatted(network.name()),
+                "cannot delete network '%s'".formatted(network.name()),
                 () -> DurableFiles.delete(file(network.name())));
     }
 
@@ -329,20 +326,20 @@ public final class NetworkStore {
         return member.names().isEmpty() ? Subnet.text(member.address()) : member.names().getFirst();
     }
 
-    /** The VMs that are in a network now, as they say themselves: nobody else knows. */
+    /** Queries the running VMs in a network; membership is recorded nowhere else. */
     public List<NetworkMember> members(NetworkInfo network) {
         try {
             return RollCall.of(folder(network));
         } catch (IOException e) {
             throw new CommandException(
                     ErrorCode.HOST_FAILURE,
-                    "the VMs of the network '%s' cannot be asked: %s."
+                    "cannot query the VMs of network '%s': %s."
                             .formatted(network.name(), e.getMessage()),
                     e);
         }
     }
 
-    /** What a VM has to know of a network to be in it. */
+    /** The settings that a VM needs to join a network. */
     public NamedNetwork place(NetworkInfo network) {
         List<Subnet> others =
                 list().stream()
@@ -358,7 +355,9 @@ public final class NetworkStore {
                 others);
     }
 
-    /** Where its VMs meet; the path of a socket may not be long. */
+    /**
+     * The folder with its members' sockets. The id is shortened, since socket paths are limited.
+     */
     private Path folder(NetworkInfo network) {
         return RuntimeFolder.of(home)
                 .path()
@@ -370,12 +369,12 @@ public final class NetworkStore {
         return root.resolve(name + SUFFIX);
     }
 
-    private <T> T locked(String otherwise, PrivateFolder.Work<T> work) {
+    private <T> T locked(String failure, PrivateFolder.Work<T> work) {
         try {
             DataFolder.createPrivate(root);
             return PrivateFolder.open(root, LOCK).locked(work);
         } catch (IOException e) {
-            throw DataFolder.refused(root, otherwise, e);
+            throw DataFolder.refused(root, failure, e);
         }
     }
 }

@@ -1,5 +1,5 @@
 /**
- * Named networks between VMs. What they are is on the disk ({@code docs/formats/networks.md}); who
- * is in them, only the VMs that run know. {@code docs/inside/network.md} has the whole.
+ * Named networks between VMs. Their settings are on disk ({@code docs/formats/networks.md}); their
+ * members are found by querying the running VMs ({@code docs/inside/network.md}).
  */
 package io.queztl.store.network;

@@ -1,6 +1,7 @@
 package io.queztl.store.volume;
 
 import io.queztl.api.resource.VolumeInfo;
+import io.queztl.api.spec.VolumePaths;
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
 import io.queztl.base.files.CacheFolder;
@@ -27,20 +28,17 @@ import java.util.Objects;
 import java.util.TreeMap;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
-import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Named volumes: folders that outlive the VMs which have them, {@code
- * $XDG_DATA_HOME/queztl/volumes/NAME}. A volume is there as a whole or not at all.
+ * Named volumes: folders that outlive the VMs which use them, {@code
+ * $XDG_DATA_HOME/queztl/volumes/NAME}. A volume is created and deleted atomically.
  */
 public final class VolumeStore {
-    private static final Pattern NAME = Pattern.compile("[A-Za-z0-9][A-Za-z0-9_.-]{0,127}");
     private static final String NEW = ".new-";
     private static final String OLD = ".old-";
-    private static final String DATA = "_data";
-    private static final String FACTS = "volume.json";
+    private static final String METADATA = "volume.json";
     private static final String LOCK = "lock";
     private static final long VERSION = 1;
     private static final int MAX_BYTES = 16 << 20;
@@ -51,55 +49,39 @@ public final class VolumeStore {
         this.root = root;
     }
 
-    /** The one of the user of this environment. */
+    /** The store in the data folder of {@code home}. */
     public static VolumeStore of(Home home) {
-        return new VolumeStore(DataFolder.of(home).resolve("volumes"));
+        return new VolumeStore(VolumePaths.root(home));
     }
 
     /**
-     * Whether a folder is that of a volume: a new one begins with what the guest has at its path.
+     * Whether a folder belongs to a volume. A new volume is filled with the guest's files at its
+     * mount point.
      */
     public static boolean isVolume(Path folder) {
-        return folder.endsWith(DATA) && Files.exists(folder.resolveSibling(FACTS));
+        return folder.endsWith(VolumePaths.DATA) && Files.exists(folder.resolveSibling(METADATA));
     }
 
-    /** Whether a volume can have this name. */
-    public static boolean isName(String name) {
-        return NAME.matcher(name).matches();
-    }
-
-    /** The folder that guests get of the volume with this name, which need not exist. */
+    /** The folder that guests mount of the volume with this name, which need not exist. */
     public Path folder(String name) {
-        return root.resolve(name).resolve(DATA);
+        return root.resolve(name).resolve(VolumePaths.DATA);
     }
 
     /**
      * The name of the volume that a path is in, whatever its data folder; null if it is in none.
      */
     public static @Nullable String nameAround(Path path) {
-        Path home = homeAround(path);
-        return home == null ? null : String.valueOf(home.getFileName());
-    }
-
-    private static @Nullable Path homeAround(Path path) {
-        for (Path each = path.toAbsolutePath().normalize(); each != null; each = each.getParent()) {
-            Path home = each.getParent();
-            Path store = home == null ? null : home.getParent();
-            if (store != null && each.endsWith(DATA) && store.endsWith("queztl/volumes")) {
-                return home;
-            }
-        }
-        return null;
+        return VolumePaths.nameAround(path);
     }
 
     /**
-     * Keeps the volume that a path is in from being deleted, until the lock is closed.
+     * Protects the volume that contains a path from deletion, until the lock is closed.
      *
      * @return null if the path is in no volume, or the volume cannot be locked
      * @throws CommandException if the volume has been deleted
      */
     public static @Nullable LockFile use(Path path) {
-        Path home = homeAround(path);
+        Path home = VolumePaths.volumeAround(path);
         if (home == null) {
             return null;
         }
@@ -111,12 +93,12 @@ public final class VolumeStore {
             lock.close(); // it was deleted while this process waited
         } catch (IOException e) {
             if (Files.exists(home)) {
-                return null; // a full or read-only file system does not keep a VM from its data
+                return null; // a full or read-only file system must not stop a VM from starting
             }
         }
         throw new CommandException(
                 ErrorCode.HOST_FAILURE,
-                "the volume '%s' does not exist; create it with 'queztl volume create %s'."
+                "volume '%s' does not exist; create it with 'queztl volume create %s'."
                         .formatted(home.getFileName(), home.getFileName()));
     }
 
@@ -134,26 +116,26 @@ public final class VolumeStore {
     }
 
     /**
-     * Makes a volume, unless there is one of that name: then that is it, as in Docker.
+     * Creates a volume. If it exists, returns it unchanged, as Docker does.
      *
-     * @throws CommandException if the name makes none, or it cannot be kept
+     * @throws CommandException if the name is invalid, or the volume cannot be saved
      */
     public VolumeInfo create(String name, Map<String, String> labels) {
-        if (!NAME.matcher(name).matches()) {
+        if (!VolumePaths.isName(name)) {
             throw new CommandException(
                     ErrorCode.INVALID_ARGUMENT,
-                    "'%s' is no name for a volume: letters, digits, '.', '_' and '-', at most 128, a letter or digit first."
+                    "invalid volume name '%s'; use at most 128 letters, digits, '.', '_' and '-', starting with a letter or digit."
                             .formatted(name));
         }
-        VolumeInfo there = find(name);
-        if (there != null) {
-            return there;
+        VolumeInfo existing = find(name);
+        if (existing != null) {
+            return existing;
         }
-        Map<String, Object> facts = new LinkedHashMap<>();
-        facts.put("version", VERSION);
-        facts.put("created", Instant.now().toString());
-        facts.put("labels", new TreeMap<>(labels));
-        byte[] text = (Json.write(facts) + "\n").getBytes(StandardCharsets.UTF_8);
+        Map<String, Object> metadata = new LinkedHashMap<>();
+        metadata.put("version", VERSION);
+        metadata.put("created", Instant.now().toString());
+        metadata.put("labels", new TreeMap<>(labels));
+        byte[] text = (Json.write(metadata) + "\n").getBytes(StandardCharsets.UTF_8);
         if (text.length > MAX_BYTES) {
             throw CommandException.usage(
                     "the labels of the volume '%s' exceed 16 MiB; shorten them.".formatted(name));
@@ -162,20 +144,20 @@ public final class VolumeStore {
             Path work = WorkFolder.make(DataFolder.createPrivate(root), NEW);
             try {
                 Path part = Files.createDirectory(work.resolve(name));
-                Files.createDirectory(part.resolve(DATA));
+                Files.createDirectory(part.resolve(VolumePaths.DATA));
                 Files.createFile(part.resolve(LOCK));
-                Files.write(part.resolve(FACTS), text);
+                Files.write(part.resolve(METADATA), text);
                 DurableFiles.publish(part, root.resolve(name));
 
             } finally {
                 CacheFolder.delete(work);
             }
         } catch (IOException e) {
-            VolumeInfo others = find(name);
-            if (others != null) {
-                return others; // somebody was quicker
+            VolumeInfo concurrent = find(name);
+            if (concurrent != null) {
+                return concurrent; // another process has just created it
             }
-            throw DataFolder.refused(root, "the volume '%s' cannot be made".formatted(name), e);
+            throw DataFolder.refused(root, "cannot create volume '%s'".formatted(name), e);
         }
         return get(name);
     }
@@ -194,7 +176,7 @@ public final class VolumeStore {
                 }
             }
         } catch (IOException e) {
-            throw DataFolder.refused(root, "the volumes cannot be listed", e);
+            throw DataFolder.refused(root, "cannot list the volumes", e);
         }
         all.sort(Comparator.comparing(VolumeInfo::name));
         return all;
@@ -202,7 +184,7 @@ public final class VolumeStore {
 
     /** The volume of a name, which may be damaged; null if there is none. */
     public @Nullable VolumeInfo find(String name) {
-        if (!isName(name)) {
+        if (!VolumePaths.isName(name)) {
             return null;
         }
         Path folder = root.resolve(name);
@@ -211,8 +193,8 @@ public final class VolumeStore {
         } catch (IOException | Json.SyntaxException | DateTimeParseException e) {
             String damage =
                     e instanceof NoSuchFileException
-                            ? FACTS + " is missing"
-                            : FACTS
+                            ? METADATA + " is missing"
+                            : METADATA
                                     + " cannot be read: "
                                     + (e instanceof IOException io
                                             ? CacheFolder.reason(io)
@@ -225,31 +207,32 @@ public final class VolumeStore {
 
     private @Nullable VolumeInfo read(String name, Path folder)
             throws IOException, Json.SyntaxException {
-        Path file = folder.resolve(FACTS);
+        Path file = folder.resolve(METADATA);
         if (Files.size(file) > MAX_BYTES
-                || !(Json.parse(Files.readString(file)) instanceof Map<?, ?> facts)) {
-            throw new IOException("it is no description of a volume");
+                || !(Json.parse(Files.readString(file)) instanceof Map<?, ?> metadata)) {
+            throw new IOException("it does not describe a volume");
         }
-        if (!Objects.equals(facts.get("version"), VERSION)) {
+        if (!Objects.equals(metadata.get("version"), VERSION)) {
             throw new IOException(
                     "its version is not %d; a newer Queztl may read it".formatted(VERSION));
         }
-        if (!(facts.get("labels") instanceof Map<?, ?> labels)) {
+        if (!(metadata.get("labels") instanceof Map<?, ?> labels)) {
             throw new IOException("it has no labels");
         }
         Map<String, String> texts = new TreeMap<>();
         labels.forEach((key, value) -> texts.put(String.valueOf(key), String.valueOf(value)));
-        Instant created = Instant.parse(String.valueOf(facts.get("created")));
+        Instant created = Instant.parse(String.valueOf(metadata.get("created")));
         if (Files.isDirectory(folder(name))) {
             return new VolumeInfo(name, folder(name), created, texts, null);
         }
         return Files.exists(file)
-                ? new VolumeInfo(name, folder(name), created, Map.of(), DATA + " is missing")
+                ? new VolumeInfo(
+                        name, folder(name), created, Map.of(), VolumePaths.DATA + " is missing")
                 : null;
     }
 
     /**
-     * The same.
+     * Returns a volume that must exist, but may be damaged.
      *
      * @throws CommandException if there is none
      */
@@ -258,16 +241,16 @@ public final class VolumeStore {
         if (volume == null) {
             throw new CommandException(
                     ErrorCode.NOT_FOUND,
-                    "there is no volume '%s'; 'queztl volume ls' lists those that there are."
+                    "there is no volume '%s'; 'queztl volume ls' lists the volumes."
                             .formatted(name));
         }
         return volume;
     }
 
     /**
-     * Deletes a volume with all that is in it.
+     * Deletes a volume and its data.
      *
-     * @throws CommandException with {@link ExitStatus#REFUSED} if a running VM uses it
+     * @throws CommandException with {@link ErrorCode#CONFLICT} if a running VM uses it
      */
     public void remove(VolumeInfo volume) {
         Path home = root.resolve(volume.name());
@@ -282,7 +265,7 @@ public final class VolumeStore {
                 if (lock == null) {
                     throw new CommandException(
                             ErrorCode.CONFLICT,
-                            "the volume '%s' is in use by a running VM; stop that VM first ('queztl ps' and 'queztl pool ls' list them)."
+                            "volume '%s' is in use by a running VM; stop that VM first ('queztl ps' and 'queztl pool ls' list them)."
                                     .formatted(volume.name()));
                 }
                 WorkFolder.discard(home, OLD);
@@ -291,8 +274,7 @@ public final class VolumeStore {
             // Another command has deleted it.
 
         } catch (IOException e) {
-            throw DataFolder.refused(
-                    root, "the volume '%s' cannot be deleted".formatted(volume.name()), e);
+            throw DataFolder.refused(root, "cannot delete volume '%s'".formatted(volume.name()), e);
         }
     }
 

@@ -24,7 +24,7 @@ class NetworkStoreTest {
         return NetworkStore.of(new Home(Map.of("XDG_DATA_HOME", home.toString())));
     }
 
-    private static NetworkRequest wanted(
+    private static NetworkRequest request(
             String name, @Nullable String subnet, @Nullable String gateway) {
         return new NetworkRequest(name, subnet, gateway, true, Map.of("a", "b"));
     }
@@ -32,7 +32,7 @@ class NetworkStoreTest {
     @Test
     void network_isKept_andFoundByNameAndIdAndItsBeginning() {
         assertThat(store().list()).isEmpty();
-        NetworkInfo made = store().create(wanted("lab", "172.20.0.9/16", "172.20.7.1"));
+        NetworkInfo made = store().create(request("lab", "172.20.0.9/16", "172.20.7.1"));
         assertThat(made.subnet()).isEqualTo("172.20.0.0/16");
         assertThat(made.gateway()).isEqualTo("172.20.7.1");
         for (String word : List.of("lab", made.id(), made.id().substring(0, 12))) {
@@ -52,8 +52,8 @@ class NetworkStoreTest {
         assertThat(first.subnet()).startsWith("10.89.").endsWith(".0/24");
         assertThat(first.gateway()).isEqualTo(first.subnet().replace(".0/24", ".1"));
         assertThat(second.subnet()).isNotEqualTo(first.subnet());
-        assertThatThrownBy(() -> store().create(wanted("c", "10.0.0.0/8", null)))
-                .hasMessageContaining("the network 'a' has addresses of 10.0.0.0/8 already");
+        assertThatThrownBy(() -> store().create(request("c", "10.0.0.0/8", null)))
+                .hasMessageContaining("subnet 10.0.0.0/8 overlaps network 'a'");
         assertThat(store().list()).containsExactly(first, second);
     }
 
@@ -62,18 +62,18 @@ class NetworkStoreTest {
             delimiter = '|',
             textBlock =
                     """
-                    user | 10.1.0.0/24    |            | means something else
-                    a/b  | 10.1.0.0/24    |            | is no name
+                    user | 10.1.0.0/24    |            | is reserved
+                    a/b  | 10.1.0.0/24    |            | invalid network name
                     a    | 10.1.0.0       |            | no block of IPv4 addresses
                     a    | 10.1.0.256/24  |            | no IPv4 address
                     a    | fd00::/64      |            | no block of IPv4 addresses
                     a    | 10.1.0.0/31    |            | 8 to 30 bits
-                    a    | 10.1.0.0/24    | 10.1.1.1   | is no address of 10.1.0.0/24
-                    a    | 10.1.0.0/24    | 10.1.0.255 | is no address of 10.1.0.0/24
+                    a    | 10.1.0.0/24    | 10.1.1.1   | is not a host address of 10.1.0.0/24
+                    a    | 10.1.0.0/24    | 10.1.0.255 | is not a host address of 10.1.0.0/24
                     """)
-    void whatMakesNoNetwork_isRefusedWithASentence(
+    void invalidRequest_isRefused(
             String name, String subnet, @Nullable String gateway, String answer) {
-        assertThatThrownBy(() -> store().create(wanted(name, subnet, gateway)))
+        assertThatThrownBy(() -> store().create(request(name, subnet, gateway)))
                 .isInstanceOf(CommandException.class)
                 .hasMessageContaining(answer)
                 .hasMessageEndingWith(".");
@@ -81,7 +81,7 @@ class NetworkStoreTest {
     }
 
     @Test
-    void damagedFile_isToldOf() throws Exception {
+    void damagedFile_isReported() throws Exception {
         store().create(NetworkRequest.named("a"));
         Files.writeString(home.resolve("queztl/networks/a.json"), "{}");
         assertThat(store().damaged().get("a")).contains("a.json");

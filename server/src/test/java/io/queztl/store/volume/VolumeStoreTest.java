@@ -34,7 +34,7 @@ class VolumeStoreTest {
         for (String wrong : List.of("", "../data", "a/b", ".new-1", "-f")) {
             assertThatThrownBy(() -> store().create(wrong, Map.of()))
                     .as(wrong)
-                    .hasMessageContaining("is no name for a volume");
+                    .hasMessageContaining("invalid volume name");
         }
     }
 }

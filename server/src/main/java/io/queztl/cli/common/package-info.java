@@ -1,0 +1,2 @@
+/** Base classes, options and helpers that several commands share. */
+package io.queztl.cli.common;
