@@ -25,8 +25,9 @@ import org.jspecify.annotations.Nullable;
  * foreground run, or {@link VmDefinition#autoRemove}) has only a name and exists while it runs.
  *
  * <p>The parameter {@code vm} is a name, an id, or an unambiguous prefix of an id. A transient VM
- * may have the name of a stopped persistent one: {@link #resolve}, {@link #start}, {@link #update}
- * and {@link #remove} then take the persistent VM, and the other methods the running one.
+ * may have the name of a stopped persistent one: {@link #resolve}, {@link #start}, {@link #remove}
+ * and an update of the name or restart policy then take the persistent VM; all other calls take the
+ * running one.
  *
  * <p>All methods are thread-safe, and report failures as {@link CommandException}.
  */
@@ -50,7 +51,8 @@ public interface Node {
 
     /**
      * Starts a persistent VM, and returns when its command has started. Does nothing if the VM is
-     * running, or is stopped or removed while its start is queued.
+     * running, or is stopped or removed while its start is queued. Of two simultaneous starts, the
+     * second may fail with a conflict.
      *
      * @param progress receives lines about slow steps, and warnings
      */

@@ -1,9 +1,7 @@
 package io.queztl.node;
 
-import io.queztl.api.control.ControlClient;
-import io.queztl.api.control.ExecClient;
+import io.queztl.api.Node;
 import io.queztl.api.control.Operation;
-import io.queztl.api.control.Operations;
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
 import io.queztl.base.files.Home;
@@ -30,13 +28,22 @@ public final class GuestFiles {
     private static final int BROKEN_PIPE = 128 + 13;
     private static final int PIPE = 1 << 18;
 
+    private final Node node;
     private final PrintStream err;
 
     /**
-     * @param err for what is left out, and for what the guest's tar says
+     * Creates a copier for the VMs of a node.
+     *
+     * @param err receives notices of skipped files, and the errors of the guest's tar
      */
-    public GuestFiles(PrintStream err) {
+    public GuestFiles(Node node, PrintStream err) {
+        this.node = node;
         this.err = err;
+    }
+
+    /** Stopgap until every caller has a Node. */
+    public GuestFiles(PrintStream err) {
+        this(new LocalNode(Home.current()), err);
     }
 
     /** A path in a VM. */
@@ -80,10 +87,7 @@ public final class GuestFiles {
 
     private int run(String vm, String script, @Nullable InputSource in, OutputStream out)
             throws IOException {
-        try (ControlClient client = Vms.of(Home.current()).connect(vm)) {
-            Operations.ask(client, Operation.Exec.script(script));
-            return new ExecClient(client.connection()).run(in, out, err);
-        }
+        return node.exec(vm, Operation.Exec.script(script), in, out, err);
     }
 
     private static String packing(Remote source) {

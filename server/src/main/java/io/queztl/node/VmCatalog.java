@@ -1,6 +1,7 @@
 package io.queztl.node;
 
 import io.queztl.api.VmInfo;
+import io.queztl.api.VmRef;
 import io.queztl.api.control.ControlClient;
 import io.queztl.api.control.Operation;
 import io.queztl.api.control.Operations;
@@ -66,16 +67,9 @@ final class VmCatalog {
     StoredVm persistent(String vm) {
         StoredVm stored = store.find(vm);
         if (stored == null) {
-            throw isTransient(vm) ? transientVm(vm) : notFound(vm);
+            throw isTransient(vm) ? VmRef.notPersistent(vm) : notFound(vm);
         }
         return stored;
-    }
-
-    static CommandException transientVm(String name) {
-        return new CommandException(
-                ErrorCode.NOT_FOUND,
-                "VM '%s' is not persistent: it exists only while it runs; 'queztl stop %s' ends it."
-                        .formatted(name, name));
     }
 
     /** Returns whether a VM that no running persistent VM accounts for answers to this name. */

@@ -16,6 +16,7 @@ import io.queztl.vmm.config.Limits;
 import io.queztl.vmm.config.MemorySize;
 import io.queztl.vmm.config.VmConfig;
 import java.util.Objects;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Applies a {@link VmUpdate}. A running VM changes itself and records the change for its next
@@ -34,10 +35,7 @@ final class VmUpdater {
     String update(String vm, VmUpdate change) {
         VmStore store = catalog.store();
         Restart restart = change.restart();
-        StoredVm stored = restart == null ? store.find(vm) : catalog.persistent(vm);
-        if (stored == null && !catalog.isTransient(vm)) {
-            throw VmCatalog.notFound(vm);
-        }
+        StoredVm stored = target(vm, change);
         String key = stored == null ? vm : stored.id();
         String name =
                 Objects.equals(change.name(), stored == null ? vm : stored.name())
@@ -71,6 +69,14 @@ final class VmUpdater {
             }
         }
         return stored == null ? name : key;
+    }
+
+    /** Returns the persistent VM that an update is for; null if it is for a transient VM. */
+    private @Nullable StoredVm target(String vm, VmUpdate change) {
+        boolean prefersPersistent =
+                change.restart() != null
+                        || change.name() != null && catalog.store().find(vm) != null;
+        return !prefersPersistent && catalog.isTransient(vm) ? null : catalog.persistent(vm);
     }
 
     private void resizeRunning(String vm, VmUpdate change) {

@@ -1,7 +1,7 @@
 package io.queztl.cli.vm;
 
-import io.queztl.api.control.ControlClient;
 import io.queztl.api.control.Operation;
+import io.queztl.base.files.Home;
 import io.queztl.base.process.HostIo;
 import io.queztl.vmm.config.MemorySize;
 import java.io.IOException;
@@ -10,35 +10,31 @@ import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Parameters;
 
-/** {@code queztl balloon}: shows and changes how much memory a running VM does without. */
+/** {@code queztl balloon}: shows or sets how much memory a guest returns to the host. */
 @Command(
         name = "balloon",
         description = {
-            "Shows what a running VM's balloon holds and what its guest says of its memory.",
-            "With a size, asks the guest to do without that much; it may take its time."
+            "Shows the size of a running VM's balloon, and the guest's memory statistics.",
+            "With SIZE, asks the guest to give up that much memory, which may take a while."
         },
         mixinStandardHelpOptions = true)
-final class BalloonCommand extends VmCommand<Operation.BalloonState> {
+final class BalloonCommand extends VmCommand {
     @Parameters(
             index = "1",
             arity = "0..1",
             paramLabel = "SIZE",
-            description = "what the balloon should hold, such as 256M; 0 to give all back")
+            description =
+                    "the balloon's target size, such as 256M; 0 returns all memory to the guest")
     private @Nullable String size;
 
-    BalloonCommand(HostIo io) {
-        super(io);
+    BalloonCommand(Home home, HostIo io) {
+        super(home, io);
     }
 
     @Override
-    Operation<Operation.BalloonState> operation() {
-        String s = size;
-        return new Operation.Balloon(
-                s == null ? null : (Long) (s.equals("0") ? 0L : MemorySize.parse(s)));
-    }
-
-    @Override
-    int show(Operation.BalloonState result, ControlClient client) throws IOException {
+    int run(String vm) throws IOException {
+        Long target = size == null ? null : (Long) (size.equals("0") ? 0L : MemorySize.parse(size));
+        Operation.BalloonState result = node().call(vm, new Operation.Balloon(target));
         String text =
                 line("target", result.target())
                         + line("actual", result.actual())

@@ -1,8 +1,8 @@
 package io.queztl.cli.vm;
 
+import io.queztl.base.files.Home;
 import io.queztl.base.process.HostIo;
 import java.io.IOException;
-import java.util.concurrent.Callable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Parameters;
 
@@ -10,23 +10,21 @@ import picocli.CommandLine.Parameters;
 @Command(
         name = "console",
         description = {
-            "Shows the terminal of a VM that runs in the background, and types on it. Ctrl-A x leaves"
-                    + " it; the VM runs on."
+            "Connects to the terminal of a background VM. Ctrl-A x disconnects and leaves the VM running."
         },
         mixinStandardHelpOptions = true)
-final class ConsoleCommand implements Callable<Integer> {
-    private final HostIo io;
+final class ConsoleCommand extends NodeCommand {
 
     @Parameters(index = "0", paramLabel = "NAME", description = "the VM; 'queztl ps' lists them")
     private String vm = "";
 
-    ConsoleCommand(HostIo io) {
-        this.io = io;
+    ConsoleCommand(Home home, HostIo io) {
+        super(home, io);
     }
 
     @Override
-    public Integer call() throws IOException, InterruptedException {
-        ConsoleView.show(vm, io);
+    public Integer call() throws IOException {
+        ConsoleView.show(node(), vm, io);
         return 0;
     }
 }

@@ -1,94 +1,79 @@
 package io.queztl.cli.vm;
 
-import io.queztl.api.control.ControlClient;
-import io.queztl.api.control.Operation;
-import io.queztl.api.control.Operations;
+import io.queztl.api.Node;
+import io.queztl.api.StreamRequest;
+import io.queztl.api.control.ExecFrames;
+import io.queztl.api.control.VmStream;
 import io.queztl.base.CommandException;
-import io.queztl.base.ErrorCode;
-import io.queztl.base.files.Home;
+import io.queztl.base.DebugLog;
 import io.queztl.base.process.EscapeFilter;
 import io.queztl.base.process.HostIo;
 import io.queztl.base.process.ShutdownHook;
 import io.queztl.base.process.WindowSignal;
 import io.queztl.linux.Terminal;
-import io.queztl.node.Vms;
-import io.queztl.store.vm.LogReader;
 import java.io.IOException;
-import java.nio.charset.StandardCharsets;
 import java.util.concurrent.atomic.AtomicBoolean;
 
-/** The terminal of a VM in the background, seen from another process: its log, and its input. */
-public final class ConsoleView {
-    /** As much as a screen or two, for who comes later. */
+/** Connects this process's terminal to the console of a background VM. */
+final class ConsoleView {
+    /** Earlier output that is shown first: a screen or two. */
     private static final int SHOWN_BYTES = 8192;
 
-    private static final int POLL_MILLIS = 20;
     private static final int READ_BYTES = 1024;
 
     private ConsoleView() {}
 
-    /**
-     * Shows it until the VM ends or the user leaves.
-     *
-     * @param vm its name or id
-     */
-    public static void show(String vm, HostIo io) throws IOException, InterruptedException {
+    /** Shows the console until the VM ends or the user disconnects. */
+    static void show(Node node, String vm, HostIo io) throws IOException {
         Terminal terminal = io.terminal();
-        try (LogReader log = LogReader.of(vm, Home.current());
-                ControlClient client = Vms.of(Home.current()).connect(vm)) {
-            if (log == null) {
-                throw new CommandException(
-                        ErrorCode.NOT_FOUND,
-                        "the VM '%s' has its console where it was started.".formatted(vm));
-            }
-            log.tailBytes(SHOWN_BYTES);
+        try (VmStream console = node.open(vm, new StreamRequest.Console(SHOWN_BYTES))) {
             AtomicBoolean left = new AtomicBoolean();
             if (terminal != null) {
-                WindowSignal.onChange(() -> resize(client, terminal));
+                WindowSignal.onChange(() -> resize(console, terminal));
             }
             Terminal.RawMode raw = terminal == null ? null : terminal.raw(false);
-            Runnable back =
+            Runnable restore =
                     () -> {
                         if (raw != null) {
                             raw.close();
                         }
                     };
-            try (ShutdownHook _ = ShutdownHook.add("queztl-terminal", back)) {
+            try (ShutdownHook _ = ShutdownHook.add("queztl-terminal", restore)) {
                 Thread.ofPlatform()
                         .daemon()
                         .name("queztl-stdin")
-                        .start(() -> type(client, io, left));
-                boolean _ = log.follow(io.out(), POLL_MILLIS, () -> !left.get());
+                        .start(() -> forwardInput(console, io, left));
+                console.copyTo(io.out(), io.err(), () -> !left.get());
             } finally {
-                back.run();
+                restore.run();
             }
             io.err()
                     .println(
                             left.get()
-                                    ? "queztl: left by Ctrl-A x; the VM '%s' runs on.".formatted(vm)
-                                    : "queztl: the VM '%s' has ended.".formatted(vm));
+                                    ? "queztl: disconnected by Ctrl-A x; VM '%s' keeps running."
+                                            .formatted(vm)
+                                    : "queztl: VM '%s' has ended.".formatted(vm));
         }
     }
 
-    private static void resize(ControlClient client, Terminal terminal) {
+    private static void resize(VmStream console, Terminal terminal) {
         Terminal.Size size = terminal.size();
-        synchronized (client) {
-            Operations.ask(client, new Operation.Resize(size.rows(), size.columns()));
+        try {
+            console.resize(size.rows(), size.columns());
+        } catch (IOException | CommandException e) {
+            DebugLog.ended(ConsoleView.class, "the resize of a console", e);
         }
     }
 
-    private static void type(ControlClient client, HostIo io, AtomicBoolean left) {
+    private static void forwardInput(VmStream console, HostIo io, AtomicBoolean left) {
         EscapeFilter filter = new EscapeFilter();
         byte[] buffer = new byte[READ_BYTES];
         try {
             int length;
             while ((length = io.in().read(buffer)) >= 0) {
-                int kept = io.terminal() == null ? length : filter.filter(buffer, length);
-                if (kept > 0) {
-                    String text = new String(buffer, 0, kept, StandardCharsets.ISO_8859_1);
-                    synchronized (client) {
-                        Operations.ask(client, new Operation.Input(text));
-                    }
+                int passed = io.terminal() == null ? length : filter.filter(buffer, length);
+                if (passed > 0) {
+                    console.write(ExecFrames.INPUT, buffer, passed);
                 }
                 if (filter.quit()) {
                     left.set(true);
@@ -98,7 +83,7 @@ public final class ConsoleView {
         } catch (CommandException e) {
             io.err().print("\r\nqueztl: " + e.getMessage() + "\r\n");
         } catch (IOException e) {
-            // As good as the end of what is typed.
+            // Treated as the end of the input.
         }
     }
 }

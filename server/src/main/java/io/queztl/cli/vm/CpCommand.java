@@ -2,28 +2,26 @@ package io.queztl.cli.vm;
 
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
+import io.queztl.base.files.Home;
 import io.queztl.base.process.HostIo;
 import io.queztl.node.GuestFiles;
 import io.queztl.runner.ExitStatus;
 import java.io.IOException;
 import java.nio.file.Path;
-import java.util.concurrent.Callable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Parameters;
 
-/** {@code queztl cp}: files between host and guest, as a tar archive by the guest's agent. */
+/** {@code queztl cp}: copies files between host and guest, as tar archives through the agent. */
 @Command(
         name = "cp",
         description = {
             "Copies a file or folder between this host and a running VM with Queztl's agent.",
-            "One of the two is NAME:PATH. An existing folder gets the copy into it.",
-            "In place of the other, - is a tar archive on standard input or output."
+            "Either FROM or TO is NAME:PATH. If TO is an existing folder, the copy is placed in it.",
+            "As the host path, - means a tar archive on standard input or output."
         },
         mixinStandardHelpOptions = true)
-final class CpCommand implements Callable<Integer> {
+final class CpCommand extends NodeCommand {
     private static final String STREAM = "-";
-
-    private final HostIo io;
 
     @Parameters(index = "0", paramLabel = "FROM", description = "PATH or NAME:PATH")
     private String from = "";
@@ -31,17 +29,17 @@ final class CpCommand implements Callable<Integer> {
     @Parameters(index = "1", paramLabel = "TO", description = "NAME:PATH or PATH")
     private String to = "";
 
-    CpCommand(HostIo io) {
-        this.io = io;
+    CpCommand(Home home, HostIo io) {
+        super(home, io);
     }
 
     @Override
     public Integer call() throws IOException {
-        GuestFiles files = new GuestFiles(io.err());
+        GuestFiles files = new GuestFiles(node(), io.err());
         GuestFiles.Remote source = GuestFiles.Remote.of(from);
         GuestFiles.Remote target = GuestFiles.Remote.of(to);
         if (source == null == (target == null)) {
-            throw usage("one of the two must be NAME:PATH, the other a path of this host");
+            throw usage("one argument must be NAME:PATH, and the other a path on this host");
         }
         if (from.equals(STREAM) && target != null) {
             files.archiveIn(io.input(), target);
@@ -50,7 +48,7 @@ final class CpCommand implements Callable<Integer> {
         if (to.equals(STREAM) && source != null) {
             if (io.onTerminal()) {
                 throw usage(
-                        "an archive is nothing for a terminal; put > FILE or | tar -t behind it");
+                        "refusing to write an archive to a terminal; append > FILE or | tar -t");
             }
             files.archiveOut(source, io.out());
             return ExitStatus.OK;

@@ -1,20 +1,22 @@
 package io.queztl.cli.vm;
 
 import io.queztl.api.control.Operation;
+import io.queztl.base.files.Home;
 import io.queztl.base.process.HostIo;
 import io.queztl.cli.image.ImageCommand;
+import io.queztl.runner.ExitStatus;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Parameters;
 
-/** {@code queztl disk resize}: a disk grows while the guest uses it. */
+/** {@code queztl disk resize}: grows a disk while the guest uses it. */
 @Command(
         name = "disk resize",
         description = {
-            "Makes a disk of a running VM larger, and its image with it.",
-            "The guest is told; its partitions and file systems are its own business."
+            "Grows a disk of a running VM, and its image file.",
+            "The guest is notified, but has to grow its partitions and file systems itself."
         },
         mixinStandardHelpOptions = true)
-final class DiskResizeCommand extends VmCommand<Operation.Done> {
+final class DiskResizeCommand extends VmCommand {
     @Parameters(
             index = "1",
             paramLabel = "INDEX",
@@ -24,12 +26,13 @@ final class DiskResizeCommand extends VmCommand<Operation.Done> {
     @Parameters(index = "2", paramLabel = "SIZE", description = "the new size, such as 10G")
     private String size = "";
 
-    DiskResizeCommand(HostIo io) {
-        super(io);
+    DiskResizeCommand(Home home, HostIo io) {
+        super(home, io);
     }
 
     @Override
-    Operation<Operation.Done> operation() {
-        return new Operation.DiskResize(index, ImageCommand.bytes(size));
+    int run(String vm) {
+        node().call(vm, new Operation.DiskResize(index, ImageCommand.bytes(size)));
+        return ExitStatus.OK;
     }
 }

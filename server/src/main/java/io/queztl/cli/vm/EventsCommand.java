@@ -1,87 +1,57 @@
 package io.queztl.cli.vm;
 
+import io.queztl.api.VmEvent;
 import io.queztl.base.files.Home;
 import io.queztl.base.json.Json;
+import io.queztl.base.json.RecordJson;
 import io.queztl.base.process.HostIo;
-import io.queztl.store.vm.VmJournal;
-import io.queztl.store.vm.VmStore;
+import io.queztl.runner.ExitStatus;
 import java.io.IOException;
 import java.io.PrintStream;
 import java.time.Instant;
-import java.util.Map;
-import java.util.concurrent.Callable;
-import java.util.concurrent.TimeUnit;
-import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 
-/** {@code queztl events}: what happens to VMs. */
+/** {@code queztl events}: the events of persistent VMs. */
 @Command(
         name = "events",
         description = {
-            "Prints what happens to VMs of 'queztl run -d': a line when one is made, starts, ends, is"
-                    + " renamed or deleted, or turns out well or unwell."
+            "Prints a line whenever a persistent VM is created, starts, ends, is renamed or deleted, or"
+                    + " becomes healthy or unhealthy."
         },
         mixinStandardHelpOptions = true)
-final class EventsCommand implements Callable<Integer> {
-    private static final int POLL_MILLIS = 200;
-
-    private final HostIo io;
+final class EventsCommand extends NodeCommand {
 
     @Option(
             names = {"-a", "--all"},
-            description = "begin with all that is still known")
+            description = "start with the recorded events")
     private boolean all;
 
-    @Option(names = "--no-follow", description = "do not wait for what comes")
-    private boolean still;
+    @Option(names = "--no-follow", description = "print the recorded events and exit")
+    private boolean noFollow;
 
-    @Option(names = "--json", description = "a JSON object a line")
+    @Option(names = "--json", description = "one JSON object per line")
     private boolean json;
 
-    EventsCommand(HostIo io) {
-        this.io = io;
+    EventsCommand(Home home, HostIo io) {
+        super(home, io);
     }
 
     @Override
     public Integer call() throws IOException, InterruptedException {
         PrintStream out = io.lines();
-        VmJournal journal = VmStore.of(Home.current()).journal();
-        journal.follow(
-                all || still ? Instant.EPOCH : Instant.now(),
-                line -> {
-                    String shown = text(line);
-                    if (shown != null) {
-                        out.println(shown);
-                    }
-                },
-                () -> {
-                    if (still || out.checkError()) {
-                        return false;
-                    }
-                    TimeUnit.MILLISECONDS.sleep(POLL_MILLIS);
-                    return true;
-                });
-        return 0;
+        node().watch(
+                        all || noFollow ? Instant.EPOCH : Instant.now(),
+                        event -> out.println(text(event)),
+                        () -> !noFollow && !out.checkError());
+        return ExitStatus.OK;
     }
 
-    private @Nullable String text(String line) {
-        try {
-            if (!(Json.parse(line) instanceof Map<?, ?> event)) {
-                return null;
-            }
-            if (json) {
-                return line;
-            }
-            Object status = event.get("status");
-            return "%s  %-7s %s%s"
-                    .formatted(
-                            event.get("time"),
-                            event.get("event"),
-                            event.get("name"),
-                            status == null ? "" : "  status " + status);
-        } catch (Json.SyntaxException e) {
-            return null; // half a line of a process that was killed
+    private String text(VmEvent event) {
+        if (json) {
+            return Json.write(RecordJson.PLAIN.write(event));
         }
+        String status = event.status() == null ? "" : "  status " + event.status();
+        return "%s  %-7s %s%s".formatted(event.time(), event.event(), event.name(), status);
     }
 }

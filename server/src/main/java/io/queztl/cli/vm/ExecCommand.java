@@ -1,8 +1,10 @@
 package io.queztl.cli.vm;
 
-import io.queztl.api.control.ControlClient;
+import io.queztl.api.StreamRequest;
 import io.queztl.api.control.ExecClient;
 import io.queztl.api.control.Operation;
+import io.queztl.api.control.VmStream;
+import io.queztl.base.files.Home;
 import io.queztl.base.process.HostIo;
 import io.queztl.base.process.InputSource;
 import io.queztl.base.process.ProcessText;
@@ -18,28 +20,28 @@ import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
-/** {@code queztl exec}: a command in the guest, by its agent. */
+/** {@code queztl exec}: runs a command in a guest through its agent. */
 @Command(
         name = "exec",
         description = {
             "Runs a command in a running VM whose guest has Queztl's agent, with this command's"
-                    + " standard streams, and ends with its status.",
-            "Options come before NAME; everything behind it is the command's. A shell's syntax"
+                    + " standard streams, and exits with its status.",
+            "Options come before NAME; everything after it belongs to the command. Shell syntax"
                     + " needs a shell: queztl exec NAME sh -c 'ls | wc -l'"
         },
         mixinStandardHelpOptions = true,
         sortOptions = false)
-final class ExecCommand extends VmCommand<Operation.Done> {
+final class ExecCommand extends VmCommand {
     @Option(
             names = {"-i", "--interactive"},
             description =
-                    "pass on standard input if it is a terminal and standard output is none, too;"
-                            + " otherwise it is passed on anyway")
+                    "forward standard input even if it is a terminal and standard output is not;"
+                            + " in all other cases it is forwarded anyway")
     private boolean interactive;
 
     @Option(
             names = {"-t", "--tty"},
-            description = "give the command a terminal, of the size of this one")
+            description = "give the command a terminal of the same size as this one")
     private boolean tty;
 
     @Mixin private EnvironmentOptions variables = new EnvironmentOptions();
@@ -47,18 +49,18 @@ final class ExecCommand extends VmCommand<Operation.Done> {
     @Option(
             names = {"-w", "--workdir"},
             paramLabel = "FOLDER",
-            description = "where in the guest the command starts")
+            description = "the command's working directory in the guest")
     private String folder = "";
 
     @Option(
             names = {"-u", "--user"},
             paramLabel = "USER[:GROUP]",
-            description = "whom the command runs as, by name or number (default: root)")
+            description = "the user that runs the command, by name or number (default: root)")
     private String user = "";
 
     @Option(
             names = {"-d", "--detach"},
-            description = "leave the command to itself; what it prints is dropped")
+            description = "run the command in the background and discard its output")
     private boolean detach;
 
     @Option(
@@ -73,13 +75,12 @@ final class ExecCommand extends VmCommand<Operation.Done> {
             description = "the program and its arguments")
     private List<String> command = new ArrayList<>();
 
-    ExecCommand(HostIo io) {
-        super(io);
+    ExecCommand(Home home, HostIo io) {
+        super(home, io);
     }
 
-    @Override
-    Operation<Operation.Done> operation() {
-        List<String> words =
+    private Operation.Exec program() {
+        List<String> arguments =
                 command.getFirst().equals("--") ? command.subList(1, command.size()) : command;
         List<String> more = new ArrayList<>();
         Terminal.Size size = tty ? size() : null;
@@ -90,7 +91,7 @@ final class ExecCommand extends VmCommand<Operation.Done> {
                 .read(ProcessText.environment())
                 .forEach((name, value) -> value.ifPresent(v -> more.add(name + "=" + v)));
         return new Operation.Exec(
-                words,
+                arguments,
                 null,
                 more,
                 folder,
@@ -108,8 +109,13 @@ final class ExecCommand extends VmCommand<Operation.Done> {
     }
 
     @Override
-    int show(Operation.Done result, ControlClient client) throws IOException {
-        ExecClient streams = new ExecClient(client.connection());
+    int run(String vm) throws IOException {
+        try (VmStream stream = node().open(vm, new StreamRequest.Exec(program()))) {
+            return forwardStreams(new ExecClient(stream));
+        }
+    }
+
+    private int forwardStreams(ExecClient streams) throws IOException {
         Terminal terminal = io.terminal();
         boolean typed = terminal != null;
         if (detach) {
@@ -121,7 +127,7 @@ final class ExecCommand extends VmCommand<Operation.Done> {
         }
         WindowSignal.onChange(() -> streams.resize(size()));
         try (Terminal.RawMode raw = terminal.raw(true)) {
-            // Whatever ends this process, the terminal is as it was.
+            // The terminal is restored even if a signal ends this process.
             try (ShutdownHook _ = ShutdownHook.add("queztl-terminal", raw::close)) {
                 return streams.run(input, io.out(), io.err());
             }

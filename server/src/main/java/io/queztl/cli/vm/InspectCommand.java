@@ -1,27 +1,23 @@
 package io.queztl.cli.vm;
 
-import io.queztl.base.CommandException;
-import io.queztl.base.ErrorCode;
 import io.queztl.base.files.Home;
 import io.queztl.base.json.Json;
 import io.queztl.base.process.HostIo;
-import io.queztl.node.Vms;
 import io.queztl.runner.ExitStatus;
+import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
-import java.util.concurrent.Callable;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Parameters;
 
-/** {@code queztl inspect}: all that is known of VMs. */
+/** {@code queztl inspect}: the state and definition of VMs. */
 @Command(
         name = "inspect",
-        description = "Prints all that is known of VMs, as a JSON array.",
+        description = "Prints the state and definition of VMs, as a JSON array.",
         mixinStandardHelpOptions = true)
-final class InspectCommand implements Callable<Integer> {
-    private final HostIo io;
+final class InspectCommand extends NodeCommand {
 
     @Parameters(
             arity = "1..*",
@@ -29,27 +25,20 @@ final class InspectCommand implements Callable<Integer> {
             description = "VMs, by name or id; 'queztl ps -a' lists them")
     private List<String> names = new ArrayList<>();
 
-    InspectCommand(HostIo io) {
-        this.io = io;
+    InspectCommand(Home home, HostIo io) {
+        super(home, io);
     }
 
     @Override
-    public Integer call() {
-        Vms vms = Vms.of(Home.current());
+    public Integer call() throws IOException, InterruptedException {
         List<Map<String, @Nullable Object>> found = new ArrayList<>();
-        int status = ExitStatus.OK;
-        for (String name : names) {
-            Map<String, @Nullable Object> members = vms.inspect(name);
-            if (members != null) {
-                found.add(members);
-                continue;
-            }
-            String none = "there is no VM '%s'; 'queztl ps -a' lists them.".formatted(name);
-            if (names.size() == 1) {
-                throw new CommandException(ErrorCode.NOT_FOUND, none);
-            }
-            status = io.fail(ErrorCode.NOT_FOUND, none);
-        }
+        int status =
+                forEach(
+                        names,
+                        name -> {
+                            found.add(node().inspect(name).members(home));
+                            return ExitStatus.OK;
+                        });
         io.lines().println(Json.pretty(found));
         return status;
     }

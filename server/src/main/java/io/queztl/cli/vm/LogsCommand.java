@@ -1,70 +1,54 @@
 package io.queztl.cli.vm;
 
+import io.queztl.api.StreamRequest;
+import io.queztl.api.control.VmStream;
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
 import io.queztl.base.files.Home;
 import io.queztl.base.process.HostIo;
 import io.queztl.runner.ExitStatus;
-import io.queztl.store.vm.LogReader;
 import java.io.IOException;
-import java.util.concurrent.Callable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
-/** {@code queztl logs}: what a VM in the background has printed. */
+/** {@code queztl logs}: the output of a background VM. */
 @Command(
         name = "logs",
-        description = "Prints the output of a VM that was started by 'queztl run -d'.",
+        description = "Prints the output of a VM that runs, or ran, in the background.",
         mixinStandardHelpOptions = true)
-final class LogsCommand implements Callable<Integer> {
-    private static final int POLL_MILLIS = 200;
-    private static final String ALL = "all";
+final class LogsCommand extends NodeCommand {
 
-    private final HostIo io;
+    private static final String ALL = "all";
 
     @Parameters(index = "0", paramLabel = "NAME", description = "the VM; it may have ended")
     private String vm = "";
 
     @Option(
             names = {"-f", "--follow"},
-            description = "go on with what comes, until the VM ends")
+            description = "keep printing new output until the VM ends")
     private boolean follow;
 
     @Option(
             names = {"-n", "--tail"},
             paramLabel = "LINES",
-            description = "only so many lines from the end")
+            description = "print only the last LINES lines")
     private String tail = ALL;
 
-    LogsCommand(HostIo io) {
-        this.io = io;
+    LogsCommand(Home home, HostIo io) {
+        super(home, io);
     }
 
     @Override
-    public Integer call() throws IOException, InterruptedException {
+    public Integer call() throws IOException {
         if (!tail.equals(ALL) && !tail.matches("[0-9]{1,9}")) {
             throw new CommandException(
                     ErrorCode.INVALID_ARGUMENT,
                     "--tail takes a number of lines, not '%s'.".formatted(tail));
         }
-        try (LogReader log = LogReader.of(vm, Home.current())) {
-            if (log == null) {
-                throw new CommandException(
-                        ErrorCode.NOT_FOUND,
-                        "there is no output of a VM '%s' in the background; others print where they were"
-                                        .formatted(vm)
-                                + " started.");
-            }
-            if (!tail.equals(ALL)) {
-                log.tail(Long.parseLong(tail));
-            } else if (log.gone() > 0) {
-                io.err()
-                        .println(
-                                "queztl: the first %d MiB of this output are no longer kept."
-                                        .formatted(log.gone() >> 20));
-            }
-            boolean _ = log.follow(io.out(), POLL_MILLIS, () -> follow);
+        Long lines = tail.equals(ALL) ? null : Long.valueOf(tail);
+        try (VmStream log = node().open(vm, new StreamRequest.Logs(lines, follow))) {
+            log.copyTo(io.out(), io.err(), () -> true);
         }
         return ExitStatus.OK;
     }

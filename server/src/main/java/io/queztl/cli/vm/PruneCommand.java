@@ -1,72 +1,66 @@
 package io.queztl.cli.vm;
 
+import io.queztl.api.VmInfo;
 import io.queztl.api.spec.Restart;
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
 import io.queztl.base.files.Home;
 import io.queztl.base.process.HostIo;
 import io.queztl.runner.ExitStatus;
-import io.queztl.store.vm.StoredVm;
-import io.queztl.store.vm.VmRun;
-import io.queztl.store.vm.VmStore;
 import java.io.IOException;
 import java.io.PrintStream;
 import java.util.List;
-import java.util.concurrent.Callable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 
-/** {@code queztl prune}: VMs that have ended take no more room. */
+/** {@code queztl prune}: deletes the VMs that have ended. */
 @Command(
         name = "prune",
         description = {
-            "Deletes all VMs of 'queztl run -d' that have ended, with their disks, but for those that"
-                    + " are to start again by themselves. Disks of --persist stay."
+            "Deletes all persistent VMs that have ended and have no restart policy, with their disks."
+                    + " Disks of --persist are not deleted."
         },
         mixinStandardHelpOptions = true)
-public final class PruneCommand implements Callable<Integer> {
-    private final HostIo io;
+public final class PruneCommand extends NodeCommand {
 
     @Option(
             names = {"-f", "--force"},
-            description = "do not ask; without a terminal nothing else works")
+            description = "do not ask for confirmation; required without a terminal")
     private boolean force;
 
-    PruneCommand(HostIo io) {
-        this.io = io;
+    PruneCommand(Home home, HostIo io) {
+        super(home, io);
     }
 
     @Override
-    public Integer call() throws IOException {
-        VmStore store = VmStore.of(Home.current());
-        List<StoredVm> ended = store.list().stream().filter(PruneCommand::isOver).toList();
+    public Integer call() throws IOException, InterruptedException {
+        List<VmInfo> ended = node().list(true).stream().filter(PruneCommand::isPrunable).toList();
         if (ended.isEmpty()) {
             return ExitStatus.OK;
         }
         String question =
-                "This deletes %s with what is on their disks."
-                        .formatted(String.join(", ", ended.stream().map(StoredVm::title).toList()));
+                "This deletes %s with the data on their disks."
+                        .formatted(String.join(", ", ended.stream().map(VmInfo::name).toList()));
         if (!force && !isSure(io, question)) {
             return ExitStatus.REFUSED;
         }
         PrintStream out = io.lines();
-        for (StoredVm vm : ended) {
+        for (VmInfo vm : ended) {
             try {
-                store.remove(vm);
-                out.println(vm.title());
+                node().remove(vm.key(), false);
+                out.println(vm.name());
             } catch (CommandException e) {
-                if (!vm.running()) {
+                // The VM may have been started or removed in the meantime.
+                if (e.code() != ErrorCode.CONFLICT && e.code() != ErrorCode.NOT_FOUND) {
                     throw e;
                 }
-                // Somebody has started it meanwhile.
             }
         }
         return ExitStatus.OK;
     }
 
-    private static boolean isOver(StoredVm vm) {
-        VmRun run = vm.run();
-        return run != null && run.ended() != null && vm.facts().restart().equals(Restart.NO);
+    private static boolean isPrunable(VmInfo vm) {
+        return !vm.active() && vm.ended() != null && Restart.NO.toString().equals(vm.restart());
     }
 
     /** Asks whoever is there. */

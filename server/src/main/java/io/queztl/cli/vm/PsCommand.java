@@ -1,11 +1,11 @@
 package io.queztl.cli.vm;
 
+import io.queztl.api.VmInfo;
 import io.queztl.base.files.Home;
 import io.queztl.base.json.Json;
 import io.queztl.base.json.RecordJson;
 import io.queztl.base.process.HostIo;
 import io.queztl.cli.common.ListOptions;
-import io.queztl.node.Vms;
 import io.queztl.vmm.config.MemorySize;
 import java.io.IOException;
 import java.io.PrintStream;
@@ -14,48 +14,45 @@ import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
-import java.util.concurrent.Callable;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 
-/** {@code queztl ps}: the VMs that run, and those that could. */
+/** {@code queztl ps}: lists VMs. */
 @Command(
         name = "ps",
         description = "Lists this user's running virtual machines.",
         mixinStandardHelpOptions = true)
-final class PsCommand implements Callable<Integer> {
+final class PsCommand extends NodeCommand {
     private static final String FORMAT = "%-20s %8s %-8s %5s %8s %10s%s%n";
-
-    private final HostIo io;
 
     @Option(
             names = {"-a", "--all"},
-            description = "also those that do not run and can be started again")
+            description = "also list the stopped persistent VMs")
     private boolean all;
 
     @Mixin private ListOptions form = new ListOptions();
 
-    PsCommand(HostIo io) {
-        this.io = io;
+    PsCommand(Home home, HostIo io) {
+        super(home, io);
     }
 
     @Override
     public Integer call() throws IOException {
-        List<Vms.Line> lines = Vms.of(Home.current()).list(all);
+        List<VmInfo> vms = node().list(all);
         PrintStream out = io.lines();
         if (form.json) {
-            out.println(Json.write(lines.stream().map(RecordJson.PLAIN::write).toList()));
+            out.println(Json.write(vms.stream().map(RecordJson.PLAIN::write).toList()));
             return 0;
         }
         if (form.quiet) {
-            lines.forEach(vm -> out.println(vm.name()));
+            vms.forEach(vm -> out.println(vm.name()));
             return 0;
         }
         out.printf(FORMAT, "NAME", "PID", "STATE", "CPUS", "MEMORY", "UPTIME", "");
-        for (Vms.Line vm : lines) {
+        for (VmInfo vm : vms) {
             out.printf(
                     FORMAT,
                     vm.name(),
@@ -69,7 +66,7 @@ final class PsCommand implements Callable<Integer> {
         return 0;
     }
 
-    private static String remark(Vms.Line vm) {
+    private static String remark(VmInfo vm) {
         if (vm.reason() != null) {
             return "  " + vm.reason();
         }

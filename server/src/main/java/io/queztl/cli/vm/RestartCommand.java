@@ -1,8 +1,9 @@
 package io.queztl.cli.vm;
 
+import io.queztl.api.StopOptions;
+import io.queztl.api.VmRef;
+import io.queztl.base.files.Home;
 import io.queztl.base.process.HostIo;
-import io.queztl.node.Ends;
-import io.queztl.store.vm.StoredVm;
 import java.io.IOException;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
@@ -10,22 +11,23 @@ import picocli.CommandLine.Option;
 /** {@code queztl restart}. */
 @Command(
         name = "restart",
-        description = "Stops VMs of 'queztl run -d', and starts them again.",
+        description = "Stops persistent VMs and starts them again.",
         mixinStandardHelpOptions = true)
 final class RestartCommand extends StoredVmCommand {
     @Option(
             names = {"-t", "--time", "--timeout"},
             paramLabel = "SECONDS",
-            description = "pull the plug if it has not ended by then (default: ${DEFAULT-VALUE})")
-    private int patience = Ends.PATIENCE_SECONDS;
+            description = "force stop a VM that has not ended by then (default: ${DEFAULT-VALUE})")
+    private int timeout = StopOptions.DEFAULT_GRACE_SECONDS;
 
-    RestartCommand(HostIo io) {
-        super(io);
+    RestartCommand(Home home, HostIo io) {
+        super(home, io);
     }
 
     @Override
-    int run(StoredVm vm) throws IOException, InterruptedException {
-        Ends.stop(vms(), vm, patience);
-        return again(vm);
+    String run(VmRef vm) throws IOException, InterruptedException {
+        node().stop(vm.persistentId(), StopOptions.within(timeout));
+        node().start(vm.persistentId(), io.err()::println);
+        return vm.name();
     }
 }

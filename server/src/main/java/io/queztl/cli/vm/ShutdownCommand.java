@@ -1,43 +1,31 @@
 package io.queztl.cli.vm;
 
-import io.queztl.api.control.ControlClient;
-import io.queztl.api.control.Operation;
-import io.queztl.base.CommandException;
-import io.queztl.base.ErrorCode;
+import io.queztl.api.StopOptions;
+import io.queztl.base.files.Home;
 import io.queztl.base.process.HostIo;
-import io.queztl.runner.ExitStatus;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 
-/** {@code queztl shutdown}: the guest's agent switches it off. */
+/** {@code queztl shutdown}: shuts a guest down through its agent. */
 @Command(
         name = "shutdown",
-        description = "Has the agent in a running VM's guest shut it down, and waits for the end.",
+        description =
+                "Shuts a running VM down through the agent in its guest, and waits until it ends.",
         mixinStandardHelpOptions = true)
-final class ShutdownCommand extends VmCommand<Operation.Done> {
+final class ShutdownCommand extends VmCommand {
     @Option(
             names = "--wait",
             paramLabel = "SECONDS",
-            description = "how long to wait for the end (default: ${DEFAULT-VALUE})")
+            description = "how long to wait for the VM to end (default: ${DEFAULT-VALUE})")
     private int wait = 60;
 
-    ShutdownCommand(HostIo io) {
-        super(io);
+    ShutdownCommand(Home home, HostIo io) {
+        super(home, io);
     }
 
     @Override
-    Operation<Operation.Done> operation() {
-        return new Operation.Shutdown();
-    }
-
-    @Override
-    int show(Operation.Done result, ControlClient client) {
-        if (!client.awaitEnd(wait)) {
-            throw new CommandException(
-                    ErrorCode.CONFLICT,
-                    "the VM '%s' has not ended within %d s; 'queztl stop --force %s' ends it."
-                            .formatted(vm(), wait, vm()));
-        }
-        return ExitStatus.OK;
+    int run(String vm) throws InterruptedException {
+        return StopCommand.stop(
+                node(), vm, StopOptions.graceful(StopOptions.Request.SHUTDOWN, wait));
     }
 }

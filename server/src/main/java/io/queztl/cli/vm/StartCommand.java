@@ -1,29 +1,26 @@
 package io.queztl.cli.vm;
 
+import io.queztl.api.VmRef;
+import io.queztl.base.files.Home;
 import io.queztl.base.process.HostIo;
-import io.queztl.store.vm.StoredVm;
 import java.io.IOException;
 import picocli.CommandLine.Command;
 
-/** {@code queztl start}: a VM that has ended runs again. */
+/** {@code queztl start}: starts stopped VMs. */
 @Command(
         name = "start",
         description = {
-            "Starts VMs of 'queztl run -d' again that have ended: with the same options, on the disk"
-                    + " as they left it."
+            "Starts stopped persistent VMs, with the same options and with their disks as they were left."
         },
         mixinStandardHelpOptions = true)
 final class StartCommand extends StoredVmCommand {
-    StartCommand(HostIo io) {
-        super(io);
+    StartCommand(Home home, HostIo io) {
+        super(home, io);
     }
 
     @Override
-    int run(StoredVm vm) throws IOException, InterruptedException {
-        if (vm.running()) {
-            say(vm.title()); // as Docker does
-            return 0;
-        }
-        return again(vm);
+    String run(VmRef vm) throws IOException, InterruptedException {
+        node().start(vm.persistentId(), io.err()::println);
+        return vm.name();
     }
 }

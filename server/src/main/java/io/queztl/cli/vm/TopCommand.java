@@ -1,9 +1,9 @@
 package io.queztl.cli.vm;
 
+import io.queztl.api.VmInfo;
 import io.queztl.base.files.Home;
 import io.queztl.base.process.HostIo;
 import io.queztl.node.HostUsage;
-import io.queztl.node.Vms;
 import io.queztl.vmm.config.MemorySize;
 import java.io.IOException;
 import java.io.PrintStream;
@@ -11,53 +11,52 @@ import java.nio.charset.StandardCharsets;
 import java.util.HashMap;
 import java.util.Locale;
 import java.util.Map;
-import java.util.concurrent.Callable;
 import java.util.concurrent.TimeUnit;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 
-/** {@code queztl top}: what VMs take of the host, now. */
+/** {@code queztl top}: the host CPU and memory that VMs use. */
 @Command(
         name = "top",
         description = {
-            "Shows what running VMs take of the host: CPU, where 100 %% is one core, and memory. On a"
-                    + " terminal it goes on until Ctrl-C."
+            "Shows the host CPU (100 %% is one core) and memory that running VMs use. On a terminal,"
+                    + " it refreshes until Ctrl-C."
         },
         mixinStandardHelpOptions = true)
-final class TopCommand implements Callable<Integer> {
+final class TopCommand extends NodeCommand {
     private static final String FORMAT = "%-20s %8s %8s %10s %10s%n";
     private static final String CLEAR = "\033[H\033[J";
-
-    private final HostIo io;
 
     @Option(
             names = {"-d", "--delay"},
             paramLabel = "SECONDS",
-            description = "between two looks (default: ${DEFAULT-VALUE})")
+            description = "time between two refreshes (default: ${DEFAULT-VALUE})")
     private int delay = 2;
 
-    @Option(names = "--once", description = "look once, as is done where there is no terminal")
+    @Option(
+            names = "--once",
+            description = "print one table, which is the default without a terminal")
     private boolean once;
 
-    TopCommand(HostIo io) {
-        this.io = io;
+    TopCommand(Home home, HostIo io) {
+        super(home, io);
     }
 
     @Override
     public Integer call() throws IOException, InterruptedException {
-        Vms vms = Vms.of(Home.current());
+
         PrintStream out = new PrintStream(io.out(), false, StandardCharsets.UTF_8);
         boolean again = !once && io.onTerminal();
-        Map<Long, HostUsage> before = look(vms);
+        Map<Long, HostUsage> before = sample();
         long time = System.nanoTime();
         do {
             TimeUnit.SECONDS.sleep(Math.clamp(delay, 1, 3600));
-            Map<Long, HostUsage> now = look(vms);
+            Map<Long, HostUsage> now = sample();
             double seconds = (System.nanoTime() - time) / 1e9;
             time = System.nanoTime();
             out.print(again ? CLEAR : "");
             out.printf(FORMAT, "NAME", "PID", "CPU", "RESIDENT", "MEMORY");
-            for (Vms.Line vm : vms.list(false)) {
+            for (VmInfo vm : node().list(false)) {
                 HostUsage usage = vm.pid() == null ? null : now.get(vm.pid());
                 if (usage != null) {
                     HostUsage earlier = before.getOrDefault(vm.pid(), usage);
@@ -78,9 +77,9 @@ final class TopCommand implements Callable<Integer> {
         return 0;
     }
 
-    private static Map<Long, HostUsage> look(Vms vms) throws IOException {
+    private Map<Long, HostUsage> sample() throws IOException {
         Map<Long, HostUsage> all = new HashMap<>();
-        for (Vms.Line vm : vms.list(false)) {
+        for (VmInfo vm : node().list(false)) {
             if (vm.pid() != null) {
                 try {
                     all.put(vm.pid(), HostUsage.of(vm.pid()));

@@ -1,47 +1,44 @@
 package io.queztl.cli.vm;
 
-import io.queztl.api.control.ControlClient;
+import io.queztl.api.VmDefinition;
+import io.queztl.api.VmInfo;
+import io.queztl.api.VmUpdate;
 import io.queztl.api.control.Operation;
-import io.queztl.api.control.Operations;
 import io.queztl.api.spec.Restart;
+import io.queztl.api.spec.VmSpec;
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
 import io.queztl.base.files.Home;
 import io.queztl.base.process.HostIo;
 import io.queztl.cli.common.CpuAmount;
-import io.queztl.node.DaemonClient;
-import io.queztl.node.Vms;
 import io.queztl.runner.ExitStatus;
-import io.queztl.store.vm.StoredVm;
 import io.queztl.vmm.config.Limits;
 import io.queztl.vmm.config.MemorySize;
 import java.io.IOException;
 import java.io.PrintStream;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.concurrent.Callable;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
-/** {@code queztl update}: what can be changed of a VM. */
+/** {@code queztl update}: changes the resources and the restart policy of a VM. */
 @Command(
         name = "update",
         description =
-                "Shows what a running VM takes of the host at most, or changes that, its CPUs and memory,"
-                        + " or when it is started again.",
+                "Changes the vCPUs, memory, limits or restart policy of a VM, running or not. Without"
+                        + " options, shows its limits.",
         mixinStandardHelpOptions = true)
-final class UpdateCommand implements Callable<Integer> {
-    private final HostIo io;
+final class UpdateCommand extends NodeCommand {
 
-    @Parameters(index = "0", paramLabel = "NAME", description = "the VM; 'queztl ps' lists them")
+    @Parameters(index = "0", paramLabel = "NAME", description = "the VM; 'queztl ps -a' lists them")
     private String vm = "";
 
     @Option(
             names = "--limit",
             paramLabel = Limits.SYNTAX,
-            description = "new limits in place of those of the same name; 0 is none")
+            description = "limits that replace those of the same name; 0 removes a limit")
     private @Nullable String limit;
 
     @Option(
@@ -49,68 +46,83 @@ final class UpdateCommand implements Callable<Integer> {
             paramLabel = "N",
             converter = CpuAmount.Converter.class,
             description =
-                    "vCPUs that the guest is to have, up to --max-cpus of its start; 0.5 is one that"
-                            + " takes half a core at most")
+                    "number of vCPUs, for a running VM up to its --max-cpus; 0.5 is one vCPU"
+                            + " limited to half a core")
     private @Nullable CpuAmount cpus;
 
     @Option(
             names = {"-m", "--memory"},
             paramLabel = "SIZE",
-            description = "RAM that the guest is to have, up to --max-memory of its start")
+            description = "RAM, for a running VM up to its --max-memory")
     private @Nullable String memory;
 
     @Option(
             names = "--cpu-shares",
             paramLabel = "N",
-            description =
-                    "its weight where others want the CPU, too; 1024 is that of other programs")
+            description = "its CPU weight when the host is busy; other programs have 1024")
     private @Nullable Long shares;
 
     @Option(
             names = "--restart",
             paramLabel = "WHEN",
-            description = "'no', 'on-failure[:TIMES]', 'always' or 'unless-stopped'")
+            description =
+                    "the restart policy: 'no', 'on-failure[:TIMES]', 'always' or 'unless-stopped'")
     private @Nullable String restart;
 
-    UpdateCommand(HostIo io) {
-        this.io = io;
+    UpdateCommand(Home home, HostIo io) {
+        super(home, io);
     }
 
     @Override
     public Integer call() throws IOException, InterruptedException {
-        Vms vms = Vms.of(Home.current());
-        if (restart != null) {
-            restart(vms, restart);
-            if (limits() == null && cpus == null && memory == null) {
-                return ExitStatus.OK;
-            }
+        VmUpdate change =
+                new VmUpdate(
+                        null,
+                        restart == null ? null : parseRestart(restart),
+                        cpus == null ? null : (Long) (long) cpus.count(),
+                        memory == null ? null : (Long) MemorySize.parse(memory),
+                        limits());
+        VmInfo updated = node().update(vm, change);
+        boolean resized = cpus != null || memory != null;
+        if (resized) {
+            printSize(updated);
         }
-        try (ControlClient client = vms.connect(vm)) {
-            PrintStream out = io.lines();
-            if (cpus != null || memory != null) {
-                resize(client, out);
-            }
-            String wanted = limits();
-            if (wanted != null || cpus == null && memory == null) {
-                limit(wanted, client, out);
-            }
+        if (change.limits() != null || !resized && restart == null) {
+            printLimits(updated);
         }
         return ExitStatus.OK;
     }
 
-    private void resize(ControlClient client, PrintStream out) {
-        Long count = cpus == null ? null : (Long) (long) cpus.count();
-        Long bytes = memory == null ? null : (Long) MemorySize.parse(memory);
-        Operation.SizeState now = Operations.ask(client, new Operation.Size(count, bytes));
-        out.println("cpus  %d of %d".formatted(now.cpus(), now.maxCpus()));
+    private void printSize(VmInfo info) {
+        Operation.SizeState size;
+        if (info.active()) {
+            size = node().call(info.key(), new Operation.Size(null, null));
+        } else {
+            VmSpec spec = storedSpec(info);
+            size =
+                    new Operation.SizeState(
+                            spec.cpus(), spec.mostCpus(), spec.memoryBytes(), spec.mostMemory());
+        }
+        PrintStream out = io.lines();
+        out.println("cpus  %d of %d".formatted(size.cpus(), size.maxCpus()));
         out.println(
                 "mem   %s of %s"
                         .formatted(
-                                MemorySize.format(now.memoryBytes()),
-                                MemorySize.format(now.maxMemoryBytes())));
+                                MemorySize.format(size.memoryBytes()),
+                                MemorySize.format(size.maxMemoryBytes())));
     }
 
-    /** Those of {@code --limit}, after those that have options of their own. */
+    private VmSpec storedSpec(VmInfo info) {
+        VmDefinition definition = node().inspect(info.key()).definition();
+        if (definition == null) {
+            throw new CommandException(
+                    ErrorCode.HOST_FAILURE,
+                    "VM '%s' is damaged: %s.".formatted(info.name(), info.reason()));
+        }
+        return definition.spec();
+    }
+
+    /** Returns the limits that other options imply, then those of {@code --limit}. */
     private @Nullable String limits() {
         List<String> all = new ArrayList<>();
         if (cpus != null && cpus.percent() != 0) {
@@ -125,8 +137,21 @@ final class UpdateCommand implements Callable<Integer> {
         return all.isEmpty() ? null : String.join(",", all);
     }
 
-    private static void limit(@Nullable String wanted, ControlClient client, PrintStream out) {
-        Operation.LimitState now = Operations.ask(client, new Operation.Limit(wanted));
+    private void printLimits(VmInfo info) {
+        Operation.LimitState now;
+        if (info.active()) {
+            now = node().call(info.key(), new Operation.Limit(null));
+        } else {
+            Limits stored = storedSpec(info).limits();
+            now =
+                    new Operation.LimitState(
+                            stored.cpuPercent(),
+                            stored.diskBytes(),
+                            stored.diskOperations(),
+                            stored.netBytes(),
+                            stored.cpuShares());
+        }
+        PrintStream out = io.lines();
         out.println("cpu   " + (now.cpuPercent() == 0 ? "-" : now.cpuPercent() + " %"));
         out.println("disk  " + amount(now.diskBytes(), " bytes/s"));
         out.println("iops  " + amount(now.diskOperations(), ""));
@@ -140,20 +165,14 @@ final class UpdateCommand implements Callable<Integer> {
         return value == 0 ? "-" : value + unit;
     }
 
-    private void restart(Vms vms, String text) throws IOException, InterruptedException {
-        Restart when;
+    private static Restart parseRestart(String text) {
         try {
-            when = Restart.parse(text);
+            return Restart.parse(text);
         } catch (IllegalArgumentException e) {
             throw new CommandException(
                     ErrorCode.INVALID_ARGUMENT,
-                    "--restart is wrong: %s.".formatted(e.getMessage()),
+                    "invalid --restart: %s.".formatted(e.getMessage()),
                     e);
-        }
-        StoredVm kept = vms.store().get(vm);
-        vms.store().change(kept, facts -> facts.with(when));
-        if (!when.equals(Restart.NO)) {
-            DaemonClient.ensure();
         }
     }
 }

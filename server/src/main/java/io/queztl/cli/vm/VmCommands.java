@@ -10,61 +10,61 @@ import java.util.Objects;
 import picocli.CommandLine;
 import picocli.CommandLine.Model.CommandSpec;
 
-/** All commands to running VMs. */
+/** Registers the commands that act on existing VMs. */
 public final class VmCommands {
     private VmCommands() {}
 
-    private static List<VmCommand<?>> all(HostIo io) {
+    private static List<VmCommand> all(Home home, HostIo io) {
         return List.of(
-                new StatsCommand(io),
-                new StopCommand(io),
-                new PauseCommand(io),
-                new ResumeCommand(io),
-                new ExecCommand(io),
-                new ShutdownCommand(io),
-                new DiskResizeCommand(io),
-                new BalloonCommand(io));
+                new StatsCommand(home, io),
+                new StopCommand(home, io),
+                new PauseCommand(home, io),
+                new ResumeCommand(home, io),
+                new ExecCommand(home, io),
+                new ShutdownCommand(home, io),
+                new DiskResizeCommand(home, io),
+                new BalloonCommand(home, io));
     }
 
     /**
-     * Adds them to the command line. One whose {@code @Command} name has two words, such as {@code
-     * disk resize}, becomes the second below the first.
+     * Adds the commands to a command line. A {@code @Command} name of two words, such as {@code
+     * disk resize}, becomes a subcommand of the first word.
      */
     public static void addTo(CommandLine line, Home home, HostIo io) {
-        line.addSubcommand(new PsCommand(io));
-        line.addSubcommand(new StartCommand(io));
-        line.addSubcommand(new RestartCommand(io));
-        line.addSubcommand(new RmCommand(io));
-        line.addSubcommand(new PruneCommand(io));
-        line.addSubcommand(new RenameCommand());
-        line.addSubcommand(new WaitCommand(io));
-        line.addSubcommand(new InspectCommand(io));
-        line.addSubcommand(new EventsCommand(io));
-        line.addSubcommand(new TopCommand(io));
-        line.addSubcommand(new UpdateCommand(io));
-        line.addSubcommand(new ConsoleCommand(io));
-        line.addSubcommand(new CpCommand(io));
-        line.addSubcommand(new LogsCommand(io));
+        line.addSubcommand(new PsCommand(home, io));
+        line.addSubcommand(new StartCommand(home, io));
+        line.addSubcommand(new RestartCommand(home, io));
+        line.addSubcommand(new RmCommand(home, io));
+        line.addSubcommand(new PruneCommand(home, io));
+        line.addSubcommand(new RenameCommand(home, io));
+        line.addSubcommand(new WaitCommand(home, io));
+        line.addSubcommand(new InspectCommand(home, io));
+        line.addSubcommand(new EventsCommand(home, io));
+        line.addSubcommand(new TopCommand(home, io));
+        line.addSubcommand(new UpdateCommand(home, io));
+        line.addSubcommand(new ConsoleCommand(home, io));
+        line.addSubcommand(new CpCommand(home, io));
+        line.addSubcommand(new LogsCommand(home, io));
         line.addSubcommand(SnapshotCommand.line(io));
         line.addSubcommand(new RestoreCommand(io));
         line.addSubcommand(new ForkCommand(io));
-        for (VmCommand<?> command : all(io)) {
+        for (VmCommand command : all(home, io)) {
             CommandSpec spec = CommandSpec.forAnnotatedObject(command);
-            String[] words = spec.name().split(" ", 2);
-            if (words.length == 1) {
+            String[] parts = spec.name().split(" ", 2);
+            if (parts.length == 1) {
                 line.addSubcommand(spec.name(), spec);
                 if (command instanceof ExecCommand) {
-                    // Options behind the VM's name are the guest's.
+                    // Options after the VM's name belong to the guest's command.
                     Objects.requireNonNull(line.getSubcommands().get(spec.name()))
                             .setStopAtPositional(true);
                 }
                 continue;
             }
-            if (!line.getSubcommands().containsKey(words[0])) {
-                line.addSubcommand(words[0], group(words[0]));
+            if (!line.getSubcommands().containsKey(parts[0])) {
+                line.addSubcommand(parts[0], group(parts[0]));
             }
-            Objects.requireNonNull(line.getSubcommands().get(words[0]))
-                    .addSubcommand(words[1], spec.name(words[1]));
+            Objects.requireNonNull(line.getSubcommands().get(parts[0]))
+                    .addSubcommand(parts[1], spec.name(parts[1]));
         }
     }
 
@@ -76,7 +76,7 @@ public final class VmCommands {
                             spec[0].commandLine(), "no command given");
                 };
         spec[0] = CommandSpec.wrapWithoutInspection(missing).name(name);
-        spec[0].usageMessage().description("Commands to a running VM.");
+        spec[0].usageMessage().description("Commands for a running VM.");
         spec[0].mixinStandardHelpOptions(true);
         return spec[0];
     }
