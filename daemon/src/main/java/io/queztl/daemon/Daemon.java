@@ -10,6 +10,9 @@ import io.queztl.base.files.RuntimeFolder;
 import io.queztl.base.process.ShutdownHook;
 import io.queztl.docker.DockerService;
 import io.queztl.docker.request.Limit;
+import io.queztl.node.Launcher;
+import io.queztl.node.LocalNode;
+import io.queztl.node.Supervision;
 import io.queztl.runner.ExitStatus;
 import io.queztl.store.vm.VmStore;
 import java.io.IOException;
@@ -102,7 +105,13 @@ public final class Daemon implements DaemonService {
                 "/v1/web",
                 (exchange, path) ->
                         exchange.json(200, Map.of("url", listeners.url() + "#" + access.token())));
-        DockerService docker = DockerService.open(folder(socket), starts::start);
+        LocalNode node =
+                new LocalNode(
+                        Home.current(),
+                        new Launcher(Home.current()),
+                        new io.queztl.node.StartQueue(options.starts(), options.waiting()),
+                        Supervision.NONE);
+        DockerService docker = DockerService.open(node, folder(socket));
         router.add(
                 "POST",
                 "/v1/docker",

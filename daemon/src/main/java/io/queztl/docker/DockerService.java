@@ -3,15 +3,12 @@ package io.queztl.docker;
 import io.queztl.base.DebugLog;
 import io.queztl.base.process.ServiceLoop;
 import io.queztl.devices.host.PrivateListener;
+import io.queztl.docker.archive.ArchiveRoutes;
 import io.queztl.docker.build.BuildRoutes;
-import io.queztl.docker.container.ArchiveRoutes;
+import io.queztl.docker.build.BuildVm;
 import io.queztl.docker.container.ContainerRoutes;
 import io.queztl.docker.container.Containers;
-import io.queztl.docker.container.ExecRoutes;
-import io.queztl.docker.container.NetworkRoutes;
-import io.queztl.docker.container.StatisticsRoutes;
-import io.queztl.docker.container.StreamRoutes;
-import io.queztl.docker.container.VolumeRoutes;
+import io.queztl.docker.container.EndpointRoutes;
 import io.queztl.docker.http.HttpConnection;
 import io.queztl.docker.http.HttpExchange;
 import io.queztl.docker.http.Refusals;
@@ -22,8 +19,12 @@ import io.queztl.docker.image.ImageRoutes;
 import io.queztl.docker.image.PushRoutes;
 import io.queztl.docker.request.Connections;
 import io.queztl.docker.request.RequestException;
+import io.queztl.docker.stream.ExecRoutes;
+import io.queztl.docker.stream.StatisticsRoutes;
+import io.queztl.docker.stream.StreamRoutes;
 import io.queztl.docker.testcontainers.BuiltinContainers;
-import io.queztl.store.vm.StoredVm;
+import io.queztl.docker.volume.VolumeRoutes;
+import io.queztl.node.LocalNode;
 import java.io.Closeable;
 import java.io.IOException;
 import java.nio.channels.ClosedChannelException;
@@ -31,50 +32,39 @@ import java.nio.channels.SocketChannel;
 import java.nio.file.Path;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
-import java.util.function.Consumer;
 
 /** Docker's API on a private socket. */
 public final class DockerService implements Closeable {
-    /** What the socket is called in the folder of the others. */
+    /** The socket's name in the runtime folder. */
     private static final String SOCKET = "docker-engine";
 
     private static final long KNOWN_NANOS = TimeUnit.DAYS.toNanos(1);
 
     private final PrivateListener listener;
     private final Routes routes;
-    private final BuiltinContainers standIns;
+    private final BuiltinContainers builtins;
     private final Connections connections = new Connections();
     private final AtomicInteger open = new AtomicInteger();
     private volatile long lastNanos;
     private volatile boolean known;
 
-    /** How a VM that does not run is started, in a process of its own. */
-    @FunctionalInterface
-    public interface Start {
-        /**
-         * Returns when its guest begins.
-         *
-         * @param progress told how far it is, a line each
-         */
-        void start(StoredVm vm, Consumer<String> progress) throws IOException, InterruptedException;
-    }
-
-    private DockerService(PrivateListener listener, Routes routes, BuiltinContainers standIns) {
+    private DockerService(PrivateListener listener, Routes routes, BuiltinContainers builtins) {
         this.listener = listener;
         this.routes = routes;
-        this.standIns = standIns;
+        this.builtins = builtins;
     }
 
-    /** Listens from now on. */
-    public static DockerService open(Path folder, Start start) throws IOException {
-        Containers containers = new Containers(start);
+    /** Starts listening. */
+    public static DockerService open(LocalNode node, Path folder) throws IOException {
+        Containers containers = new Containers(node);
         Routes routes = routes(containers);
-        BuiltinContainers standIns = new BuiltinContainers(containers);
-        routes.first(standIns::answer);
+        BuiltinContainers builtins = new BuiltinContainers(containers);
+        routes.first(builtins::answer);
         DockerService service =
-                new DockerService(PrivateListener.open(folder.resolve(SOCKET)), routes, standIns);
-        ArchiveFolder.clean();
-        containers.goOn();
+                new DockerService(PrivateListener.open(folder.resolve(SOCKET)), routes, builtins);
+        ArchiveFolder.clean(node.home());
+        BuildVm.removeOrphans(containers);
+        containers.resumeAutoRemoval();
         Thread.ofPlatform()
                 .daemon()
                 .name("queztl-docker")
@@ -82,40 +72,40 @@ public final class DockerService implements Closeable {
         return service;
     }
 
-    /** All that can be asked for. */
+    /** All routes of the API. */
     public static Routes routes(Containers containers) {
         Routes routes = new Routes();
         SystemRoutes.addTo(routes, containers);
-        ImageArchives.addTo(routes, containers);
-        ImageRoutes.addTo(routes, containers);
-        PushRoutes.addTo(routes, containers);
+        ImageArchives.addTo(routes, containers.images());
+        ImageRoutes.addTo(routes, containers.images(), containers);
+        PushRoutes.addTo(routes, containers.images());
         ContainerRoutes.addTo(routes, containers);
         StreamRoutes.addTo(routes, containers);
         StatisticsRoutes.addTo(routes, containers);
         ExecRoutes.addTo(routes, containers);
         ArchiveRoutes.addTo(routes, containers);
-        NetworkRoutes.addTo(routes, containers);
-        VolumeRoutes.addTo(routes);
+        EndpointRoutes.addTo(routes, containers);
+        VolumeRoutes.addTo(routes, containers.volumes());
         BuildRoutes.addTo(routes, containers);
         Refusals.addTo(routes);
         return routes;
     }
 
-    /** Where clients find it, as {@code DOCKER_HOST} has it; they will come. */
+    /** The value for {@code DOCKER_HOST}. Requesting it counts as use of the engine. */
     public String address() {
         lastNanos = System.nanoTime();
         known = true;
         return "unix://" + listener.path();
     }
 
-    /** Whether somebody may come: a client starts no daemon that it does not find. */
+    /** Whether the daemon must keep running: Docker's clients cannot start it. */
     public boolean needed() {
         return open.get() > 0
-                || standIns.needed()
+                || builtins.needed()
                 || known && System.nanoTime() - lastNanos < KNOWN_NANOS;
     }
 
-    /** Takes the next client; false once the daemon ends. */
+    /** Accepts the next client; false once the listener is closed. */
     private boolean accept() throws IOException {
         try {
             SocketChannel channel = listener.channel().accept();
@@ -128,37 +118,37 @@ public final class DockerService implements Closeable {
     }
 
     /** Answers the next request of a connection; false if no other can follow it. */
-    private boolean serveOne(HttpConnection wire, Connections.Slot slot)
+    private boolean serveOne(HttpConnection connection, Connections.Slot slot)
             throws IOException, InterruptedException {
         // No timeout between requests: Docker has none, and its clients' pools rely on that.
-        if (!wire.awaitInput()) {
+        if (!connection.awaitInput()) {
             return false;
         }
         slot.expectHeader();
-        HttpExchange call = HttpExchange.read(wire);
-        if (call == null) {
+        HttpExchange exchange = HttpExchange.read(connection);
+        if (exchange == null) {
             return false;
         }
         try {
             slot.begin();
         } catch (RequestException e) {
-            call.refuse(e);
+            exchange.refuse(e);
             return false;
         }
-        routes.answer(call);
+        routes.answer(exchange);
         slot.end();
-        return call.goesOn();
+        return exchange.keepAlive();
     }
 
     private void serve(SocketChannel channel, Connections.Slot slot) {
         known = true;
         open.incrementAndGet();
-        try (HttpConnection wire = new HttpConnection(channel)) {
-            while (serveOne(wire, slot)) {
+        try (HttpConnection connection = new HttpConnection(channel)) {
+            while (serveOne(connection, slot)) {
                 lastNanos = System.nanoTime();
             }
         } catch (IOException e) {
-            // Whoever has asked is gone, or speaks something else.
+            // The client has disconnected, or does not speak HTTP.
             DebugLog.ended(DockerService.class, "a client of Docker's API", e);
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();

@@ -1,48 +1,32 @@
 package io.queztl.docker;
 
+import io.queztl.api.VmInfo;
 import io.queztl.base.QueztlVersion;
-import io.queztl.base.json.Json;
 import io.queztl.docker.container.Container;
 import io.queztl.docker.container.ContainerRoutes;
 import io.queztl.docker.container.Containers;
-import io.queztl.docker.container.VolumeRoutes;
-import io.queztl.docker.http.Ages;
 import io.queztl.docker.http.DockerException;
-import io.queztl.docker.http.Fields;
-import io.queztl.docker.http.Filters;
 import io.queztl.docker.http.HttpExchange;
 import io.queztl.docker.http.Routes;
 import io.queztl.docker.image.ImageRoutes;
 import io.queztl.docker.image.StoredImages;
+import io.queztl.docker.volume.VolumeRoutes;
 import io.queztl.guests.oci.StepStore;
-import io.queztl.node.Vms;
-import io.queztl.store.vm.StoredVm;
 import java.io.IOException;
-import java.io.OutputStream;
-import java.io.UncheckedIOException;
-import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.time.Instant;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
-import java.util.concurrent.TimeUnit;
-import java.util.concurrent.atomic.AtomicBoolean;
 import org.jspecify.annotations.Nullable;
 
-/** What the engine is, and what happens in it. */
+/** {@code /version}, {@code /info}, {@code /events} and {@code /system/df}. */
 public final class SystemRoutes {
-    /** Clients compare it with versions of Docker, whose API of that version this is. */
+    /** The Docker release that has this API version; clients compare against it. */
     private static final String LIKE = "25.0.0";
-
-    /** An event, whatever it says. */
-    private static final String HEALTH = "health_status";
-
-    private static final int POLL_MILLIS = 100;
 
     private final Containers containers;
 
@@ -55,13 +39,13 @@ public final class SystemRoutes {
         routes.add("GET", "/_ping", SystemRoutes::ping);
         routes.add("GET", "/version", SystemRoutes::version);
         routes.add("GET", "/info", all::info);
-        routes.add("GET", "/events", all::events);
+        routes.add("GET", "/events", new EventStream(containers)::send);
         routes.add("GET", "/system/df", all::usage);
     }
 
     /** 'Builder-Version' keeps clients from BuildKit. */
-    private static void ping(HttpExchange call) throws IOException {
-        call.answer(
+    private static void ping(HttpExchange exchange) throws IOException {
+        exchange.answer(
                 200,
                 "text/plain; charset=utf-8",
                 "OK",
@@ -73,7 +57,7 @@ public final class SystemRoutes {
         return System.getProperty("os.version");
     }
 
-    private static void version(HttpExchange call) throws IOException {
+    private static void version(HttpExchange exchange) throws IOException {
         Map<String, Object> details = new LinkedHashMap<>();
         details.put("ApiVersion", HttpExchange.VERSION);
         details.put("MinAPIVersion", "1.24");
@@ -90,10 +74,10 @@ public final class SystemRoutes {
                 List.of(Map.of("Name", "Engine", "Version", LIKE, "Details", details)));
         members.put("Version", LIKE);
         members.putAll(details);
-        call.json(200, members);
+        exchange.json(200, members);
     }
 
-    private void info(HttpExchange call) throws IOException {
+    private void info(HttpExchange exchange) throws IOException {
         List<Container> all = containers.list();
         Set<String> running = new HashSet<>();
         for (Container each : all) {
@@ -102,8 +86,7 @@ public final class SystemRoutes {
             }
         }
         int paused = 0;
-        for (Vms.Line line :
-                running.isEmpty() ? List.<Vms.Line>of() : containers.vms().list(false)) {
+        for (VmInfo line : running.isEmpty() ? List.<VmInfo>of() : containers.node().list(false)) {
             if (line.state().equals("paused") && running.contains(String.valueOf(line.id()))) {
                 paused++;
             }
@@ -157,7 +140,7 @@ public final class SystemRoutes {
         members.put("LiveRestoreEnabled", true);
         members.put("SecurityOptions", List.of());
         members.put("Warnings", null);
-        call.json(200, members);
+        exchange.json(200, members);
     }
 
     private static long memory() throws IOException {
@@ -169,7 +152,7 @@ public final class SystemRoutes {
         return 0;
     }
 
-    private void usage(HttpExchange call) throws DockerException, IOException {
+    private void usage(HttpExchange exchange) throws DockerException, IOException {
         List<Map<String, @Nullable Object>> all = ImageRoutes.lines(containers.images().list());
         long bytes = 0;
         for (StoredImages.Stored each : containers.images().list()) {
@@ -177,23 +160,26 @@ public final class SystemRoutes {
         }
         Map<String, @Nullable Object> members = new LinkedHashMap<>();
         members.put("LayersSize", bytes);
-        members.put("Images", wants(call, "image") ? all : null);
+        members.put("Images", wants(exchange, "image") ? all : null);
         members.put(
                 "Containers",
-                wants(call, "container")
+                wants(exchange, "container")
                         ? ContainerRoutes.lines(containers, containers.list(), true)
                         : null);
-        members.put("Volumes", wants(call, "volume") ? VolumeRoutes.usage() : null);
-        members.put("BuildCache", wants(call, "build-cache") ? steps() : null);
-        call.json(200, members);
+        members.put(
+                "Volumes",
+                wants(exchange, "volume") ? VolumeRoutes.usage(containers.volumes()) : null);
+        members.put("BuildCache", wants(exchange, "build-cache") ? steps() : null);
+        exchange.json(200, members);
     }
 
-    private static boolean wants(HttpExchange call, String type) {
-        return call.query("type").isEmpty() || call.query("type").lines().anyMatch(type::equals);
+    private static boolean wants(HttpExchange exchange, String type) {
+        return exchange.query("type").isEmpty()
+                || exchange.query("type").lines().anyMatch(type::equals);
     }
 
-    private static List<Map<String, Object>> steps() throws IOException {
-        StepStore store = StoredImages.steps();
+    private List<Map<String, Object>> steps() throws IOException {
+        StepStore store = containers.images().steps();
         List<Map<String, Object>> lines = new ArrayList<>();
         for (StepStore.Step each : store.list()) {
             Map<String, Object> line = new LinkedHashMap<>();
@@ -209,129 +195,5 @@ public final class SystemRoutes {
             lines.add(line);
         }
         return lines;
-    }
-
-    // ---- events
-
-    private void events(HttpExchange call)
-            throws DockerException, IOException, InterruptedException {
-        Filters filters = Filters.of(call, "container", "event", "image", "label", "type", "scope");
-        Instant since =
-                call.query("since").isEmpty() ? Instant.now() : time(call, "since", Instant.EPOCH);
-        Instant until = time(call, "until", Instant.MAX);
-        AtomicBoolean left = new AtomicBoolean();
-        try (OutputStream out = call.stream("application/json")) {
-            call.whenLeft(() -> left.set(true));
-            containers
-                    .vms()
-                    .store()
-                    .journal()
-                    .follow(
-                            line -> {
-                                try {
-                                    Map<String, Object> event = event(line, since, until, filters);
-                                    if (event != null) {
-                                        out.write(
-                                                (Json.write(event) + "\n")
-                                                        .getBytes(StandardCharsets.UTF_8));
-                                    }
-                                } catch (IOException e) {
-                                    throw new UncheckedIOException(e);
-                                }
-                            },
-                            () -> {
-                                TimeUnit.MILLISECONDS.sleep(POLL_MILLIS);
-                                return !left.get() && Instant.now().isBefore(until);
-                            });
-        } catch (UncheckedIOException e) {
-            throw e.getCause();
-        }
-    }
-
-    /** Seconds since 1970, with a fraction or without, or a time as in RFC 3339. */
-    public static Instant time(HttpExchange call, String name, Instant otherwise)
-            throws DockerException {
-        String text = call.query(name);
-        if (text.isEmpty() || text.equals("0")) {
-            return otherwise;
-        }
-        Instant time = Ages.time(text);
-        if (time == null) {
-            throw new DockerException(
-                    DockerException.BAD, "%s=%s is no time.".formatted(name, text));
-        }
-        return time;
-    }
-
-    /** A line of the journal as Docker has it; null if nobody wants it. */
-    private @Nullable Map<String, Object> event(
-            String line, Instant since, Instant until, Filters filters) throws IOException {
-        Fields event;
-        try {
-            event = Fields.of(Json.parse(line));
-            Instant time = Instant.parse(event.text("time"));
-            if (time.isBefore(since) || time.isAfter(until)) {
-                return null;
-            }
-            String action =
-                    switch (event.text("event")) {
-                        case "end" -> "die";
-                        case "remove" -> "destroy";
-                        case "healthy", "unhealthy" -> HEALTH + ": " + event.text("event");
-                        default -> event.text("event");
-                    };
-            String id = event.text("id");
-            String name = event.text("name");
-            Map<String, String> attributes = new LinkedHashMap<>();
-            Map<String, String> labels = event.strings("labels");
-            String image = StoredImages.familiar(event.text("image"));
-            StoredVm vm =
-                    event.members().containsKey("labels")
-                            ? null
-                            : containers.vms().store().find(id);
-            Container container = vm == null ? null : Container.of(vm);
-            if (container != null) {
-                // The process of a VM that an older Queztl has started notes neither.
-                labels = container.labels();
-                image = container.image();
-            }
-            List<String> imageNames = List.of(image, image.replaceFirst(":[^:/]*$", ""));
-            attributes.putAll(labels);
-            attributes.put("image", image);
-            attributes.put("name", name);
-            if (event.members().containsKey("status")) {
-                attributes.put("exitCode", String.valueOf(event.number("status")));
-            }
-            boolean wanted =
-                    filters.any("type", "container"::equals)
-                            && filters.any("scope", "local"::equals)
-                            && filters.any(
-                                    "event",
-                                    word ->
-                                            action.equals(word)
-                                                    || word.equals(HEALTH)
-                                                            && action.startsWith(HEALTH))
-                            && filters.any("image", imageNames::contains)
-                            && filters.any(
-                                    "container", word -> word.equals(name) || id.startsWith(word))
-                            && filters.labels(labels);
-            if (!wanted) {
-                return null;
-            }
-            Map<String, Object> members = new LinkedHashMap<>();
-            members.put("status", action);
-            members.put("id", id);
-            members.put("from", image);
-            members.put("Type", "container");
-            members.put("Action", action);
-            members.put("Actor", Map.of("ID", id, "Attributes", attributes));
-            members.put("scope", "local");
-            members.put("time", time.getEpochSecond());
-            members.put(
-                    "timeNano", TimeUnit.SECONDS.toNanos(time.getEpochSecond()) + time.getNano());
-            return members;
-        } catch (Json.SyntaxException | DockerException e) {
-            return null; // half a line of a process that was killed
-        }
     }
 }

@@ -15,11 +15,11 @@ import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Asks a process of Queztl where its engine is: that of the program {@code queztl}, if one is
- * named, or one of the jars that came with this class.
+ * Starts Queztl's Docker engine and finds its socket. It runs {@code queztl docker}: the configured
+ * program, or else the jars on the class path.
  */
 final class Engine {
-    /** A program, or a JDK, in place of what is found. */
+    /** System properties that name the {@code queztl} program and the JDK. */
     static final String PROGRAM = "queztl.program";
 
     static final String JAVA = "queztl.java";
@@ -30,16 +30,17 @@ final class Engine {
     private Engine() {}
 
     /**
-     * Starts it unless it runs.
+     * Starts the engine unless it is running.
      *
-     * @return what {@code DOCKER_HOST} has to be
-     * @throws IOException with a reason, if it does not start
+     * @return the value for {@code DOCKER_HOST}
+     * @throws IOException if the engine does not start
      */
-    static String address() throws IOException, InterruptedException {
+    static String address(Map<String, String> environment)
+            throws IOException, InterruptedException {
         Path errors = Files.createTempFile("queztl", ".err");
         try {
             Process process =
-                    new ProcessBuilder(command())
+                    new ProcessBuilder(command(environment))
                             .redirectInput(new File("/dev/null"))
                             .redirectError(errors.toFile())
                             .start();
@@ -57,21 +58,20 @@ final class Engine {
         }
     }
 
-    private static List<String> command() throws IOException {
-        String program = System.getProperty(PROGRAM, System.getenv("QUEZTL_PROGRAM"));
+    private static List<String> command(Map<String, String> environment) throws IOException {
+        String program = System.getProperty(PROGRAM, environment.get("QUEZTL_PROGRAM"));
         if (program != null) {
             return List.of(program, "docker");
         }
         Path java =
                 java(
-                        System.getProperty(JAVA, System.getenv("QUEZTL_JAVA_HOME")),
+                        System.getProperty(JAVA, environment.get("QUEZTL_JAVA_HOME")),
                         Path.of(System.getProperty("java.home")),
-                        System.getenv(),
+                        environment,
                         installations());
         if (java == null) {
             throw new IOException(
-                    "it needs a JDK %d or newer; name its folder in QUEZTL_JAVA_HOME."
-                            .formatted(OLDEST));
+                    "no JDK %d or newer was found; set QUEZTL_JAVA_HOME to one.".formatted(OLDEST));
         }
         List<String> command = new ArrayList<>();
         command.add(java.resolve("bin/java").toString());
@@ -80,7 +80,7 @@ final class Engine {
                         "-XX:+UseSerialGC",
                         "-Xms80m",
                         "-Xmn64m",
-                        // What the tests log with is on the class path, too.
+                        // The tests' logging provider is on the class path too.
                         "-Dslf4j.provider=org.slf4j.helpers.NOP_FallbackServiceProvider",
                         "--sun-misc-unsafe-memory-access=allow",
                         "--enable-native-access=ALL-UNNAMED",
@@ -103,10 +103,10 @@ final class Engine {
     }
 
     /**
-     * A Java that is new enough: the one that was named, that of this process, what the environment
-     * has, or one in some folders.
+     * Finds a JDK that is new enough: the configured one, else this process's, one named in the
+     * environment, or one in the given folders.
      *
-     * @param named null if none was
+     * @param named the configured JDK, or null
      * @return null if there is none
      */
     static @Nullable Path java(
@@ -117,7 +117,7 @@ final class Engine {
             homes.add(Path.of(named));
         } else {
             homes.add(own);
-            // Where CI services say what they have.
+            // CI services list their JDKs in these variables.
             environment.forEach((name, value) -> {
                 if (name.matches("JAVA_HOME(_\\d+.*)?") && !value.isEmpty()) {
                     homes.add(Path.of(value));

@@ -8,15 +8,17 @@ import org.testcontainers.dockerclient.InvalidConfigurationException;
 import org.testcontainers.dockerclient.TransportConfig;
 
 /**
- * Tells Testcontainers, which finds this by the service loader, where Queztl's engine is, and
- * starts it if need be. {@code DOCKER_HOST} and {@code docker.host} in Testcontainers' own file
- * still come first.
+ * Points Testcontainers at Queztl's Docker engine, and starts the engine if necessary.
+ * Testcontainers finds this class with the service loader. {@code DOCKER_HOST} and {@code
+ * docker.host} in Testcontainers' configuration file take precedence.
  */
 public final class QueztlStrategy extends DockerClientProviderStrategy {
-    /** Above that of a Docker that is installed: whoever has this on the class path wants it. */
+    /**
+     * Higher than an installed Docker's: a project with this class on its class path wants Queztl.
+     */
     private static final int PRIORITY = 1000;
 
-    /** Asked for several times; each answer of the engine takes a process. */
+    /** Cached, since it is requested several times and each lookup starts a process. */
     private @Nullable TransportConfig known;
 
     /** For the service loader. */
@@ -37,7 +39,7 @@ public final class QueztlStrategy extends DockerClientProviderStrategy {
         return PRIORITY;
     }
 
-    /** Where published ports are. */
+    /** The address of published ports. */
     @Override
     public synchronized String getDockerHostIpAddress() {
         return "127.0.0.1";
@@ -50,12 +52,14 @@ public final class QueztlStrategy extends DockerClientProviderStrategy {
             return found;
         }
         try {
-            found = TransportConfig.builder().dockerHost(URI.create(Engine.address())).build();
+            // This is the module's entry point, so it reads the environment.
+            URI socket = URI.create(Engine.address(System.getenv()));
+            found = TransportConfig.builder().dockerHost(socket).build();
             known = found;
             return found;
         } catch (IOException e) {
             throw new InvalidConfigurationException(
-                    "Queztl's engine does not start: " + e.getMessage(), e);
+                    "cannot start Queztl's Docker engine: " + e.getMessage(), e);
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
             throw new InvalidConfigurationException("interrupted", e);

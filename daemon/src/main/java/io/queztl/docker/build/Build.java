@@ -31,7 +31,7 @@ import org.jspecify.annotations.Nullable;
 /**
  * Builds an image from a Dockerfile. Each {@code RUN} is a VM on the stage's disk; the changes of
  * {@code COPY}, {@code ADD} and {@code WORKDIR} are collected, and written when the disk is next
- * needed. The result of a step is cached under a key of everything that has led to it.
+ * needed. The result of a step is cached under a key that covers all its inputs.
  */
 final class Build {
     /** Starts every key. Raise it when the same Dockerfile comes to yield another image. */
@@ -41,7 +41,7 @@ final class Build {
 
     private final Containers containers;
     private final BuildOptions options;
-    private final Say say;
+    private final Progress progress;
     private final StepStore store;
     private final BuildDisks disks;
     private final StageWork work;
@@ -49,7 +49,7 @@ final class Build {
     private final BuildArguments arguments;
     private final Budget budget = new Budget();
 
-    /** What earlier builds have left, by the key of each step. */
+    /** The build cache, by the key of each step. */
     private final Map<String, StepStore.Step> known = new HashMap<>();
 
     /** The finished stages, by number and by name in lower case. */
@@ -60,7 +60,7 @@ final class Build {
 
     /** Sends progress to the client. */
     @FunctionalInterface
-    interface Say {
+    interface Progress {
         void text(String text) throws IOException;
     }
 
@@ -72,21 +72,21 @@ final class Build {
             BuildDisks disks,
             BuildSources sources,
             BuildOptions options,
-            Say say)
+            Progress progress)
             throws IOException {
         this.containers = containers;
         this.sources = sources;
         this.options = options;
-        this.say = say;
+        this.progress = progress;
         this.disks = disks;
-        store = StoredImages.steps();
-        work = new StageWork(store, disks, new BuildVm(containers, disks, say), options);
+        store = containers.images().steps();
+        work = new StageWork(store, disks, new BuildVm(containers, disks, progress), options);
         arguments = new BuildArguments(options.arguments());
         if (options.cached()) {
             List<StepStore.Step> steps = store.list().reversed();
             steps.forEach(step -> step.result().keys().forEach(key -> known.put(key, step)));
             for (StepStore.Step step : steps) {
-                // Those with a disk of their own are better.
+                // Prefer entries that have a disk for exactly this step.
                 List<String> keys = step.result().keys();
                 keys.subList(step.result().first(), keys.size())
                         .forEach(key -> known.put(key, step));
@@ -94,12 +94,9 @@ final class Build {
         }
     }
 
-    static DockerException wrong(String sentence) {
-        return new DockerException(DockerException.BAD, sentence);
-    }
-
     private static DockerException failed(Instruction each, DockerfileException e) {
-        return wrong("line %d: %s failed: %s".formatted(each.line(), each.name(), e.getMessage()));
+        return DockerException.invalid(
+                "line %d: %s failed: %s".formatted(each.line(), each.name(), e.getMessage()));
     }
 
     /** Refuses all other flags. */
@@ -107,8 +104,8 @@ final class Build {
         for (String flag : each.flags().keySet()) {
             if (!supported.contains(flag)) {
                 throw new DockerException(
-                        DockerException.UNKNOWN_HERE,
-                        "line %d: '--%s' of %s is BuildKit's, or unknown; leave it out."
+                        DockerException.NOT_IMPLEMENTED,
+                        "line %d: flag '--%s' of %s is unknown or needs BuildKit; remove it."
                                 .formatted(each.line(), flag, each.name()));
             }
         }
@@ -132,7 +129,7 @@ final class Build {
                 stages.put(name, stage);
                 stages.put(String.valueOf(number), stage);
             }
-            say.text(STEP.formatted(step++, steps, each));
+            progress.text(STEP.formatted(step++, steps, each));
             try {
                 Lexer global = new Lexer(each.escape(), arguments.global()::get, budget);
                 if (from) {
@@ -150,16 +147,16 @@ final class Build {
             }
         }
         if (stage == null) {
-            throw wrong("the Dockerfile has no FROM instruction");
+            throw DockerException.invalid("the Dockerfile has no FROM instruction");
         }
         if (!target.isEmpty() && !name.equals(target)) {
-            throw wrong(
+            throw DockerException.invalid(
                     "failed to reach build target %s in Dockerfile".formatted(options.target()));
         }
         if (!options.labels().isEmpty()) {
             String labels = Json.write(new TreeMap<>(options.labels()));
             Instruction each = new Instruction("LABEL", Map.of(), labels, List.of(), 0, '\\');
-            say.text(STEP.formatted(steps, steps, each));
+            progress.text(STEP.formatted(steps, steps, each));
             stage.config.label(options.labels());
             perform(stage, each, labels, null, null);
         }
@@ -169,14 +166,16 @@ final class Build {
     private StoredImages.Stored finish(BuildStage stage)
             throws DockerException, IOException, InterruptedException {
         if (!arguments.unused().isEmpty()) {
-            say.text(
+            progress.text(
                     "[Warning] One or more build-args [%s] were not consumed\n"
                             .formatted(String.join(" ", arguments.unused())));
         }
         stage.config.checkSize();
         BuildDisks.Disk disk = work.settled(stage);
         ImageStore.Image made =
-                StoredImages.store()
+                containers
+                        .images()
+                        .store()
                         .make(
                                 disks.config(disk),
                                 Json.write(stage.document()).getBytes(StandardCharsets.UTF_8),
@@ -204,7 +203,7 @@ final class Build {
         BuildStage stage = begin(lexer.word(from.words().getFirst()));
         List<Instruction> triggers = stage.config.triggers();
         if (!triggers.isEmpty()) {
-            say.text("# Executing %d build triggers\n".formatted(triggers.size()));
+            progress.text("# Executing %d build triggers\n".formatted(triggers.size()));
         }
         for (Instruction trigger : triggers) {
             step(stage, trigger, from);
@@ -223,11 +222,11 @@ final class Build {
             return new BuildStage(earlier, work.settled(earlier));
         }
         if (image.equals("scratch")) {
-            say.text(" ---> \n");
+            progress.text(" ---> \n");
             return new BuildStage(image, RULES + image, null, new Fields(Map.of()));
         }
         StoredImages.Stored base = image(image);
-        say.text(" ---> %s\n".formatted(Digest.shown(base.id())));
+        progress.text(" ---> %s\n".formatted(Digest.shown(base.id())));
         return new BuildStage(image, RULES + base.id(), disks.of(base.image()), base.document());
     }
 
@@ -238,7 +237,7 @@ final class Build {
             return there;
         }
         ImageReference reference = ImageReference.parse(name);
-        StoredImages.store().as(options.logins().of(reference)).pull(reference);
+        containers.images().store().as(options.logins().of(reference)).pull(reference);
         return containers.images().get(reference.toString());
     }
 
@@ -324,7 +323,7 @@ final class Build {
     }
 
     /**
-     * Takes a step's result from the cache, or has it made.
+     * Takes a step's result from the cache, or runs the step.
      *
      * @param what all that decides the result, as a JSON value
      */
@@ -339,7 +338,7 @@ final class Build {
         StepStore.Step there = known.get(key);
         Instant done = null;
         if (there != null) {
-            say.text(" ---> Using cache\n");
+            progress.text(" ---> Using cache\n");
             store.used(List.of(there));
             done = there.time(key);
         }

@@ -7,6 +7,7 @@ import io.queztl.docker.dockerfile.HereDocument;
 import io.queztl.docker.dockerfile.Instruction;
 import io.queztl.docker.dockerfile.Lexer;
 import io.queztl.docker.http.DockerException;
+import io.queztl.docker.image.StageConfig;
 import io.queztl.guests.oci.BuildDisks;
 import java.io.IOException;
 import java.util.ArrayList;
@@ -19,7 +20,7 @@ record BuildCopy(Instruction instruction, Lexer lexer, BuildSources sources) {
     private static final Set<String> FLAGS = Set.of("from", "chown", "chmod");
 
     /**
-     * The step that it stands for.
+     * The step that the instruction describes.
      *
      * @param from the disk that {@code --from} names; null for the context
      */

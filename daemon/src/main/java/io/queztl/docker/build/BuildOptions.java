@@ -43,59 +43,59 @@ record BuildOptions(
                     "cpuperiod", "CpuPeriod",
                     "cpuquota", "CpuQuota");
 
-    static BuildOptions of(HttpExchange call) throws DockerException {
-        requireThisPlatform(call.query("platform"));
-        List<String> warnings = new ArrayList<>(call.warnings());
-        String dockerfile = call.query("dockerfile").lines().findFirst().orElse("");
+    static BuildOptions of(HttpExchange exchange) throws DockerException {
+        requireThisPlatform(exchange.query("platform"));
+        List<String> warnings = new ArrayList<>(exchange.warnings());
+        String dockerfile = exchange.query("dockerfile").lines().findFirst().orElse("");
         return new BuildOptions(
                 dockerfile.isEmpty() ? "Dockerfile" : dockerfile,
-                strings(call, "buildargs"),
-                strings(call, "labels"),
-                call.query("target"),
-                !call.flag("nocache"),
-                call.flag("pull"),
-                ClientLogins.of(call),
-                host(call, warnings),
+                strings(exchange, "buildargs"),
+                strings(exchange, "labels"),
+                exchange.query("target"),
+                !exchange.flag("nocache"),
+                exchange.flag("pull"),
+                ClientLogins.of(exchange),
+                host(exchange, warnings),
                 warnings);
     }
 
     static void requireThisPlatform(String platform) throws DockerException {
         if (!platform.matches("(?i)|linux|(linux/)?(amd64|x86[_-]64)(/v[1-3])?")) {
             throw new DockerException(
-                    DockerException.UNKNOWN_HERE,
-                    "--platform: images are for linux/amd64 here, not for '%s'."
-                            .formatted(platform));
+                    DockerException.NOT_IMPLEMENTED,
+                    "--platform: '%s' is not supported; use linux/amd64.".formatted(platform));
         }
     }
 
-    private static Map<String, @Nullable Object> host(HttpExchange call, List<String> warnings)
+    private static Map<String, @Nullable Object> host(HttpExchange exchange, List<String> warnings)
             throws DockerException {
         Map<String, @Nullable Object> host = new LinkedHashMap<>();
         for (Map.Entry<String, String> each : NUMBERS.entrySet()) {
-            String text = call.query(each.getKey());
+            String text = exchange.query(each.getKey());
             if (!text.matches("|-?[0-9]{1,18}")) {
-                throw Build.wrong("'%s' must be a whole number.".formatted(each.getKey()));
+                throw DockerException.invalid(
+                        "'%s' must be a whole number.".formatted(each.getKey()));
             }
             if (!text.isEmpty() && Long.parseLong(text) > 0) {
                 host.put(each.getValue(), Long.valueOf(text));
             }
         }
-        String network = call.query("networkmode");
+        String network = exchange.query("networkmode");
         if (!network.matches("|host|container:.*")) {
             host.put("NetworkMode", network);
         }
-        host.put("ExtraHosts", call.query("extrahosts").lines().toList());
-        if (call.has("rm") && !call.flag("rm")) {
+        host.put("ExtraHosts", exchange.query("extrahosts").lines().toList());
+        if (exchange.has("rm") && !exchange.flag("rm")) {
             warnings.add("--rm=false has no effect: the VM of each step is always removed.");
         }
-        host.put("Ulimits", json(call, "ulimits"));
+        host.put("Ulimits", json(exchange, "ulimits"));
         return host;
     }
 
-    private static Map<String, String> strings(HttpExchange call, String name)
+    private static Map<String, String> strings(HttpExchange exchange, String name)
             throws DockerException {
         Map<String, String> strings = new LinkedHashMap<>();
-        Fields.of(json(call, name))
+        Fields.of(json(exchange, name))
                 .members()
                 .forEach((key, value) -> {
                     if (value != null) {
@@ -105,11 +105,13 @@ record BuildOptions(
         return strings;
     }
 
-    private static @Nullable Object json(HttpExchange call, String name) throws DockerException {
+    private static @Nullable Object json(HttpExchange exchange, String name)
+            throws DockerException {
         try {
-            return call.query(name).isEmpty() ? null : Json.parse(call.query(name));
+            return exchange.query(name).isEmpty() ? null : Json.parse(exchange.query(name));
         } catch (Json.SyntaxException e) {
-            throw Build.wrong("'%s' is not valid JSON: %s.".formatted(name, e.getMessage()));
+            throw DockerException.invalid(
+                    "'%s' is not valid JSON: %s.".formatted(name, e.getMessage()));
         }
     }
 }

@@ -9,8 +9,8 @@ import io.queztl.docker.dockerfile.Instruction;
 import io.queztl.docker.http.DockerException;
 import io.queztl.docker.http.Filters;
 import io.queztl.docker.http.HttpExchange;
+import io.queztl.docker.http.JsonLines;
 import io.queztl.docker.http.Routes;
-import io.queztl.docker.image.ImageRoutes;
 import io.queztl.docker.image.StoredImages;
 import io.queztl.guests.oci.BuildDisks;
 import io.queztl.guests.oci.StepStore;
@@ -20,7 +20,7 @@ import java.io.OutputStream;
 import java.util.List;
 import java.util.Map;
 
-/** {@code /build}, as clients ask that do not speak BuildKit's protocol. */
+/** {@code /build}: the classic builder, without BuildKit. */
 public final class BuildRoutes {
     private final Containers containers;
 
@@ -31,66 +31,67 @@ public final class BuildRoutes {
     public static void addTo(Routes routes, Containers containers) {
         BuildRoutes all = new BuildRoutes(containers);
         routes.add("POST", "/build", all::build);
-        routes.add("POST", "/build/prune", BuildRoutes::prune);
+        routes.add("POST", "/build/prune", all::prune);
         routes.refuse(
                 "POST",
                 "/session",
-                "BuildKit is not spoken; set DOCKER_BUILDKIT=0 for 'docker build'.");
+                "BuildKit is not supported; set DOCKER_BUILDKIT=0 for 'docker build'.");
     }
 
-    private void build(HttpExchange call)
+    private void build(HttpExchange exchange)
             throws DockerException, IOException, InterruptedException {
-        BuildOptions options = BuildOptions.of(call);
-        try (BuildDisks disks = BuildDisks.in(StoredImages.steps());
+        BuildOptions options = BuildOptions.of(exchange);
+        try (BuildDisks disks = BuildDisks.in(containers.images().steps());
                 BuildSources sources = new BuildSources(disks)) {
             List<Instruction> file;
             try {
-                file = sources.receive(call.body(), options.dockerfile());
+                file = sources.receive(exchange.body(), options.dockerfile());
             } catch (DockerfileException e) {
-                throw Build.wrong(String.valueOf(e.getMessage()));
+                throw DockerException.invalid(String.valueOf(e.getMessage()));
             }
-            boolean quiet = call.flag("q");
-            try (OutputStream out = call.stream("application/json");
-                    OutputStream told = quiet ? OutputStream.nullOutputStream() : out;
-                    Closeable _ = call.interruptedWhenLeft()) {
+            boolean quiet = exchange.flag("q");
+            try (OutputStream out = exchange.stream("application/json");
+                    OutputStream progressOut = quiet ? OutputStream.nullOutputStream() : out;
+                    Closeable _ = exchange.interruptOnDisconnect()) {
                 try {
-                    Build.Say say = said -> ImageRoutes.say(told, Map.of("stream", said));
+                    Build.Progress progress =
+                            text -> JsonLines.write(progressOut, Map.of("stream", text));
                     for (String warning : options.warnings()) {
-                        say.text("[Warning] " + warning + "\n");
+                        progress.text("[Warning] " + warning + "\n");
                     }
                     StoredImages.Stored made =
-                            new Build(containers, disks, sources, options, say).run(file);
-                    finish(call, made, told);
+                            new Build(containers, disks, sources, options, progress).run(file);
+                    finish(exchange, made, progressOut);
                     if (quiet) {
-                        ImageRoutes.say(out, Map.of("stream", made.id() + "\n"));
+                        JsonLines.write(out, Map.of("stream", made.id() + "\n"));
                     }
                 } catch (CommandException | DockerException | DockerfileException e) {
-                    ImageRoutes.say(out, DockerException.told(e));
+                    JsonLines.write(out, DockerException.streamError(e));
                 }
             }
         }
     }
 
-    /** Deletes what steps have left; images stay. */
-    private static void prune(HttpExchange call) throws DockerException, IOException {
-        Filters _ = Filters.of(call); // that are not known are refused
-        StepStore steps = StoredImages.steps();
+    /** Deletes the build cache; images stay. */
+    private void prune(HttpExchange exchange) throws DockerException, IOException {
+        Filters.of(exchange); // refuses every filter
+        StepStore steps = containers.images().steps();
         List<String> ids = steps.list().stream().map(StepStore.Step::id).toList();
-        call.json(200, Map.of("CachesDeleted", ids, "SpaceReclaimed", steps.clear()));
+        exchange.json(200, Map.of("CachesDeleted", ids, "SpaceReclaimed", steps.clear()));
     }
 
-    private static void finish(HttpExchange call, StoredImages.Stored made, OutputStream out)
+    private void finish(HttpExchange exchange, StoredImages.Stored made, OutputStream out)
             throws IOException {
-        ImageRoutes.say(out, Map.of("aux", Map.of("ID", made.id())));
-        ImageRoutes.say(
+        JsonLines.write(out, Map.of("aux", Map.of("ID", made.id())));
+        JsonLines.write(
                 out,
                 Map.of("stream", "Successfully built %s\n".formatted(Digest.shown(made.id()))));
-        String tags = call.query("t");
+        String tags = exchange.query("t");
         for (String tag : tags.split("\n")) {
             if (!tag.isEmpty()) {
                 ImageReference reference = ImageReference.parse(tag);
-                StoredImages.store().name(made.image(), reference);
-                ImageRoutes.say(
+                containers.images().store().name(made.image(), reference);
+                JsonLines.write(
                         out,
                         Map.of(
                                 "stream",
@@ -99,10 +100,10 @@ public final class BuildRoutes {
             }
         }
         if (!tags.isEmpty()) {
-            // It has a better name now than the one that it was made with.
+            // The tags replace the placeholder name.
             for (String name : made.names()) {
                 if (name.matches(StoredImages.UNNAMED)) {
-                    boolean _ = StoredImages.store().remove(ImageReference.parse(name));
+                    containers.images().store().remove(ImageReference.parse(name));
                 }
             }
         }

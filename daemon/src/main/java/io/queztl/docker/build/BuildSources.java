@@ -147,7 +147,7 @@ final class BuildSources implements Closeable {
     CopyStep.Source ofWeb(String word) throws DockerException, IOException {
         if (!word.startsWith("http") || word.endsWith(".git")) {
             throw new DockerException(
-                    DockerException.UNKNOWN_HERE,
+                    DockerException.NOT_IMPLEMENTED,
                     "ADD does not clone repositories; use RUN for '%s'.".formatted(word));
         }
         Path download = disks.newFile();
@@ -156,7 +156,7 @@ final class BuildSources implements Closeable {
             uri = new URI(word);
             WebFile.fetch(uri, download);
         } catch (URISyntaxException | IOException e) {
-            throw Build.wrong("ADD failed: '%s': %s".formatted(word, e.getMessage()));
+            throw DockerException.invalid("ADD failed: '%s': %s".formatted(word, e.getMessage()));
         }
         String path = String.valueOf(uri.getPath());
         BuildFile file =

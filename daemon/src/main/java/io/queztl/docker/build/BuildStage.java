@@ -3,6 +3,7 @@ package io.queztl.docker.build;
 import io.queztl.docker.dockerfile.Instruction;
 import io.queztl.docker.http.DockerException;
 import io.queztl.docker.http.Fields;
+import io.queztl.docker.image.StageConfig;
 import io.queztl.docker.image.StoredImages;
 import io.queztl.guests.oci.BuildDisks;
 import io.queztl.guests.oci.StepStore;
@@ -15,22 +16,22 @@ import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /**
- * One of the images that a build makes on its way: what it says of itself, a disk, and what is to
- * be copied to that.
+ * A stage of a build: its image configuration, its disk, and the changes still to be written to the
+ * disk.
  */
 final class BuildStage {
-    /** What the stage begins with, as people write it. */
+    /** The name of the base image, as in the Dockerfile. */
     final String base;
 
     final StageConfig config;
 
-    /** Those of ARG, which the image does not have. */
+    /** The values of ARG, which are not stored in the image. */
     final Map<String, String> arguments = new LinkedHashMap<>();
 
     /** Changes that are not on the disk yet. */
     final List<StageWork.Change> pending = new ArrayList<>();
 
-    // All that has happened since a disk was kept, and when.
+    // The steps since a disk was last cached, with their times.
     private final List<String> keys = new ArrayList<>();
     private final List<Instant> times = new ArrayList<>();
 
@@ -41,9 +42,9 @@ final class BuildStage {
     private BuildDisks.@Nullable Disk disk;
 
     /**
-     * @param key what all that it begins with is known by
-     * @param disk null for one without any file
-     * @param document the configuration of the image that it begins with
+     * @param key the cache key of the base
+     * @param disk null for an empty stage
+     * @param document the configuration of the base image
      */
     BuildStage(String base, String key, BuildDisks.@Nullable Disk disk, Fields document)
             throws DockerException {
@@ -78,20 +79,20 @@ final class BuildStage {
         arguments.putAll(earlier.arguments);
     }
 
-    /** What all that has led to it is known by: the same again has the same result. */
+    /** The cache key of the stage so far: equal keys have equal results. */
     String key() {
         return key;
     }
 
-    /** What the stage will be known by once something more has happened. */
+    /** The cache key of the stage after one more step. */
     String after(String what) {
         return StoredImages.id((key + "\n" + what).getBytes(StandardCharsets.UTF_8)).substring(7);
     }
 
     /**
-     * An instruction is done.
+     * Records a finished instruction.
      *
-     * @param now what the stage is known by with it
+     * @param now the stage's cache key after it
      */
     void add(Instruction each, String now, Instant done) {
         boolean files = each.name().matches("RUN|COPY|ADD|WORKDIR");
@@ -109,7 +110,7 @@ final class BuildStage {
         history.add(line);
     }
 
-    /** All that has happened since this was called last; null if that was nothing. */
+    /** Returns and clears the steps since the last call; null if there are none. */
     StepStore.@Nullable Result taken(BuildDisks.Disk left) {
         StepStore.Result result =
                 keys.isEmpty() ? null : new StepStore.Result(keys, times, first, left.files());
@@ -123,7 +124,7 @@ final class BuildStage {
         return disk;
     }
 
-    /** All is on this one now. */
+    /** Sets the disk, which includes all pending changes. */
     void disk(BuildDisks.Disk now) {
         disk = now;
         pending.clear();
@@ -135,7 +136,7 @@ final class BuildStage {
         return value == null ? arguments.get(name) : value;
     }
 
-    /** All variables, as RUN gets them. */
+    /** The environment of RUN. */
     Map<String, String> variables() {
         Map<String, String> all = new LinkedHashMap<>(arguments);
         all.putAll(config.environment());

@@ -2,12 +2,14 @@ package io.queztl.docker.build;
 
 import io.queztl.api.spec.HealthCheckSpec;
 import io.queztl.api.spec.ImageConfig;
+import io.queztl.base.CommandException;
+import io.queztl.base.DebugLog;
 import io.queztl.docker.container.Container;
 import io.queztl.docker.container.Containers;
-import io.queztl.docker.container.StreamRoutes;
 import io.queztl.docker.http.DockerException;
 import io.queztl.docker.http.Fields;
 import io.queztl.docker.image.StoredImages;
+import io.queztl.docker.stream.StreamRoutes;
 import io.queztl.guests.oci.Account;
 import io.queztl.guests.oci.BuildDisks;
 import io.queztl.guests.oci.ImageStore;
@@ -26,11 +28,9 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.jspecify.annotations.Nullable;
 
-/**
- * Runs the programs of a build, each in a VM of its own, which is a container as long as it runs.
- */
+/** Runs each command of a build in a temporary container. */
 public final class BuildVm {
-    /** Says which build a container is of, so that it does not outlive that. */
+    /** Names the build that a container belongs to, so that it does not outlive the build. */
     public static final String LABEL = "io.queztl.build";
 
     /** Docker's builder shows standard error between these two. */
@@ -40,15 +40,15 @@ public final class BuildVm {
 
     private final Containers containers;
     private final BuildDisks disks;
-    private final Build.Say say;
+    private final Build.Progress progress;
 
-    BuildVm(Containers containers, BuildDisks disks, Build.Say say) {
+    BuildVm(Containers containers, BuildDisks disks, Build.Progress progress) {
         this.containers = containers;
         this.disks = disks;
-        this.say = say;
+        this.progress = progress;
     }
 
-    /** No image: the disk of a VM is a step's, and all else is said by who runs it. */
+    /** A placeholder image: the disk is a step's, and the caller sets everything else. */
     private static StoredImages.Stored plain(Path disk) {
         ImageConfig config =
                 new ImageConfig(
@@ -70,24 +70,23 @@ public final class BuildVm {
     }
 
     /**
-     * Runs one.
+     * Runs a command.
      *
-     * @param disk which the program finds, and does not change
-     * @param archives unpacked before
-     * @param wanted as of a container: {@code Cmd}, {@code Env}, {@code User} and the like
-     * @return what it has left
+     * @param disk the root disk, which is not modified
+     * @param archives unpacked before the command starts
+     * @param requested fields of a container: {@code Cmd}, {@code Env}, {@code User} and so on
+     * @return the resulting disk
      */
     BuildDisks.Disk run(
-            BuildDisks.Disk disk, List<Path> archives, Map<String, @Nullable Object> wanted)
+            BuildDisks.Disk disk, List<Path> archives, Map<String, @Nullable Object> requested)
             throws DockerException, IOException, InterruptedException {
-        Map<String, @Nullable Object> body = new LinkedHashMap<>(wanted);
+        Map<String, @Nullable Object> body = new LinkedHashMap<>(requested);
         body.put("Entrypoint", List.of(""));
         // The image would keep any other name in its /etc/hosts.
         body.put("Hostname", "localhost");
         body.put("Labels", Map.of(LABEL, disks.name()));
         Container container =
                 containers.create(
-                        "",
                         plain(Path.of(disks.config(disk).location())),
                         new Fields(body),
                         folder -> {
@@ -100,7 +99,7 @@ public final class BuildVm {
                     PendingFiles.add(container.vm(), "/", in);
                 }
             }
-            say.text(" ---> Running in %s\n".formatted(container.id().substring(0, 12)));
+            progress.text(" ---> Running in %s\n".formatted(container.id().substring(0, 12)));
             int status = run(container);
             if (status != 0) {
                 String words = String.join(" ", container.config().texts("Cmd"));
@@ -119,7 +118,7 @@ public final class BuildVm {
         }
     }
 
-    /** Starts it, and tells what it prints until it ends. */
+    /** Starts the container, forwards its output until it exits, and returns its exit status. */
     private int run(Container container) throws DockerException, IOException, InterruptedException {
         containers.start(container);
         AtomicBoolean over = new AtomicBoolean();
@@ -129,7 +128,7 @@ public final class BuildVm {
                         .name("queztl-docker-build")
                         .start(() -> {
                             try {
-                                status.set(containers.awaitEnd(container.vm(), 0));
+                                status.set(containers.awaitExit(container, 0));
                             } catch (InterruptedException e) {
                                 Thread.currentThread().interrupt();
                             }
@@ -141,10 +140,27 @@ public final class BuildVm {
                     over,
                     frame -> {
                         String text = new String(frame.data(), StandardCharsets.UTF_8);
-                        say.text(frame.kind() == OutputLog.Kind.ERRORS ? RED + text + PLAIN : text);
+                        progress.text(
+                                frame.kind() == OutputLog.Kind.ERRORS ? RED + text + PLAIN : text);
                     });
         }
         end.join();
         return status.get();
+    }
+
+    /** Removes the containers of builds that ended with an earlier daemon. */
+    public static void removeOrphans(Containers containers) throws IOException {
+        for (Container container : containers.list()) {
+            try {
+                String build = container.labels().get(LABEL);
+                if (build != null && !BuildDisks.exists(containers.images().steps(), build)) {
+                    containers.remove(container, true);
+                }
+            } catch (DockerException | CommandException | IOException e) {
+                DebugLog.ended(BuildVm.class, "removing the container of a build", e);
+            } catch (InterruptedException e) {
+                Thread.currentThread().interrupt();
+            }
+        }
     }
 }

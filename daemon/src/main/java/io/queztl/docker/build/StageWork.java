@@ -23,9 +23,7 @@ import org.apache.commons.compress.archivers.tar.TarArchiveEntry;
 import org.apache.commons.compress.archivers.tar.TarArchiveOutputStream;
 import org.jspecify.annotations.Nullable;
 
-/**
- * Brings the disks of stages up to date with their instructions, and keeps them for later builds.
- */
+/** Applies instructions to the disks of stages, and caches the disks for later builds. */
 final class StageWork {
     /** Where a guest finds a script of the build: in memory, so that it is not in the image. */
     static final String SCRIPT = "/dev/.queztl-build-script";
@@ -35,7 +33,7 @@ final class StageWork {
     /** The host writes a disk of up to this size anew in less time than a guest takes to boot. */
     private static final long SMALL_DISK_BYTES = 32 << 20;
 
-    /** Known without an ARG, and not kept in the image. */
+    /** Build arguments that need no ARG, and are not stored in the image. */
     private static final Set<String> PROXIES =
             Set.of("HTTP_PROXY", "HTTPS_PROXY", "FTP_PROXY", "NO_PROXY", "ALL_PROXY");
 
@@ -83,8 +81,8 @@ final class StageWork {
                 store.keep(disks, steps);
             }
         } catch (IOException | CommandException e) {
-            // The next build does it again.
-            DebugLog.ended(StageWork.class, "what a step has left", e);
+            // The next build repeats the step.
+            DebugLog.ended(StageWork.class, "caching a build step", e);
         }
     }
 

@@ -4,14 +4,15 @@ import io.queztl.api.spec.Guest;
 import io.queztl.api.spec.VmSpec;
 import io.queztl.api.spec.VmSpecJson;
 import io.queztl.base.CommandException;
+import io.queztl.base.files.Home;
 import io.queztl.base.json.Json;
 import io.queztl.docker.http.DockerException;
 import io.queztl.docker.http.Fields;
 import io.queztl.linux.DurableFiles;
-import io.queztl.node.NetworkUse;
 import io.queztl.store.vm.Restarts;
 import io.queztl.store.vm.StoredVm;
 import io.queztl.store.vm.VmDamage;
+import io.queztl.store.vm.VmRun;
 import io.queztl.vmm.config.DeviceConfig;
 import io.queztl.vmm.config.Membership;
 import io.queztl.vmm.config.NetConfig;
@@ -26,31 +27,32 @@ import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A VM of an image as Docker sees it.
+ * A VM that runs an image's command, as Docker sees it.
  *
- * @param about what was asked for, with what the image adds: {@code Image}, {@code Config}, {@code
- *     HostConfig}, {@code Mounts}
+ * @param about the request that created it, merged with the image's configuration: {@code Image},
+ *     {@code Config}, {@code HostConfig}, {@code Mounts}
  */
-public record Container(StoredVm vm, Fields about) {
+public record Container(StoredVm vm, Fields about, Home home) {
     private static final String FILE = VmDamage.CONTAINER;
 
     /**
-     * The one that a VM is; null if it is of no image, or has just been deleted. A damaged VM is a
-     * container with what is still known of it, so that clients can list and remove it.
+     * The container of a VM; null if the VM does not run an image's command, or has just been
+     * deleted. A damaged VM is a container with whatever can still be read, so that clients can
+     * list and remove it.
      */
-    public static @Nullable Container of(StoredVm vm) {
+    public static @Nullable Container of(StoredVm vm, Home home) {
         try {
             Object about = Json.parse(Files.readString(vm.folder().resolve(FILE)));
             if (about instanceof Map<?, ?> members && VmDamage.isKnown(members)) {
-                return new Container(vm, Fields.of(members));
+                return new Container(vm, Fields.of(members), home);
             }
         } catch (IOException | Json.SyntaxException e) {
-            // It was made by 'queztl run -d', or the file is damaged: the description says most.
+            // Another front end has created it, or the file is damaged: use the VM's spec.
         }
         try {
-            VmSpec spec = VmSpecJson.read(vm.description());
+            VmSpec spec = VmSpecJson.read(vm.description(), home);
             return spec.guest() instanceof Guest.Image image && !image.init()
-                    ? new Container(vm, Fields.of(ofRun(vm, spec, image)))
+                    ? new Container(vm, Fields.of(ofRun(vm, spec, image, home)), home)
                     : null;
         } catch (CommandException e) {
             return vm.exists()
@@ -63,14 +65,15 @@ public record Container(StoredVm vm, Fields about) {
                                             "Config",
                                             Map.of("Labels", Map.of()),
                                             "HostConfig",
-                                            Map.of())))
+                                            Map.of())),
+                            home)
                     : null;
         }
     }
 
-    /** What {@code queztl run -d} has made. */
+    /** Describes a VM that another front end has created. */
     private static Map<String, @Nullable Object> ofRun(
-            StoredVm vm, VmSpec spec, Guest.Image image) {
+            StoredVm vm, VmSpec spec, Guest.Image image, Home home) {
         List<String> variables = new ArrayList<>();
         image.changes()
                 .environment()
@@ -94,7 +97,8 @@ public record Container(StoredVm vm, Fields about) {
                                         share,
                                         spec.mounts()
                                                 .getOrDefault(share.tag(), "/mnt/" + share.tag()),
-                                        vm.facts().folder())
+                                        vm.facts().folder(),
+                                        home)
                                 .stored());
             }
         }
@@ -102,16 +106,56 @@ public record Container(StoredVm vm, Fields about) {
         return about;
     }
 
-    /** Has it kept. */
-    void keep() throws IOException {
+    /** Writes {@code container.json}. */
+    void save() throws IOException {
         DurableFiles.write(vm.folder().resolve(FILE), Json.write(about.members()) + "\n");
     }
 
+    /** The spec of its VM, as stored now. */
+    VmSpec spec() {
+        return VmSpecJson.read(vm.description(), home);
+    }
+
+    static DockerException notFound(String name) {
+        return new DockerException(
+                DockerException.NOT_FOUND, "No such container: %s".formatted(name));
+    }
+
+    /**
+     * The first 12 digits of an id: the default host name, and a name in the container's networks.
+     */
+    static String shortId(String id) {
+        return id.substring(0, 12);
+    }
+
+    /** How often it has been started. */
+    public long runs() {
+        VmRun run = vm.run();
+        return run == null ? 0 : run.number();
+    }
+
+    /** How many of its runs have ended. */
+    public long endedRuns() {
+        return runs() - (vm.running() ? 1 : 0);
+    }
+
+    /** The exit status of its last run; 0 if there is none. */
+    int exitStatus() {
+        VmRun run = vm.run();
+        return run == null ? 0 : Objects.requireNonNullElse(run.status(), 0);
+    }
+
+    /** The names of its anonymous volumes. */
+    List<String> anonymousVolumes() throws DockerException {
+        return mounts().stream().filter(MountPoint::anonymous).map(MountPoint::source).toList();
+    }
+
+    /** The id of its VM. */
     public String id() {
         return vm.id();
     }
 
-    /** As the client has named it. */
+    /** The image's name as the client gave it. */
     public String image() throws DockerException {
         return about.text("Image");
     }
@@ -133,23 +177,23 @@ public record Container(StoredVm vm, Fields about) {
         };
     }
 
-    /** The networks with names that it is in now, or will be at its next start. */
+    /** The named networks that it is in now, or will join at its next start. */
     List<Membership> networks() {
         try {
-            return NetworkUse.networks(VmSpecJson.read(vm.description()));
+            return spec().networks();
         } catch (CommandException e) {
-            return List.of(); // it is being deleted, which no list is to fail for
+            return List.of(); // it is being deleted, which must not fail a list
         }
     }
 
     /**
-     * The Ethernet address that it was given; empty if its VM chooses one.
+     * The configured MAC address; empty if the VM chooses one.
      *
      * @param network whose interface is meant; null for the first interface
      */
     String macAddress(@Nullable String network) {
         try {
-            for (DeviceConfig device : VmSpecJson.read(vm.description()).devices()) {
+            for (DeviceConfig device : spec().devices()) {
                 if (device instanceof NetConfig card
                         && (network == null
                                 || card.link() instanceof NetConfig.UserLink link
@@ -166,7 +210,7 @@ public record Container(StoredVm vm, Fields about) {
     }
 
     /** Its binds and volumes. */
-    List<MountPoint> mounts() throws DockerException {
+    public List<MountPoint> mounts() throws DockerException {
         List<MountPoint> mounts = new ArrayList<>();
         if (about.members().containsKey("Mounts")) {
             for (Fields each : about.objects("Mounts")) {
@@ -179,25 +223,25 @@ public record Container(StoredVm vm, Fields about) {
             mounts.add(MountPoint.ofBind(bind));
         }
         for (Fields each : host().objects("Mounts")) {
-            if (!each.text("Type").equals("tmpfs") && each.says("Source")) {
+            if (!each.text("Type").equals("tmpfs") && each.isSet("Source")) {
                 mounts.add(MountPoint.ofMount(each));
             }
         }
         return mounts;
     }
 
-    /** Whether it runs, or its restart policy is about to start it. */
+    /** Whether it is running, or its restart policy is about to start it. */
     boolean active() {
         return vm.running() || Restarts.pending(vm);
     }
 
-    /** Whether its streams are one, as they are. */
-    boolean terminal() throws DockerException {
+    /** Whether it has a terminal, whose output is not multiplexed. */
+    public boolean terminal() throws DockerException {
         return config().flag("Tty");
     }
 
-    /** Deleted once it has ended. */
-    boolean removes() throws DockerException {
+    /** Whether it is removed when it exits ({@code --rm}). */
+    boolean autoRemove() throws DockerException {
         return host().flag("AutoRemove");
     }
 
@@ -206,9 +250,9 @@ public record Container(StoredVm vm, Fields about) {
     }
 
     /** The program and its arguments. */
-    List<String> words() throws DockerException {
-        List<String> words = new ArrayList<>(config().texts("Entrypoint"));
-        words.addAll(config().texts("Cmd"));
-        return words;
+    List<String> arguments() throws DockerException {
+        List<String> arguments = new ArrayList<>(config().texts("Entrypoint"));
+        arguments.addAll(config().texts("Cmd"));
+        return arguments;
     }
 }

@@ -1,10 +1,9 @@
 package io.queztl.docker.container;
 
 import io.queztl.api.spec.Volume;
-import io.queztl.base.files.Home;
 import io.queztl.docker.http.DockerException;
 import io.queztl.docker.http.Fields;
-import io.queztl.store.volume.VolumeStore;
+import io.queztl.docker.volume.Volumes;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.InvalidPathException;
@@ -24,7 +23,7 @@ import java.util.TreeMap;
  * {@code Config.Volumes} and the image's {@code VOLUME}. Nothing is made before {@link #make}.
  */
 final class ContainerMounts {
-    /** By their targets, so that a mount comes after those that it lies in. */
+    /** Sorted by target, so that a mount comes after the mounts that contain it. */
     private final Map<String, MountPoint> points = new TreeMap<>();
 
     /** The options of each tmpfs, by its target. */
@@ -43,7 +42,7 @@ final class ContainerMounts {
     }
 
     /**
-     * Reads and checks them.
+     * Parses and validates the mounts.
      *
      * @param image the configuration of the image
      * @param body of the request
@@ -74,13 +73,10 @@ final class ContainerMounts {
         }
     }
 
-    private static DockerException invalid(String message) {
-        return new DockerException(DockerException.BAD, message);
-    }
-
     private static String absolute(String target) throws DockerException {
         if (!target.startsWith("/")) {
-            throw invalid("invalid mount path: '%s' mount path must be absolute".formatted(target));
+            throw DockerException.invalid(
+                    "invalid mount path: '%s' mount path must be absolute".formatted(target));
         }
         return MountPoint.clean(target);
     }
@@ -91,18 +87,20 @@ final class ContainerMounts {
 
     private String free(String target) throws DockerException {
         if (target.equals("/") || target.indexOf('\0') >= 0) {
-            throw invalid("invalid mount path: the destination must be a path below '/'");
+            throw DockerException.invalid(
+                    "invalid mount path: the destination must be a path below '/'");
         }
         if (isTaken(target)) {
-            throw invalid("Duplicate mount point: " + target);
+            throw DockerException.invalid("Duplicate mount point: " + target);
         }
         return target;
     }
 
-    private void add(MountPoint wanted, Map<String, String> volumeLabels) throws DockerException {
-        MountPoint point = wanted;
-        if (wanted.source().isEmpty()) {
-            point = wanted.named(VolumeRoutes.anonymousName());
+    private void add(MountPoint requested, Map<String, String> volumeLabels)
+            throws DockerException {
+        MountPoint point = requested;
+        if (requested.source().isEmpty()) {
+            point = requested.named(Volumes.anonymousName());
             newVolumes.add(point.source());
         }
         if (point.isBind()) {
@@ -111,7 +109,7 @@ final class ContainerMounts {
                     && !Files.isDirectory(source)
                     && !Files.isRegularFile(source)) {
                 throw new DockerException(
-                        DockerException.UNKNOWN_HERE,
+                        DockerException.NOT_IMPLEMENTED,
                         ("--volume %s is not supported: it is neither folder nor file, and a VM"
                                         + " cannot share sockets or devices; connect over TCP.")
                                 .formatted(source));
@@ -125,7 +123,8 @@ final class ContainerMounts {
         try {
             return Path.of(source);
         } catch (InvalidPathException e) {
-            throw invalid("invalid mount source '%s': %s".formatted(source, e.getReason()));
+            throw DockerException.invalid(
+                    "invalid mount source '%s': %s".formatted(source, e.getReason()));
         }
     }
 
@@ -136,8 +135,9 @@ final class ContainerMounts {
         String wrong = "invalid mount config for type \"%s\": ".formatted(type);
         for (String kind : List.of("Bind", "Volume", "Tmpfs")) {
             if (!kind.equalsIgnoreCase(type)
-                    && Fields.asksForSomething(mount.members().get(kind + "Options"))) {
-                throw invalid(wrong + "field %sOptions must not be specified".formatted(kind));
+                    && Fields.isNonZero(mount.members().get(kind + "Options"))) {
+                throw DockerException.invalid(
+                        wrong + "field %sOptions must not be specified".formatted(kind));
             }
         }
         if (type.equals("tmpfs")) {
@@ -146,7 +146,7 @@ final class ContainerMounts {
         }
         MountPoint point = MountPoint.ofMount(mount);
         if (!type.equals(point.isBind() ? "bind" : "volume")) {
-            throw invalid(
+            throw DockerException.invalid(
                     wrong
                             + "the source of type=bind is an absolute path, and that of"
                             + " type=volume a name, not '%s'".formatted(source));
@@ -154,30 +154,31 @@ final class ContainerMounts {
         if (point.isBind()
                 && !mount.object("BindOptions").flag("CreateMountpoint")
                 && !Files.exists(path(source))) {
-            throw invalid(wrong + "bind source path does not exist: " + source);
+            throw DockerException.invalid(wrong + "bind source path does not exist: " + source);
         }
         if (!point.subpath().isEmpty()
                 && (source.isEmpty()
                         || point.subpath().startsWith("/")
                         || List.of(point.subpath().split("/", -1)).contains(".."))) {
-            throw invalid(wrong + "volume-subpath must be a relative path within a named volume");
+            throw DockerException.invalid(
+                    wrong + "volume-subpath must be a relative path within a named volume");
         }
         add(point, mount.object("VolumeOptions").strings("Labels"));
     }
 
     private static String tmpfsOptions(Fields mount) throws DockerException {
-        Fields wanted = mount.object("TmpfsOptions");
+        Fields requested = mount.object("TmpfsOptions");
         List<String> options = new ArrayList<>();
         if (mount.flag("ReadOnly")) {
             options.add("ro");
         }
-        if (wanted.number("SizeBytes") != 0) {
-            options.add("size=" + wanted.number("SizeBytes"));
+        if (requested.number("SizeBytes") != 0) {
+            options.add("size=" + requested.number("SizeBytes"));
         }
-        if (wanted.number("Mode") != 0) {
-            options.add("mode=" + Long.toOctalString(wanted.number("Mode")));
+        if (requested.number("Mode") != 0) {
+            options.add("mode=" + Long.toOctalString(requested.number("Mode")));
         }
-        if (wanted.members().get("Options") instanceof List<?> more) {
+        if (requested.members().get("Options") instanceof List<?> more) {
             for (Object option : more) {
                 // Each is a name alone, or a name and a value.
                 options.add(
@@ -191,7 +192,7 @@ final class ContainerMounts {
     private void inherit(String text, Others others) throws DockerException, IOException {
         String[] parts = text.split(":", 2);
         if (parts.length > 1 && !parts[1].matches("ro|rw")) {
-            throw invalid(
+            throw DockerException.invalid(
                     "invalid mode: --volumes-from takes CONTAINER[:ro|:rw], not '%s'"
                             .formatted(text));
         }
@@ -220,9 +221,9 @@ final class ContainerMounts {
         return declared;
     }
 
-    /** Makes the volumes and the folders of the host that are missing, as Docker does. */
-    List<Volume> make() throws DockerException, IOException {
-        List<Volume> volumes = new ArrayList<>();
+    /** Creates missing volumes and host folders, as Docker does. */
+    List<Volume> make(Volumes volumes) throws DockerException, IOException {
+        List<Volume> mounts = new ArrayList<>();
         for (MountPoint point : points.values()) {
             Path folder;
             if (point.isBind()) {
@@ -233,21 +234,24 @@ final class ContainerMounts {
             } else {
                 Map<String, String> own = labels.getOrDefault(point.source(), Map.of());
                 folder =
-                        VolumeStore.of(Home.current())
+                        volumes.service()
                                 .create(
                                         point.source(),
-                                        point.anonymous() ? VolumeRoutes.anonymous(own) : own)
+                                        point.anonymous() ? Volumes.anonymous(own) : own)
                                 .folder();
             }
-            volumes.add(
+            mounts.add(
                     new Volume(folder, point.target(), point.writable(), point.filled(), null)
                             .beneath(point.subpath()));
         }
-        return volumes;
+        return mounts;
     }
 
-    /** Deletes the anonymous volumes that {@link #make} has made, if no container came of them. */
-    void discard() {
-        newVolumes.forEach(VolumeRoutes::removeIfUnused);
+    /**
+     * Deletes the anonymous volumes that {@link #make} created, after the container's creation has
+     * failed.
+     */
+    void discard(Volumes volumes) {
+        newVolumes.forEach(volumes::removeIfUnused);
     }
 }

@@ -1,8 +1,7 @@
 package io.queztl.docker.container;
 
-import io.queztl.api.spec.AcceleratorChoice;
+import io.queztl.api.VmDefinition;
 import io.queztl.api.spec.ContainerSetup;
-import io.queztl.api.spec.DebugOptions;
 import io.queztl.api.spec.DnsSettings;
 import io.queztl.api.spec.Guest;
 import io.queztl.api.spec.HealthCheckSpec;
@@ -10,14 +9,13 @@ import io.queztl.api.spec.ImageOverrides;
 import io.queztl.api.spec.ProcessSettings;
 import io.queztl.api.spec.Restart;
 import io.queztl.api.spec.VmSpec;
-import io.queztl.api.spec.Volume;
+import io.queztl.api.spec.VmSpecBuilder;
 import io.queztl.docker.http.DockerException;
 import io.queztl.docker.http.Fields;
 import io.queztl.docker.image.StoredImages;
-import io.queztl.vmm.config.AgentConfig;
-import io.queztl.vmm.config.DeviceConfig;
-import io.queztl.vmm.config.VmConfig;
+import io.queztl.docker.volume.Volumes;
 import java.io.IOException;
+import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
@@ -26,10 +24,12 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
-import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
-/** What a client wants of a container, as a VM. The {@code OptionTable} says which fields count. */
+/**
+ * Translates a request to create a container into a VM's definition. {@code options.txt} lists the
+ * fields that apply.
+ */
 final class ContainerRequest {
     private final StoredImages.Stored image;
     private final Fields config;
@@ -37,70 +37,102 @@ final class ContainerRequest {
     private final ContainerMounts mounts;
     private final ContainerNetwork network;
 
-    /**
-     * @param body of the request
-     * @param warnings receives what is not applied because of other options
-     */
     ContainerRequest(
             StoredImages.Stored image,
             Fields body,
-            ContainerMounts.Others others,
-            Consumer<String> warnings)
-            throws DockerException, IOException {
+            ContainerMounts mounts,
+            ContainerNetwork network)
+            throws DockerException {
         this.image = image;
         config = body;
         host = body.object("HostConfig");
-        mounts = new ContainerMounts(image.config(), body, others);
-        network = new ContainerNetwork(body, warnings);
+        this.mounts = mounts;
+        this.network = network;
     }
 
-    ContainerMounts mounts() {
-        return mounts;
+    /** The VM, without a name. This creates its volumes. */
+    VmDefinition definition(String id, Volumes volumes) throws DockerException, IOException {
+        ContainerResources resources = new ContainerResources(host);
+        VmSpecBuilder spec =
+                VmSpec.builder(guest(Container.shortId(id)))
+                        .cpus(resources.cpus())
+                        .memoryBytes(resources.memory())
+                        .limits(resources.limits())
+                        .tty(config.flag("Tty"))
+                        .interactive(config.flag("OpenStdin"))
+                        .agent();
+        network.addTo(spec, exposed());
+        HealthCheckSpec health = health();
+        boolean checked = HealthRequest.check(health) != null;
+        return VmDefinition.of(spec.volumes(mounts.make(volumes)).build())
+                .withRestart(restart(host.object("RestartPolicy")))
+                .withHealth(checked ? health : HealthCheckSpec.DISABLED)
+                .withLabels(labels())
+                .withFolder(Path.of(System.getProperty("user.home")));
+    }
+
+    private Map<String, String> labels() throws DockerException {
+        Map<String, String> labels = new LinkedHashMap<>(image.config().strings("Labels"));
+        labels.putAll(config.strings("Labels"));
+        return labels;
     }
 
     /**
-     * The VM. Its volumes are made now.
-     *
-     * @param hostName for one that is to have none of its own
+     * The content of {@code container.json}: the request, merged with the image's configuration.
      */
-    VmSpec spec(String hostName) throws DockerException, IOException {
-        Guest guest = guest(hostName);
-        List<DeviceConfig> devices = network.devices(exposed());
-        List<Volume> volumes = mounts.make();
-        devices.addAll(Volume.shares(volumes));
-        devices.add(new AgentConfig());
-        ContainerResources resources = new ContainerResources(host);
-        return new VmSpec(
-                null,
-                guest,
-                resources.cpus(),
-                resources.memory(),
-                VmConfig.DEFAULT_CPU_MODEL,
-                AcceleratorChoice.SOFTWARE,
-                devices,
-                Volume.paths(volumes),
-                null,
-                config.flag("Tty"),
-                config.flag("OpenStdin"),
-                false,
-                DebugOptions.NONE,
-                resources.limits(),
-                VmSpec.Maximum.NONE);
+    Fields about(String id) throws DockerException {
+        Map<String, @Nullable Object> merged = new LinkedHashMap<>(config.members());
+        Object hostConfig = merged.remove("HostConfig");
+        Object networking = merged.remove("NetworkingConfig");
+        merged.put("Entrypoint", entrypoint());
+        merged.put("Cmd", command());
+        merged.put("Labels", labels());
+        Map<String, String> variables = new LinkedHashMap<>();
+        for (Fields source : List.of(image.config(), config)) {
+            source.texts("Env").forEach(each -> variables.put(each.replaceFirst("=.*", ""), each));
+        }
+        merged.put("Env", List.copyOf(variables.values()));
+        if (!mounts.declared().isEmpty()) {
+            merged.put("Volumes", mounts.declared());
+        }
+        Map<String, Object> ports = new LinkedHashMap<>();
+        exposed().forEach(port -> ports.put(port, Map.of()));
+        merged.put("ExposedPorts", ports);
+        for (String name : List.of("User", "WorkingDir", "StopSignal")) {
+            if (config.text(name).isEmpty()) {
+                merged.put(name, image.config().text(name));
+            }
+        }
+        Map<String, Object> health = health().members();
+        if (!health.isEmpty()) {
+            merged.put("Healthcheck", health);
+        }
+        if (config.text("Hostname").isEmpty()) {
+            merged.put("Hostname", Container.shortId(id));
+        }
+        Map<String, @Nullable Object> about = new LinkedHashMap<>();
+        about.put("version", 1);
+        about.put("Image", config.text("Image"));
+        about.put("Config", merged);
+        about.put("HostConfig", hostConfig == null ? Map.of() : hostConfig);
+        about.put("NetworkingConfig", networking == null ? Map.of() : networking);
+        about.put("Mounts", mounts.points().stream().map(MountPoint::stored).toList());
+        return new Fields(about);
     }
 
     // ---- the command
 
-    /** The whole of it, as Docker puts it together. */
-    List<String> words() throws DockerException {
-        List<String> words = new ArrayList<>(entrypoint());
-        words.addAll(command());
-        if (words.isEmpty()) {
-            throw new DockerException(DockerException.BAD, "no command specified");
+    /** The entrypoint followed by the command, as Docker combines them. */
+    List<String> arguments() throws DockerException {
+        List<String> arguments = new ArrayList<>(entrypoint());
+        arguments.addAll(command());
+        if (arguments.isEmpty()) {
+            throw new DockerException(DockerException.BAD_REQUEST, "no command specified");
         }
-        return words;
+        return arguments;
     }
 
-    /** An empty word takes the image's away. */
+    /** The entrypoint; a single empty string removes the image's. */
     List<String> entrypoint() throws DockerException {
         List<String> own = config.texts("Entrypoint");
         return own.isEmpty()
@@ -108,7 +140,7 @@ final class ContainerRequest {
                 : own.equals(List.of("")) ? List.of() : own;
     }
 
-    /** The image's is for the image's entry point only. */
+    /** The command; the image's applies only with the image's entrypoint. */
     List<String> command() throws DockerException {
         List<String> own = config.texts("Cmd");
         boolean changed = !config.texts("Entrypoint").isEmpty();
@@ -119,19 +151,17 @@ final class ContainerRequest {
         Map<String, Optional<String>> variables = new LinkedHashMap<>();
         for (String each : config.texts("Env")) {
             int equals = each.indexOf('=');
-            Optional<String> _ =
-                    variables.put(
-                            equals < 0 ? each : each.substring(0, equals),
-                            equals < 0
-                                    ? Optional.empty()
-                                    : Optional.of(each.substring(equals + 1)));
+
+            variables.put(
+                    equals < 0 ? each : each.substring(0, equals),
+                    equals < 0 ? Optional.empty() : Optional.of(each.substring(equals + 1)));
         }
         return new Guest.Image(
                 image.image().reference(),
                 Guest.Pull.NEVER,
                 null,
                 false,
-                words(),
+                arguments(),
                 new ImageOverrides(
                         variables,
                         orNull(config.text("WorkingDir")),
@@ -150,7 +180,7 @@ final class ContainerRequest {
     private ContainerSetup surroundings() throws DockerException {
         List<String> settings = new ArrayList<>();
         host.strings("Sysctls").forEach((name, value) -> settings.add(name + "=" + value));
-        if (config.says("Domainname")) {
+        if (config.isSet("Domainname")) {
             settings.add("kernel.domainname=" + config.text("Domainname"));
         }
         long shared = host.number("ShmSize");
@@ -187,12 +217,7 @@ final class ContainerRequest {
                 orNull(signal));
     }
 
-    /** Images and clients may leave out that a port is one of TCP. */
-    static String withProtocol(String port) {
-        return port.indexOf('/') < 0 ? port + "/tcp" : port;
-    }
-
-    /** Ports that are to be reached, such as {@code 80/tcp}. */
+    /** The exposed ports, such as {@code 80/tcp}. */
     Set<String> exposed() throws DockerException {
         Set<String> ports = new LinkedHashSet<>();
         for (Fields each :
@@ -200,29 +225,25 @@ final class ContainerRequest {
                         image.config().object("ExposedPorts"),
                         config.object("ExposedPorts"),
                         host.object("PortBindings"))) {
-            each.members().keySet().forEach(port -> ports.add(withProtocol(port)));
+            each.members().keySet().forEach(port -> ports.add(PortBindings.withProtocol(port)));
         }
         return ports;
     }
 
-    /** How it is to be found out whether its program is well. */
+    /** The container's health check, completed by the image's. */
     HealthCheckSpec health() throws DockerException {
-        return HealthRequest.order(config).or(image.image().config().health());
+        return HealthRequest.parse(config).or(image.image().config().health());
     }
 
-    /** When it is started again by itself. */
-    Restart restart() throws DockerException {
-        return restart(host.object("RestartPolicy"));
-    }
-
+    /** Parses a {@code RestartPolicy}. */
     static Restart restart(Fields policy) throws DockerException {
         long times = policy.number("MaximumRetryCount");
         try {
             return Restart.parse(policy.text("Name") + (times > 0 ? ":" + times : ""));
         } catch (IllegalArgumentException e) {
             throw new DockerException(
-                    DockerException.BAD,
-                    "the restart policy is wrong: %s.".formatted(e.getMessage()));
+                    DockerException.BAD_REQUEST,
+                    "invalid restart policy: %s.".formatted(e.getMessage()));
         }
     }
 }

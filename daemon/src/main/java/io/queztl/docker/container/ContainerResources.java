@@ -7,24 +7,24 @@ import io.queztl.vmm.config.Limits;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
-/** What a container is to have of the host's CPUs and memory, as a VM has it. */
+/** Translates a container's CPU and memory options into a VM's. */
 record ContainerResources(Fields host) {
-    /** Enough for most programs; the host gives only what is used. */
+    /** Enough for most programs; the host allocates only the pages in use. */
     private static final long MEMORY = 1L << 30;
 
-    /** What the guest's kernel takes, which no client counts, and what a guest needs to boot. */
+    /** Added for the guest's kernel, which clients do not count. */
     private static final long KERNEL_MEMORY = 64L << 20;
 
     private static final long LEAST_MEMORY = 128L << 20;
 
-    /** What Docker makes of others. */
+    /** Docker clamps CPU shares to this range. */
     private static final long LEAST_SHARES = 2;
 
     private static final long MOST_SHARES = 262_144;
 
     private static final int NANOS_OF_A_PERCENT = 10_000_000;
 
-    /** What a client is told of a VM that {@code queztl run -d} has made. */
+    /** The {@code HostConfig} of a VM that another front end has created. */
     static Map<String, @Nullable Object> of(VmSpec spec) {
         return Map.of(
                 "NetworkMode",
@@ -37,7 +37,7 @@ record ContainerResources(Fields host) {
                 spec.limits().cpuShares());
     }
 
-    /** Time of the CPU that it may take, where 100 is one core; 0 for any. */
+    /** The CPU limit, where 100 is one core; 0 for no limit. */
     private long percent() throws DockerException {
         long quota = host.number("CpuQuota");
         long period = host.number("CpuPeriod");

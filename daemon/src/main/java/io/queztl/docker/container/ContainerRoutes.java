@@ -1,13 +1,14 @@
 package io.queztl.docker.container;
 
-import io.queztl.api.control.ControlClient;
+import io.queztl.api.Node;
+import io.queztl.api.StopOptions;
+import io.queztl.api.VmInfo;
+import io.queztl.api.VmUpdate;
 import io.queztl.api.control.Operation;
-import io.queztl.api.control.Operations;
 import io.queztl.base.CommandException;
 import io.queztl.base.DebugLog;
 import io.queztl.base.ErrorCode;
 import io.queztl.base.json.Json;
-import io.queztl.docker.DiskUsage;
 import io.queztl.docker.http.DockerException;
 import io.queztl.docker.http.Fields;
 import io.queztl.docker.http.Filters;
@@ -15,8 +16,6 @@ import io.queztl.docker.http.HttpExchange;
 import io.queztl.docker.http.NameFilters;
 import io.queztl.docker.http.Routes;
 import io.queztl.docker.image.StoredImages;
-import io.queztl.node.Ends;
-import io.queztl.node.Vms;
 import java.io.Closeable;
 import java.io.IOException;
 import java.io.OutputStream;
@@ -29,15 +28,15 @@ import java.util.Map;
 import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
-/** {@code /containers}: their lives, and what is known of them. */
+/** {@code /containers}: lists and inspects containers, and controls their life cycle. */
 public final class ContainerRoutes {
-    /** How long a guest has after its program has been killed. */
-    private static final int KILLED_SECONDS = 15;
 
     private final Containers containers;
+    private final Node node;
 
     private ContainerRoutes(Containers containers) {
         this.containers = containers;
+        node = containers.node();
     }
 
     public static void addTo(Routes routes, Containers containers) {
@@ -50,8 +49,8 @@ public final class ContainerRoutes {
         routes.add("POST", "/containers/{id}/stop", all::stop);
         routes.add("POST", "/containers/{id}/restart", all::restart);
         routes.add("POST", "/containers/{id}/kill", all::kill);
-        routes.add("POST", "/containers/{id}/pause", all.asking(new Operation.Pause()));
-        routes.add("POST", "/containers/{id}/unpause", all.asking(new Operation.Resume()));
+        routes.add("POST", "/containers/{id}/pause", all.sending(new Operation.Pause()));
+        routes.add("POST", "/containers/{id}/unpause", all.sending(new Operation.Resume()));
         routes.add("POST", "/containers/{id}/wait", all::await);
         routes.add("POST", "/containers/{id}/rename", all::rename);
         routes.add("POST", "/containers/{id}/update", all::update);
@@ -60,10 +59,10 @@ public final class ContainerRoutes {
 
     // ---- lists
 
-    private void list(HttpExchange call) throws DockerException, IOException {
+    private void list(HttpExchange exchange) throws DockerException, IOException {
         Filters filters =
                 Filters.of(
-                        call,
+                        exchange,
                         "id",
                         "name",
                         "label",
@@ -82,29 +81,31 @@ public final class ContainerRoutes {
         for (String name : List.of("publish", "expose", "is-task")) {
             if (!filters.values(name).isEmpty()) {
                 throw new DockerException(
-                        DockerException.UNKNOWN_HERE,
-                        "the filter '%s' is not known here; leave it out.".formatted(name));
+                        DockerException.NOT_IMPLEMENTED,
+                        "the filter '%s' is not supported; remove it.".formatted(name));
             }
         }
-        boolean all = call.flag("all") || !filters.values("status").isEmpty();
-        long most = call.number("limit", 0);
-        List<Container> wanted = new ArrayList<>();
+        boolean all = exchange.flag("all") || !filters.values("status").isEmpty();
+        long most = exchange.number("limit", 0);
+        List<Container> requested = new ArrayList<>();
         for (Container each : containers.list()) {
-            if (fits(each, filters) && (all || most > 0 || each.active())) {
-                wanted.add(each);
+            if (matches(each, filters) && (all || most > 0 || each.active())) {
+                requested.add(each);
             }
         }
         List<Map<String, @Nullable Object>> lines = new ArrayList<>();
-        for (Map<String, @Nullable Object> line : lines(containers, wanted, call.flag("size"))) {
+        for (Map<String, @Nullable Object> line :
+                lines(containers, requested, exchange.flag("size"))) {
             if (filters.any("status", status -> status.equals(line.get("State")))
                     && (most <= 0 || lines.size() < most)) {
                 lines.add(line);
             }
         }
-        call.json(200, lines);
+        exchange.json(200, lines);
     }
 
-    private boolean fits(Container container, Filters filters) throws DockerException, IOException {
+    private boolean matches(Container container, Filters filters)
+            throws DockerException, IOException {
         String name = container.vm().title();
         String image = container.image();
         String imageId = StoredImages.idOf(container.vm().folder());
@@ -119,7 +120,7 @@ public final class ContainerRoutes {
                 return false;
             }
         }
-        int status = Views.status(container.vm().run());
+        int status = container.exitStatus();
         boolean ended = !container.vm().running() && container.vm().run() != null;
         List<String> networks = new ArrayList<>();
         if (!filters.values("network").isEmpty()) {
@@ -151,25 +152,25 @@ public final class ContainerRoutes {
                         word ->
                                 networks.contains(word)
                                         || networks.stream()
-                                                .map(NetworkRoutes::id)
+                                                .map(containers.networks()::id)
                                                 .anyMatch(word::equals))
                 && filters.labels(container.labels());
     }
 
-    /** How they are in a list, with their sizes or without. */
+    /** The entries of a list of containers, optionally with their sizes. */
     public static List<Map<String, @Nullable Object>> lines(
-            Containers containers, List<Container> wanted, boolean sizes)
+            Containers containers, List<Container> requested, boolean sizes)
             throws DockerException, IOException {
-        Map<String, Vms.Line> known = new HashMap<>();
-        for (Vms.Line line : containers.vms().list(true)) {
+        Map<String, VmInfo> known = new HashMap<>();
+        for (VmInfo line : containers.node().list(true)) {
             if (line.id() != null) {
-                Vms.Line _ = known.put(line.id(), line);
+                known.put(line.id(), line);
             }
         }
         List<Map<String, @Nullable Object>> lines = new ArrayList<>();
-        for (Container each : wanted) {
+        for (Container each : requested) {
             if (known.containsKey(each.id())) {
-                lines.add(Views.line(each, known.get(each.id())));
+                lines.add(new Views(containers).line(each, known.get(each.id())));
                 if (sizes) {
                     DiskUsage.addTo(lines.getLast(), each, containers.images());
                 }
@@ -178,28 +179,30 @@ public final class ContainerRoutes {
         return lines;
     }
 
-    private void inspect(HttpExchange call) throws DockerException, IOException {
-        Container container = containers.get(call);
+    private void inspect(HttpExchange exchange) throws DockerException, IOException {
+        Container container = containers.get(exchange);
         Map<String, @Nullable Object> members =
-                Views.whole(container, containers.vms().line(container.id()));
-        if (call.flag("size")) {
+                new Views(containers).whole(container, node.find(container.id()));
+        if (exchange.flag("size")) {
             DiskUsage.addTo(members, container, containers.images());
         }
-        call.json(200, members);
+        exchange.json(200, members);
     }
 
-    // ---- lives
+    // ---- life cycle
 
-    private void create(HttpExchange call) throws DockerException, IOException {
-        Container made = containers.create(call.query("name"), new Fields(call.json()), call::warn);
-        call.json(201, Map.of("Id", made.id(), "Warnings", call.warnings()));
+    private void create(HttpExchange exchange) throws DockerException, IOException {
+        Container made =
+                containers.create(
+                        exchange.query("name"), new Fields(exchange.json()), exchange::warn);
+        exchange.json(201, Map.of("Id", made.id(), "Warnings", exchange.warnings()));
     }
 
-    private void start(HttpExchange call)
+    private void start(HttpExchange exchange)
             throws DockerException, IOException, InterruptedException {
-        Container container = containers.get(call);
+        Container container = containers.get(exchange);
         if (container.active()) {
-            call.nothing(304);
+            exchange.empty(304);
             return;
         }
         try {
@@ -207,12 +210,12 @@ public final class ContainerRoutes {
         } catch (CommandException e) {
             // 'docker run --rm' shows the error only once the container is gone.
             boolean startedByOther = e.code() == ErrorCode.CONFLICT && container.active();
-            if (container.removes() && !startedByOther) {
+            if (container.autoRemove() && !startedByOther) {
                 removeUnstarted(container);
             }
             throw e;
         }
-        call.nothing(204);
+        exchange.empty(204);
     }
 
     private void removeUnstarted(Container container) throws IOException, InterruptedException {
@@ -224,107 +227,87 @@ public final class ContainerRoutes {
         }
     }
 
-    private void stop(HttpExchange call) throws DockerException, IOException, InterruptedException {
-        Container container = containers.get(call);
-        if (!container.active()) {
-            call.nothing(304);
-            return;
-        }
-        end(container, call);
-        call.nothing(204);
+    private void stop(HttpExchange exchange)
+            throws DockerException, IOException, InterruptedException {
+        Container container = containers.get(exchange);
+        exchange.empty(node.stop(container.id(), stopOptions(container, exchange)) ? 204 : 304);
     }
 
-    private void restart(HttpExchange call)
+    private void restart(HttpExchange exchange)
             throws DockerException, IOException, InterruptedException {
-        Container container = containers.get(call);
-        if (container.active()) {
-            end(container, call);
-        }
+        Container container = containers.get(exchange);
+        node.stop(container.id(), stopOptions(container, exchange));
         containers.start(container);
-        call.nothing(204);
+        exchange.empty(204);
     }
 
-    /** Its own signal, then SIGKILL, then the plug: so that what it has written stays. */
-    private void end(Container container, HttpExchange call)
-            throws DockerException, IOException, InterruptedException {
-        String wanted = call.query("signal");
+    /** The container's stop signal and grace period, unless the request overrides them. */
+    private static StopOptions stopOptions(Container container, HttpExchange exchange)
+            throws DockerException {
+        Fields config = container.config();
+        String requested = exchange.query("signal");
         int signal =
                 Signals.number(
-                        wanted.isEmpty() ? container.config().text("StopSignal") : wanted,
-                        Signals.TERM);
-        Fields config = container.config();
+                        requested.isEmpty() ? config.text("StopSignal") : requested, Signals.TERM);
         boolean own = config.members().get("StopTimeout") != null;
-        long seconds = call.number("t", own ? config.number("StopTimeout") : Ends.PATIENCE_SECONDS);
-        containers.vms().store().change(container.vm(), facts -> facts.wanted(false));
-        if (!container.vm().running()) {
-            return; // it was between two runs
-        }
-        if (seconds != 0 && signal(container, signal)) {
-            if (Ends.await(container.vm(), seconds < 0 ? Integer.MAX_VALUE : seconds)) {
-                return;
-            }
-        }
-        if (!signal(container, Signals.KILL) || !Ends.await(container.vm(), KILLED_SECONDS)) {
-            Ends.stop(containers.vms(), container.vm(), 0);
-        }
+        long seconds =
+                exchange.number(
+                        "t",
+                        own ? config.number("StopTimeout") : StopOptions.DEFAULT_GRACE_SECONDS);
+        // A negative timeout waits forever.
+        return StopOptions.signal(
+                signal,
+                seconds < 0 ? Integer.MAX_VALUE : Math.clamp(seconds, 0, Integer.MAX_VALUE));
     }
 
-    /** Sends its program a signal; false if nobody hears it. */
-    private boolean signal(Container container, int number) {
-        try (ControlClient client = containers.vms().connect(container.id())) {
-            Operations.ask(client, new Operation.Signal(number));
-            return true;
-        } catch (CommandException e) {
-            return false;
-        }
-    }
-
-    private void kill(HttpExchange call) throws DockerException, IOException, InterruptedException {
-        Container container = containers.get(call);
-        int number = Signals.number(call.query("signal"), Signals.KILL);
+    private void kill(HttpExchange exchange)
+            throws DockerException, IOException, InterruptedException {
+        Container container = containers.get(exchange);
+        int number = Signals.number(exchange.query("signal"), Signals.KILL);
         if (!container.active()) {
             throw new DockerException(
                     DockerException.CONFLICT,
                     "cannot kill container: %s: container %s is not running"
-                            .formatted(call.name("id"), container.id()));
+                            .formatted(exchange.name("id"), container.id()));
         }
-        if (!container.vm().running()) {
-            containers.vms().store().change(container.vm(), facts -> facts.wanted(false));
-        } else if (number == Signals.KILL) {
-            containers.vms().store().change(container.vm(), facts -> facts.wanted(false));
-            if (!signal(container, number) || !Ends.await(container.vm(), KILLED_SECONDS)) {
-                Ends.stop(containers.vms(), container.vm(), 0);
+        if (number == Signals.KILL || !container.vm().running()) {
+            node.stop(container.id(), StopOptions.signal(Signals.KILL, 0));
+        } else {
+            try {
+                node.call(container.id(), new Operation.Signal(number));
+            } catch (CommandException e) {
+                throw new DockerException(
+                        DockerException.CONFLICT,
+                        "cannot kill container: %s: %s"
+                                .formatted(exchange.name("id"), e.getMessage()));
             }
-        } else if (!signal(container, number)) {
-            throw new DockerException(
-                    DockerException.CONFLICT,
-                    "the program of %s takes no signals now.".formatted(container.vm().title()));
         }
-        call.nothing(204);
+        exchange.empty(204);
     }
 
-    /** Passes an operation without a result on to the VM. */
-    private Routes.Answer asking(Operation<Operation.Done> operation) {
-        return call -> {
-            Container container = containers.get(call);
+    /** A route that sends an operation without a result to the VM. */
+    private Routes.Handler sending(Operation<Operation.Done> operation) {
+        return exchange -> {
+            Container container = containers.get(exchange);
             if (!container.vm().running()) {
                 throw new DockerException(
                         DockerException.CONFLICT,
                         "Container %s is not running".formatted(container.id()));
             }
-            try (ControlClient client = containers.vms().connect(container.id())) {
-                Operations.ask(client, operation);
-            }
-            call.nothing(204);
+            node.call(container.id(), operation);
+            exchange.empty(204);
         };
     }
 
-    /** The headers come at once: 'docker run' starts the container only then. */
-    private void await(HttpExchange call)
+    /**
+     * Sends the headers at once: {@code docker run} starts the container only after it has received
+     * them.
+     */
+    private void await(HttpExchange exchange)
             throws DockerException, IOException, InterruptedException {
-        Container container = containers.get(call);
-        String condition = call.query("condition");
-        long number = Containers.number(container.vm());
+        Container container = containers.get(exchange);
+        String condition = exchange.query("condition");
+        long number = container.runs();
         boolean running = container.vm().running();
         long before =
                 switch (condition) {
@@ -332,17 +315,17 @@ public final class ContainerRoutes {
                     case "next-exit", "removed" -> running ? number - 1 : number;
                     default ->
                             throw new DockerException(
-                                    DockerException.BAD,
+                                    DockerException.BAD_REQUEST,
                                     "invalid condition: \"%s\"".formatted(condition));
                 };
         boolean over = condition.matches("|not-running") && !running;
-        int status = Views.status(container.vm().run());
-        try (OutputStream out = call.stream("application/json");
-                Closeable _ = call.interruptedWhenLeft()) {
+        int status = container.exitStatus();
+        try (OutputStream out = exchange.stream("application/json");
+                Closeable _ = exchange.interruptOnDisconnect()) {
             if (!over) {
-                status = containers.awaitEnd(container.vm(), before);
+                status = containers.awaitExit(container, before);
                 if (condition.equals("removed")) {
-                    containers.awaitRemoval(container.vm());
+                    containers.awaitRemoval(container);
                 }
             }
             out.write(
@@ -351,30 +334,34 @@ public final class ContainerRoutes {
         }
     }
 
-    private void rename(HttpExchange call) throws DockerException, IOException {
-        Container container = containers.get(call);
-        containers.vms().rename(container.id(), call.query("name").replaceFirst("^/", ""));
-        call.nothing(204);
-    }
-
-    private void update(HttpExchange call) throws DockerException, IOException {
-        ContainerUpdate.change(containers.vms(), containers.get(call), new Fields(call.json()));
-        call.json(200, Map.of("Warnings", call.warnings()));
-    }
-
-    private void remove(HttpExchange call)
+    private void rename(HttpExchange exchange)
             throws DockerException, IOException, InterruptedException {
-        Container container = containers.get(call);
-        containers.remove(container, call.flag("force"));
-        if (call.flag("v") || container.removes()) {
+        Container container = containers.get(exchange);
+        node.update(
+                container.id(),
+                VmUpdate.NONE.withName(exchange.query("name").replaceFirst("^/", "")));
+        exchange.empty(204);
+    }
+
+    private void update(HttpExchange exchange)
+            throws DockerException, IOException, InterruptedException {
+        ContainerUpdate.apply(node, containers.get(exchange), new Fields(exchange.json()));
+        exchange.json(200, Map.of("Warnings", exchange.warnings()));
+    }
+
+    private void remove(HttpExchange exchange)
+            throws DockerException, IOException, InterruptedException {
+        Container container = containers.get(exchange);
+        containers.remove(container, exchange.flag("force"));
+        if (exchange.flag("v") || container.autoRemove()) {
             containers.removeVolumes(container);
         }
-        call.nothing(204);
+        exchange.empty(204);
     }
 
-    private void prune(HttpExchange call)
+    private void prune(HttpExchange exchange)
             throws DockerException, IOException, InterruptedException {
-        Filters filters = Filters.of(call, "label", "label!", "until");
+        Filters filters = Filters.of(exchange, "label", "label!", "until");
         Instant until = filters.until();
         List<String> done = new ArrayList<>();
         long reclaimed = 0;
@@ -395,6 +382,6 @@ public final class ContainerRoutes {
                 }
             }
         }
-        call.json(200, Map.of("ContainersDeleted", done, "SpaceReclaimed", reclaimed));
+        exchange.json(200, Map.of("ContainersDeleted", done, "SpaceReclaimed", reclaimed));
     }
 }

@@ -11,12 +11,12 @@ import java.util.List;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
-/** Health checks as Docker's clients write them, and as they are told of them. */
+/** Health checks and their results in the formats of Docker's API. */
 final class HealthRequest {
     private HealthRequest() {}
 
-    /** What the configuration of a container says. */
-    static HealthCheckSpec order(Fields config) throws DockerException {
+    /** The health check in a container's configuration. */
+    static HealthCheckSpec parse(Fields config) throws DockerException {
         Fields health = config.object("Healthcheck");
         return new HealthCheckSpec(
                 health.texts("Test"),
@@ -30,25 +30,25 @@ final class HealthRequest {
     }
 
     /** What the VM is told; null if nobody wants to know. */
-    static @Nullable HealthCheck check(HealthCheckSpec order) throws DockerException {
+    static @Nullable HealthCheck check(HealthCheckSpec request) throws DockerException {
         try {
-            return order.check();
+            return request.check();
         } catch (IllegalArgumentException e) {
-            throw new DockerException(DockerException.BAD, String.valueOf(e.getMessage()));
+            throw new DockerException(DockerException.BAD_REQUEST, String.valueOf(e.getMessage()));
         }
     }
 
-    /** How Docker calls it; {@code none} if nobody wants to know. */
+    /** Docker's name for the health status; {@code none} without a health check. */
     static String status(Container container) {
         Health health = container.vm().health();
         return health == null
                 ? "none"
                 : !container.vm().running()
-                        ? "unhealthy" // as in Docker, where nobody asks it any more
+                        ? "unhealthy" // as Docker reports for a stopped container
                         : health.status().text();
     }
 
-    /** What {@code State.Health} is; null if there is none. */
+    /** The value of {@code State.Health}; null without a health check. */
     static @Nullable Map<String, Object> state(Container container) {
         Health health = container.vm().health();
         if (health == null) {

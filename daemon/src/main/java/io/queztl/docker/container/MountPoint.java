@@ -1,10 +1,11 @@
 package io.queztl.docker.container;
 
 import io.queztl.api.resource.VolumeInfo;
+import io.queztl.api.resource.VolumeService;
+import io.queztl.api.spec.VolumePaths;
 import io.queztl.base.files.Home;
 import io.queztl.docker.http.DockerException;
 import io.queztl.docker.http.Fields;
-import io.queztl.store.volume.VolumeStore;
 import io.queztl.vmm.config.ShareConfig;
 import java.nio.file.Path;
 import java.util.ArrayDeque;
@@ -21,11 +22,11 @@ import java.util.Set;
  *
  * @param source an absolute path of the host, or the name of a volume
  * @param target the path in the container, as {@link #clean} writes it
- * @param options as {@code -v} has them behind the target, such as {@code ro} and {@code nocopy}
+ * @param options that follow the target in {@code -v}, such as {@code ro} and {@code nocopy}
  * @param subpath the folder within the volume that is mounted; empty for all of it
- * @param anonymous whether the engine has made up the volume's name for this container
+ * @param anonymous whether the engine has generated the volume's name for this container
  */
-record MountPoint(
+public record MountPoint(
         String source, String target, List<String> options, String subpath, boolean anonymous) {
     private static final Set<String> PROPAGATIONS =
             Set.of("private", "rprivate", "slave", "rslave", "shared", "rshared");
@@ -42,7 +43,7 @@ record MountPoint(
         }
         if (colon < 1) {
             throw new DockerException(
-                    DockerException.BAD,
+                    DockerException.BAD_REQUEST,
                     "invalid volume specification: '%s'; --volume takes [SOURCE:]/PATH[:OPTIONS]."
                             .formatted(text));
         }
@@ -51,7 +52,7 @@ record MountPoint(
         for (String option : options) {
             if (!PROPAGATIONS.contains(option) && !OTHER_OPTIONS.contains(option)) {
                 throw new DockerException(
-                        DockerException.BAD,
+                        DockerException.BAD_REQUEST,
                         "invalid mode: '%s' in --volume %s; use ro, rw or nocopy."
                                 .formatted(option, text));
             }
@@ -86,11 +87,10 @@ record MountPoint(
      *
      * @param base where relative paths of that VM begin
      */
-    static MountPoint ofShare(ShareConfig share, String target, Path base) {
+    static MountPoint ofShare(ShareConfig share, String target, Path base, Home home) {
         Path folder = base.resolve(share.folder()).normalize();
-        String volume = VolumeStore.nameAround(folder);
-        boolean whole =
-                volume != null && folder.equals(VolumeStore.of(Home.current()).folder(volume));
+        String volume = VolumePaths.nameAround(folder);
+        boolean whole = volume != null && folder.equals(VolumePaths.folder(home, volume));
         return new MountPoint(
                 volume != null && whole ? volume : folder.toString(),
                 clean(target),
@@ -110,7 +110,7 @@ record MountPoint(
     }
 
     /** A path from the root, without {@code .}, {@code ..} and surplus slashes. */
-    static String clean(String path) {
+    public static String clean(String path) {
         Deque<String> names = new ArrayDeque<>();
         for (String name : path.split("/", -1)) {
             if (name.equals("..")) {
@@ -131,16 +131,16 @@ record MountPoint(
     }
 
     /** Whether a volume that is empty is filled from the image. */
-    boolean filled() {
+    public boolean filled() {
         return !isBind() && !options.contains("nocopy");
     }
 
-    /** The same with a new anonymous volume. */
+    /** A copy whose source is a new anonymous volume. */
     MountPoint named(String name) {
         return new MountPoint(name, target, options, subpath, true);
     }
 
-    /** The same without the right to write. */
+    /** A read-only copy. */
     MountPoint readOnly() {
         List<String> changed = new ArrayList<>(options);
         changed.removeIf(option -> option.equals("rw") || option.equals("ro"));
@@ -148,7 +148,7 @@ record MountPoint(
         return new MountPoint(source, target, changed, subpath, anonymous);
     }
 
-    /** As {@code container.json} has it. */
+    /** The mount as stored in {@code container.json}. */
     Map<String, Object> stored() {
         Map<String, Object> members = new LinkedHashMap<>();
         members.put("Source", source);
@@ -160,10 +160,10 @@ record MountPoint(
     }
 
     /** As an entry of {@code Mounts} in a container's description. */
-    Map<String, Object> describe() {
+    Map<String, Object> describe(VolumeService volumes) {
         String propagation =
                 options.stream().filter(PROPAGATIONS::contains).findFirst().orElse("rprivate");
-        VolumeInfo volume = isBind() ? null : VolumeStore.of(Home.current()).find(source);
+        VolumeInfo volume = isBind() ? null : volumes.find(source);
         Map<String, Object> members = new LinkedHashMap<>();
         members.put("Type", isBind() ? "bind" : "volume");
         members.put("Name", isBind() ? "" : source);

@@ -11,24 +11,22 @@ import java.util.List;
 /** Chooses the host's port where a client offers a range for one port: {@code -p 8000-8009:80}. */
 final class PortRanges {
     /** Compose creates all replicas before it starts any, so their ports are still free then. */
-    private static final BitSet CHOSEN = new BitSet();
-
-    private PortRanges() {}
+    private final BitSet chosen = new BitSet();
 
     /**
      * A free port of the host, if possible one that no other container has been given.
      *
      * @param candidates the same forward for each port of the range
      */
-    static synchronized PortForward choose(List<PortForward> candidates) {
+    synchronized PortForward choose(List<PortForward> candidates) {
         for (int round = 0; round < 2; round++) {
             for (PortForward each : candidates) {
-                if (!CHOSEN.get(each.host().getPort()) && isFree(each)) {
-                    CHOSEN.set(each.host().getPort());
+                if (!chosen.get(each.host().getPort()) && isFree(each)) {
+                    chosen.set(each.host().getPort());
                     return each;
                 }
             }
-            candidates.forEach(each -> CHOSEN.clear(each.host().getPort()));
+            candidates.forEach(each -> chosen.clear(each.host().getPort()));
         }
         return candidates.getFirst(); // it may be free by the time that the container starts
     }

@@ -11,7 +11,7 @@ final class Signals {
     private Signals() {}
 
     /**
-     * The number of one: {@code SIGTERM}, {@code TERM} or {@code 15}.
+     * Parses a signal: {@code SIGTERM}, {@code TERM} or {@code 15}.
      *
      * @param text empty for {@code otherwise}
      */
@@ -22,6 +22,6 @@ final class Signals {
         return SignalName.number(text)
                 .orElseThrow(() ->
                         new DockerException(
-                                DockerException.BAD, "Invalid signal: %s".formatted(text)));
+                                DockerException.BAD_REQUEST, "Invalid signal: %s".formatted(text)));
     }
 }

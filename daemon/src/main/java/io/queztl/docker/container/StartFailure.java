@@ -15,13 +15,13 @@ final class StartFailure {
     }
 
     /** The answer. Docker's client chooses its exit status by the words at the beginning. */
-    static DockerException answer(CommandException e) {
+    static DockerException toDocker(CommandException e) {
         String kind =
                 e.code() == ErrorCode.COMMAND_NOT_FOUND
                         ? "executable file not found"
                         : "permission denied";
         return new DockerException(
-                DockerException.BAD,
+                DockerException.BAD_REQUEST,
                 "unable to start container process: %s: %s".formatted(kind, e.getMessage()),
                 e.code().exitStatus());
     }

@@ -1,12 +1,14 @@
 package io.queztl.docker.container;
 
+import io.queztl.api.VmInfo;
 import io.queztl.api.resource.NetworkInfo;
 import io.queztl.docker.http.Ages;
 import io.queztl.docker.http.Defaults;
 import io.queztl.docker.http.DockerException;
 import io.queztl.docker.http.Fields;
 import io.queztl.docker.image.StoredImages;
-import io.queztl.node.Vms;
+import io.queztl.docker.network.Networks;
+import io.queztl.docker.volume.Volumes;
 import io.queztl.store.vm.Restarts;
 import io.queztl.store.vm.VmRun;
 import io.queztl.vmm.config.Membership;
@@ -19,34 +21,39 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
-/** Containers as Docker describes them. */
-final class Views {
+/** Builds the responses of {@code docker ps} and {@code docker inspect}. */
+public final class Views {
     private static final Pattern PORT = Pattern.compile("(.*):([0-9]+)->([0-9]+)/(tcp|udp)");
 
-    private Views() {}
+    private final Networks networks;
+    private final Volumes volumes;
 
-    /** A state of a VM in Docker's words. */
-    static String state(Vms.@Nullable Line line) {
+    Views(Containers containers) {
+        networks = containers.networks();
+        volumes = containers.volumes();
+    }
+
+    /** Docker's name for the state of a VM. */
+    public static String state(@Nullable VmInfo line) {
         return line == null
                 ? "exited"
                 : switch (line.state()) {
                     case "created" -> "created";
                     case "ended" -> "exited";
-                    case Vms.DAMAGED -> "dead";
+                    case VmInfo.DAMAGED -> "dead";
                     case "paused" -> "paused";
                     default -> "running";
                 };
     }
 
-    /** The same for a container, whose restart policy may be about to start it. */
-    private static String state(Container container, Vms.@Nullable Line line) {
+    /** The state of a container, which is {@code restarting} while a restart is pending. */
+    private static String state(Container container, @Nullable VmInfo line) {
         String state = state(line);
         return state.equals("exited") && container.active() ? "restarting" : state;
     }
 
-    /** The same for people. */
-    private static String status(
-            Container container, Vms.@Nullable Line line, @Nullable VmRun run) {
+    /** The STATUS column of {@code docker ps}. */
+    private static String status(Container container, @Nullable VmInfo line, @Nullable VmRun run) {
         String state = state(container, line);
         if (line != null && state.equals("dead")) {
             return "Damaged: " + line.reason();
@@ -74,15 +81,15 @@ final class Views {
                         });
     }
 
-    static int status(@Nullable VmRun run) {
+    private static int status(@Nullable VmRun run) {
         Integer status = run == null ? null : run.status();
         return status == null ? 0 : status;
     }
 
-    /** A port of the host that leads to one of a container. */
+    /** A published port. */
     private record Port(String address, int number, int inside, String protocol) {}
 
-    private static List<Port> ports(Vms.@Nullable Line line) {
+    private static List<Port> ports(@Nullable VmInfo line) {
         List<Port> ports = new ArrayList<>();
         List<String> shown = line == null ? null : line.ports();
         for (String text : shown == null ? List.<String>of() : shown) {
@@ -99,8 +106,8 @@ final class Views {
         return ports;
     }
 
-    /** How one is in a list. */
-    static Map<String, @Nullable Object> line(Container container, Vms.@Nullable Line line)
+    /** A container's entry in a list. */
+    Map<String, @Nullable Object> line(Container container, @Nullable VmInfo line)
             throws DockerException {
         VmRun run = container.vm().run();
         Map<String, @Nullable Object> members = new LinkedHashMap<>();
@@ -108,7 +115,7 @@ final class Views {
         members.put("Names", List.of("/" + container.vm().title()));
         members.put("Image", container.image());
         members.put("ImageID", StoredImages.idOf(container.vm().folder()));
-        members.put("Command", String.join(" ", container.words()));
+        members.put("Command", String.join(" ", container.arguments()));
         members.put("Created", container.vm().facts().created().getEpochSecond());
         List<Map<String, Object>> ports = new ArrayList<>();
         for (Port port : ports(line)) {
@@ -134,7 +141,7 @@ final class Views {
         return members;
     }
 
-    /** Ports that a container listens on by its own account, and that the host has none for. */
+    /** The exposed ports that are not published. */
     private static List<Map<String, Object>> exposed(Container container, List<Port> published)
             throws DockerException {
         List<Map<String, Object>> ports = new ArrayList<>();
@@ -158,30 +165,31 @@ final class Views {
     }
 
     /**
-     * Addresses are those that others can use: none of a guest that is alone in its network.
+     * A container's endpoints. One on the default network has no address, since no other container
+     * can reach it.
      *
-     * @param addresses whether they are wanted, for which each VM there is asked
+     * @param addresses whether to include addresses, which queries each VM of the network
      */
-    private static Map<String, Object> networks(Container container, boolean addresses)
+    private Map<String, Object> networks(Container container, boolean addresses)
             throws DockerException {
         Map<String, Object> all = new LinkedHashMap<>();
         String builtIn = container.builtInNetwork();
         if (builtIn != null) {
-            Map<String, @Nullable Object> endpoint = endpoint(NetworkRoutes.id(builtIn), "", null);
+            Map<String, @Nullable Object> endpoint = endpoint(networks.id(builtIn), "", null);
             endpoint.put("MacAddress", container.macAddress(null));
             all.put(builtIn, endpoint);
         }
         for (Membership each : container.networks()) {
-            NetworkInfo network = find(each.network());
+            NetworkInfo network = networks.usable(each.network());
             String address =
-                    addresses && network != null ? NetworkRoutes.address(network, container) : "";
+                    addresses && network != null ? networks.address(network, container.vm()) : "";
             Map<String, @Nullable Object> endpoint =
-                    endpoint(NetworkRoutes.id(each.network()), address, network);
+                    endpoint(networks.id(each.network()), address, network);
             endpoint.put("Aliases", each.aliases());
             endpoint.put("MacAddress", container.macAddress(each.network()));
             List<String> names = new ArrayList<>(List.of(container.vm().title()));
             names.addAll(each.aliases());
-            names.add(Containers.shortId(container.id()));
+            names.add(Container.shortId(container.id()));
             endpoint.put("DNSNames", names.stream().distinct().toList());
             String fixed = each.address();
             if (fixed != null) {
@@ -201,10 +209,6 @@ final class Views {
         return all;
     }
 
-    private static @Nullable NetworkInfo find(String word) {
-        return NetworkRoutes.usable(word);
-    }
-
     private static Map<String, @Nullable Object> endpoint(
             String id, String address, @Nullable NetworkInfo network) {
         NetworkInfo in = address.isEmpty() ? null : network;
@@ -213,13 +217,13 @@ final class Views {
         endpoint.put("EndpointID", in == null ? "" : id);
         endpoint.put("Gateway", in == null ? "" : in.gateway());
         endpoint.put("IPAddress", address);
-        endpoint.put("IPPrefixLen", in == null ? 0 : Integer.parseInt(NetworkRoutes.bits(in)));
+        endpoint.put("IPPrefixLen", in == null ? 0 : Networks.prefixLength(in));
         return endpoint;
     }
 
-    private static List<Map<String, Object>> mounts(Container container) throws DockerException {
+    private List<Map<String, Object>> mounts(Container container) throws DockerException {
         List<Map<String, Object>> mounts = new ArrayList<>();
-        container.mounts().forEach(point -> mounts.add(point.describe()));
+        container.mounts().forEach(point -> mounts.add(point.describe(volumes.service())));
         for (Fields each : container.host().objects("Mounts")) {
             if (each.text("Type").equals("tmpfs")) {
                 Map<String, Object> mount = new LinkedHashMap<>();
@@ -234,16 +238,17 @@ final class Views {
         return mounts;
     }
 
-    /** All that is known of one. */
-    static Map<String, @Nullable Object> whole(Container container, Vms.@Nullable Line line)
+    /** The response of {@code docker inspect}. */
+    Map<String, @Nullable Object> whole(Container container, @Nullable VmInfo line)
             throws DockerException {
         VmRun run = container.vm().run();
-        List<String> words = container.words();
+        List<String> arguments = container.arguments();
         Map<String, @Nullable Object> members = new LinkedHashMap<>();
         members.put("Id", container.id());
         members.put("Created", container.vm().facts().created().toString());
-        members.put("Path", words.isEmpty() ? "" : words.getFirst());
-        members.put("Args", words.isEmpty() ? List.of() : words.subList(1, words.size()));
+        members.put("Path", arguments.isEmpty() ? "" : arguments.getFirst());
+        members.put(
+                "Args", arguments.isEmpty() ? List.of() : arguments.subList(1, arguments.size()));
         members.put("State", state(container, line, run));
         members.put("Image", StoredImages.idOf(container.vm().folder()));
         members.put("ResolvConfPath", "");
@@ -274,7 +279,7 @@ final class Views {
     }
 
     private static Map<String, Object> state(
-            Container container, Vms.@Nullable Line line, @Nullable VmRun run) {
+            Container container, @Nullable VmInfo line, @Nullable VmRun run) {
         String state = state(container, line);
         boolean restarting = state.equals("restarting");
         boolean runs = state.equals("running") || state.equals("paused");
@@ -302,8 +307,8 @@ final class Views {
         return members;
     }
 
-    private static Map<String, @Nullable Object> network(
-            Container container, Vms.@Nullable Line line) throws DockerException {
+    private Map<String, @Nullable Object> network(Container container, @Nullable VmInfo line)
+            throws DockerException {
         Map<String, @Nullable Object> ports = new LinkedHashMap<>();
         for (String exposed : container.config().object("ExposedPorts").members().keySet()) {
             ports.put(exposed, null);

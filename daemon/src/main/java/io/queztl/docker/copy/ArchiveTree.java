@@ -101,7 +101,7 @@ public final class ArchiveTree implements TarReader.Files {
         }
         if (file == null || file.isFolder()) {
             throw new IOException(
-                    "%s is a hard link to %s, which is no file before it"
+                    "%s is a hard link to %s, which is not an earlier file of the archive"
                             .formatted(FileTree.shown(path), FileTree.shown(existing)));
         }
         put(path, file);

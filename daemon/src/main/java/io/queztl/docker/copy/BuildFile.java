@@ -118,7 +118,7 @@ public final class BuildFile {
         return children;
     }
 
-    /** The same without reading the disk: an unread folder has no changes in it. */
+    /** The entries that have been read so far: an unread folder has no changes in it. */
     Map<String, BuildFile> knownChildren() {
         return children == null ? Map.of() : children;
     }

@@ -2,7 +2,7 @@ package io.queztl.docker.dockerfile;
 
 /** Bounds the memory and the time that substitution takes in one build. */
 public final class Budget {
-    /** Linux passes no longer variable or argument to a program. */
+    /** The longest variable or argument that Linux passes to a program. */
     private static final int MAX_VALUE = 128 << 10;
 
     private static final long MAX_TEXT = 8 << 20;

@@ -44,7 +44,7 @@ public final class Dockerfile {
 
     private final List<String> lines;
 
-    /** The last line that has each text: tells at once whether a delimiter follows. */
+    /** The last line with each text, to know at once whether a delimiter follows. */
     private final Map<String, Integer> lastLine = new HashMap<>();
 
     private int next;

@@ -27,7 +27,7 @@ public record Instruction(
         return array(text);
     }
 
-    /** The same for a part of an instruction. */
+    /** Parses the JSON form of a part of an instruction; null if it is in the other form. */
     public static @Nullable List<String> array(String text) {
         try {
             if (text.startsWith("[") && Json.parse(text) instanceof List<?> list) {

@@ -10,16 +10,16 @@ import java.time.ZoneId;
 import java.time.format.DateTimeParseException;
 import org.jspecify.annotations.Nullable;
 
-/** Times as Docker tells them to people. */
+/** Parses and formats times as Docker's clients do. */
 public final class Ages {
-    /** What Docker writes for what has not been yet. */
+    /** Docker's timestamp for an event that has not happened. */
     public static final String NEVER = "0001-01-01T00:00:00Z";
 
     private Ages() {}
 
     /**
-     * Reads a time as clients write it: seconds since 1970, one of ISO 8601, a day, or how long ago
-     * it was, such as {@code 24h}; null if it is none.
+     * Parses seconds since 1970, an ISO 8601 time or date, or an age such as {@code 24h}; null if
+     * the text is none of these.
      */
     public static @Nullable Instant time(String text) {
         if (text.matches("[0-9]{1,11}(\\.[0-9]{1,9})?")) {
@@ -45,7 +45,7 @@ public final class Ages {
         }
     }
 
-    /** How long ago something was, such as {@code 3 minutes}. */
+    /** The time since an instant, such as {@code 3 minutes}. */
     public static String since(Instant then) {
         Duration age = Duration.between(then, Instant.now());
         long seconds = Math.max(age.toSeconds(), 0);

@@ -6,8 +6,8 @@ import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The members that objects of Docker's API have when nobody has set them, from {@code
- * defaults.json}. Clients read them without looking whether they are there.
+ * The default members of objects in Docker's API, from {@code defaults.json}. Clients read them
+ * without checking that they exist.
  */
 public enum Defaults {
     CONFIG("Config"),
@@ -31,7 +31,7 @@ public enum Defaults {
         }
     }
 
-    /** An object with all its members and no others: those that are set, else the defaults. */
+    /** An object with exactly the schema's members: the given values, else the defaults. */
     public Map<String, @Nullable Object> complete(Map<String, ? extends @Nullable Object> set) {
         return merged(Fields.of(ALL.members().get(key)), Fields.of(set));
     }

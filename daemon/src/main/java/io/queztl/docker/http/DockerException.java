@@ -4,16 +4,16 @@ import io.queztl.base.CommandException;
 import java.util.LinkedHashMap;
 import java.util.Map;
 
-/** A request that is not done: status and sentence of the answer. */
+/** A failed request, with the HTTP status and message of its response. */
 public final class DockerException extends Exception {
-    public static final int BAD = 400;
+    public static final int BAD_REQUEST = 400;
     public static final int UNAUTHORIZED = 401;
-    public static final int MISSING = 404;
+    public static final int NOT_FOUND = 404;
     public static final int CONFLICT = 409;
     public static final int FAILED = 500;
 
-    /** Docker can do it, and this engine cannot. */
-    public static final int UNKNOWN_HERE = 501;
+    /** Docker supports the request, and this engine does not. */
+    public static final int NOT_IMPLEMENTED = 501;
 
     private static final long serialVersionUID = 1L;
 
@@ -21,38 +21,38 @@ public final class DockerException extends Exception {
     private final int code;
 
     /**
-     * @param sentence for the user
+     * @param message the error message
      */
-    public DockerException(int status, String sentence) {
-        this(status, sentence, 0);
+    public DockerException(int status, String message) {
+        this(status, message, 0);
     }
 
     /**
-     * @param code what the client is to end with; 0 if it knows better
+     * @param code the client's exit status; 0 to let the client choose
      */
-    public DockerException(int status, String sentence, int code) {
-        super(sentence);
+    public DockerException(int status, String message, int code) {
+        super(message);
         this.status = status;
         this.code = code;
     }
 
-    /** As streams have it that have begun: they end with it. */
-    public static Map<String, Object> told(Exception e) {
-        String sentence = String.valueOf(e.getMessage());
+    /** An error as the last line of a JSON stream. */
+    public static Map<String, Object> streamError(Exception e) {
+        String message = String.valueOf(e.getMessage());
         Map<String, Object> detail = new LinkedHashMap<>();
         if (e instanceof DockerException known && known.code != 0) {
             detail.put("code", known.code);
         }
-        detail.put("message", sentence);
-        return Map.of("errorDetail", detail, "error", sentence);
+        detail.put("message", message);
+        return Map.of("errorDetail", detail, "error", message);
     }
 
     /** What a command would have ended with. */
     static DockerException of(CommandException e) {
         return new DockerException(
                 switch (e.code()) {
-                    case INVALID_ARGUMENT -> BAD;
-                    case NOT_FOUND -> MISSING;
+                    case INVALID_ARGUMENT -> BAD_REQUEST;
+                    case NOT_FOUND -> NOT_FOUND;
                     case CONFLICT -> CONFLICT;
                     default -> FAILED;
                 },
@@ -61,5 +61,10 @@ public final class DockerException extends Exception {
 
     public int status() {
         return status;
+    }
+
+    /** An invalid request: status 400. */
+    public static DockerException invalid(String message) {
+        return new DockerException(BAD_REQUEST, message);
     }
 }

@@ -8,13 +8,13 @@ import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Members of a JSON object of a client, each of the type that it should have. Go's clients write
- * {@code null} for what they leave out.
+ * Typed access to the members of a JSON object from a client. Go's clients write {@code null} for
+ * what they omit.
  */
 public record Fields(Map<String, @Nullable Object> members) {
     private static final int LARGEST_TERMINAL = 1000;
 
-    /** Those of a value, if it is an object; else none. */
+    /** The members of a value; none if it is not an object. */
     public static Fields of(@Nullable Object value) {
         Map<String, @Nullable Object> members = new LinkedHashMap<>();
         if (value instanceof Map<?, ?> map) {
@@ -24,10 +24,11 @@ public record Fields(Map<String, @Nullable Object> members) {
     }
 
     private static DockerException wrong(String name, String type) {
-        return new DockerException(DockerException.BAD, "'%s' must be %s.".formatted(name, type));
+        return new DockerException(
+                DockerException.BAD_REQUEST, "'%s' must be %s.".formatted(name, type));
     }
 
-    /** Empty if it is not there. */
+    /** A string; empty if it is absent. */
     public String text(String name) throws DockerException {
         Object value = members.get(name);
         if (value == null) {
@@ -47,7 +48,7 @@ public record Fields(Map<String, @Nullable Object> members) {
         throw wrong(name, "true or false");
     }
 
-    /** 0 if it is not there. */
+    /** An integer; 0 if it is absent. */
     public long number(String name) throws DockerException {
         Object value = members.get(name);
         if (value == null) {
@@ -59,7 +60,7 @@ public record Fields(Map<String, @Nullable Object> members) {
         throw wrong(name, "a whole number");
     }
 
-    /** None if it is not there; a single string counts as an array of one. */
+    /** An array of strings; empty if it is absent. A single string counts as an array of one. */
     public List<String> texts(String name) throws DockerException {
         Object value = members.get(name);
         List<String> texts = new ArrayList<>();
@@ -79,7 +80,7 @@ public record Fields(Map<String, @Nullable Object> members) {
         return texts;
     }
 
-    /** The members of an object within; none if it is not there. */
+    /** A nested object; empty if it is absent. */
     public Fields object(String name) throws DockerException {
         Object value = members.get(name);
         if (value != null && !(value instanceof Map<?, ?>)) {
@@ -126,29 +127,29 @@ public record Fields(Map<String, @Nullable Object> members) {
                 : null;
     }
 
-    /** Whether it says more than nothing, as Go writes what was not set. */
-    public boolean says(String name) {
-        return says(members.get(name));
+    /** Whether a member is set: it has a value other than Go's zero value. */
+    public boolean isSet(String name) {
+        return isSet(members.get(name));
     }
 
-    private static boolean says(@Nullable Object value) {
+    private static boolean isSet(@Nullable Object value) {
         return switch (value) {
             case null -> false;
             case Boolean truth -> truth;
             case Number number -> number.doubleValue() != 0;
             case String text -> !text.isEmpty();
-            case List<?> list -> list.stream().anyMatch(each -> says(each));
+            case List<?> list -> list.stream().anyMatch(each -> isSet(each));
             case Map<?, ?> map -> !map.isEmpty();
             default -> true;
         };
     }
 
     /** Whether a value holds anything but the zeros that clients send for what is not set. */
-    public static boolean asksForSomething(@Nullable Object value) {
+    public static boolean isNonZero(@Nullable Object value) {
         return switch (value) {
-            case List<?> list -> list.stream().anyMatch(each -> asksForSomething(each));
-            case Map<?, ?> map -> map.values().stream().anyMatch(each -> asksForSomething(each));
-            case null, default -> says(value);
+            case List<?> list -> list.stream().anyMatch(each -> isNonZero(each));
+            case Map<?, ?> map -> map.values().stream().anyMatch(each -> isNonZero(each));
+            case null, default -> isSet(value);
         };
     }
 }

@@ -9,20 +9,20 @@ import java.util.Map;
 import java.util.function.Predicate;
 
 /**
- * What a client wants of a list. One that is not known is refused: some clients delete all that
- * they are told.
+ * The filters of a list request. An unknown filter is refused, since some clients delete everything
+ * that is listed.
  */
 public final class Filters {
     private final Map<String, List<String>> values = new LinkedHashMap<>();
 
     /**
-     * Reads those of a request.
+     * Parses the filters of a request.
      *
-     * @param known names that mean something here
+     * @param known the names that the route supports
      */
-    public static Filters of(HttpExchange call, String... known) throws DockerException {
+    public static Filters of(HttpExchange exchange, String... known) throws DockerException {
         Filters filters = new Filters();
-        String text = call.query("filters");
+        String text = exchange.query("filters");
         if (text.isEmpty()) {
             return filters;
         }
@@ -31,17 +31,18 @@ public final class Filters {
             json = Json.parse(text);
         } catch (Json.SyntaxException e) {
             throw new DockerException(
-                    DockerException.BAD, "'filters' is no JSON: %s.".formatted(e.getMessage()));
+                    DockerException.BAD_REQUEST,
+                    "'filters' is not valid JSON: %s.".formatted(e.getMessage()));
         }
         if (!(json instanceof Map<?, ?> members)) {
-            throw new DockerException(DockerException.BAD, "'filters' must be an object.");
+            throw new DockerException(DockerException.BAD_REQUEST, "'filters' must be an object.");
         }
         for (Map.Entry<?, ?> each : members.entrySet()) {
             String name = String.valueOf(each.getKey());
             if (!List.of(known).contains(name)) {
                 throw new DockerException(
-                        DockerException.BAD,
-                        "invalid filter '%s': there are %s."
+                        DockerException.BAD_REQUEST,
+                        "invalid filter '%s': expected one of %s."
                                 .formatted(name, String.join(", ", known)));
             }
             filters.values.put(name, values(name, each.getValue()));
@@ -62,7 +63,8 @@ public final class Filters {
             });
         } else {
             throw new DockerException(
-                    DockerException.BAD, "the filter '%s' must be an array.".formatted(name));
+                    DockerException.BAD_REQUEST,
+                    "the filter '%s' must be an array.".formatted(name));
         }
         return values;
     }
@@ -72,21 +74,21 @@ public final class Filters {
         return values.getOrDefault(name, List.of());
     }
 
-    /** Whether a filter is not there, or any of its values fits. */
-    public boolean any(String name, Predicate<String> fits) {
-        List<String> wanted = values.get(name);
-        return wanted == null || wanted.isEmpty() || wanted.stream().anyMatch(fits);
+    /** Whether a filter is absent, or any of its values matches. */
+    public boolean any(String name, Predicate<String> matches) {
+        List<String> requested = values.get(name);
+        return requested == null || requested.isEmpty() || requested.stream().anyMatch(matches);
     }
 
-    /** The time before which something must have been made, by {@code until}. */
+    /** The latest creation time that the filter {@code until} allows. */
     public Instant until() throws DockerException {
         Instant until = Instant.MAX;
         for (String text : values("until")) {
             Instant time = Ages.time(text);
             if (time == null) {
                 throw new DockerException(
-                        DockerException.BAD,
-                        "the filter 'until' takes a time, or how long ago it was, such as 24h, not '%s'."
+                        DockerException.BAD_REQUEST,
+                        "the filter 'until' takes a timestamp or an age such as 24h, not '%s'."
                                 .formatted(text));
             }
             until = time.isBefore(until) ? time : until;
@@ -95,17 +97,20 @@ public final class Filters {
     }
 
     /**
-     * Whether something has all the labels that are asked for: {@code NAME} or {@code NAME=VALUE}.
+     * Whether labels match the filters {@code label} and {@code label!}, each {@code NAME} or
+     * {@code NAME=VALUE}.
      */
     public boolean labels(Map<String, String> labels) {
-        return values("label").stream().allMatch(wanted -> has(labels, wanted))
+        return values("label").stream().allMatch(requested -> has(labels, requested))
                 && values("label!").stream().noneMatch(unwanted -> has(labels, unwanted));
     }
 
-    private static boolean has(Map<String, String> labels, String wanted) {
-        int equals = wanted.indexOf('=');
+    private static boolean has(Map<String, String> labels, String requested) {
+        int equals = requested.indexOf('=');
         return equals < 0
-                ? labels.containsKey(wanted)
-                : wanted.substring(equals + 1).equals(labels.get(wanted.substring(0, equals)));
+                ? labels.containsKey(requested)
+                : requested
+                        .substring(equals + 1)
+                        .equals(labels.get(requested.substring(0, equals)));
     }
 }

@@ -5,8 +5,8 @@ import java.io.OutputStream;
 import java.nio.ByteBuffer;
 
 /**
- * Output and errors on one stream, as Docker mixes them: the stream's number [1], three zeroes, the
- * length [4], most significant byte first, and so many bytes.
+ * Docker's multiplexing of standard output and standard error. A frame is the stream's number (1
+ * byte), three zeroes, the length (4 bytes, big-endian) and the data.
  */
 public final class Frames {
     public static final int OUTPUT = 1;
@@ -16,7 +16,7 @@ public final class Frames {
 
     private Frames() {}
 
-    /** One of the two; frames of both go out as a whole. */
+    /** One of the two streams; each frame is written atomically. */
     public static OutputStream stream(OutputStream target, int number) {
         return new OutputStream() {
             @Override

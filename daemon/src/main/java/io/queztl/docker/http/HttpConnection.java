@@ -13,7 +13,7 @@ import java.time.Duration;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
-/** The bytes of a connection. One thread reads while others write. */
+/** A client's connection. One thread reads while others write. */
 public final class HttpConnection implements Closeable {
     private static final int BUFFER = 1 << 15;
     private static final Duration DRAIN_TIME = Duration.ofSeconds(5);
@@ -26,7 +26,7 @@ public final class HttpConnection implements Closeable {
         this.channel = channel;
     }
 
-    /** Some bytes; -1 at the end. */
+    /** Reads some bytes; -1 at the end of the stream. */
     public int read(byte[] target, int start, int most) throws IOException {
         if (!awaitInput()) {
             return -1;
@@ -47,7 +47,7 @@ public final class HttpConnection implements Closeable {
     }
 
     /**
-     * A line without its end; null at the end of all.
+     * Reads a line without its terminator; null at the end of the stream.
      *
      * @param tooLong thrown if it has more than {@code most} bytes
      */
@@ -69,12 +69,12 @@ public final class HttpConnection implements Closeable {
         return null;
     }
 
-    /** Writes bytes as a whole. */
+    /** Writes the buffers without interleaving other threads' writes. */
     void write(ByteBuffer... parts) throws IOException {
         synchronized (writing) {
             for (ByteBuffer part : parts) {
                 while (part.hasRemaining()) {
-                    int _ = channel.write(part);
+                    channel.write(part);
                 }
             }
         }
@@ -84,7 +84,7 @@ public final class HttpConnection implements Closeable {
         write(StandardCharsets.UTF_8.encode(text));
     }
 
-    /** The rest of what comes, to its end. */
+    /** The remaining input. */
     public InputStream in() {
         return new InputStream() {
             @Override
@@ -100,7 +100,7 @@ public final class HttpConnection implements Closeable {
         };
     }
 
-    /** Bytes as they are. */
+    /** The raw output. */
     public OutputStream out() {
         return new OutputStream() {
             @Override
@@ -115,9 +115,9 @@ public final class HttpConnection implements Closeable {
         };
     }
 
-    /** The other side hears that no more comes; it may go on sending. */
+    /** Half-closes the connection; the client can still send. */
     public void endOutput() throws IOException {
-        SocketChannel _ = channel.shutdownOutput();
+        channel.shutdownOutput();
     }
 
     /**

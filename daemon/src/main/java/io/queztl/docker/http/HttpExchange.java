@@ -9,6 +9,7 @@ import java.io.InputStream;
 import java.io.OutputStream;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -17,14 +18,14 @@ import java.util.Map;
 import java.util.concurrent.atomic.AtomicBoolean;
 import org.jspecify.annotations.Nullable;
 
-/** A request and its answer. */
+/** An HTTP request and its response. */
 public final class HttpExchange {
-    /** The newest that is spoken, which is the one that clients ask for. */
+    /** The newest supported API version, which clients negotiate. */
     public static final String VERSION = "1.44";
 
     private static final int SWITCHING = 101;
 
-    private final HttpConnection wire;
+    private final HttpConnection connection;
     private final String method;
     private final String path;
     private final Map<String, String> query;
@@ -36,37 +37,37 @@ public final class HttpExchange {
     private boolean answered;
     private boolean last;
 
-    private HttpExchange(HttpConnection wire, RequestHead head) throws RequestException {
-        this.wire = wire;
+    private HttpExchange(HttpConnection connection, RequestHead head) throws RequestException {
+        this.connection = connection;
         method = head.method();
         path = head.path();
         query = head.query();
         headers = head.headers();
-        body = new RequestBody(wire, headers);
+        body = new RequestBody(connection, headers);
         last = "close".equalsIgnoreCase(headers.get("connection"));
     }
 
     /**
-     * Reads the next request, but for its body. One that is malformed is answered here.
+     * Reads the head of the next request, and rejects a malformed one.
      *
-     * @return null if there is none
+     * @return null if there is no valid request
      */
-    public static @Nullable HttpExchange read(HttpConnection wire) throws IOException {
-        HttpExchange call;
+    public static @Nullable HttpExchange read(HttpConnection connection) throws IOException {
+        HttpExchange exchange;
         try {
-            RequestHead head = RequestHead.read(wire);
+            RequestHead head = RequestHead.read(connection);
             if (head == null) {
                 return null;
             }
-            call = new HttpExchange(wire, head);
+            exchange = new HttpExchange(connection, head);
         } catch (RequestException e) {
-            new HttpExchange(wire, RequestHead.UNREADABLE).refuse(e);
+            new HttpExchange(connection, RequestHead.UNREADABLE).refuse(e);
             return null;
         }
-        if ("100-continue".equalsIgnoreCase(call.header("expect"))) {
-            wire.write("HTTP/1.1 100 Continue\r\n\r\n");
+        if ("100-continue".equalsIgnoreCase(exchange.header("expect"))) {
+            connection.write("HTTP/1.1 100 Continue\r\n\r\n");
         }
-        return call;
+        return exchange;
     }
 
     // ---- the request
@@ -75,32 +76,32 @@ public final class HttpExchange {
         return method;
     }
 
-    /** Decoded, with the version if there is one. */
+    /** The decoded path, including any version prefix. */
     String path() {
         return path;
     }
 
-    /** What stands for the names in braces of the route. */
+    /** Sets the values of the route's path parameters. */
     void names(Map<String, String> found) {
         names = found;
     }
 
-    /** One of those. */
+    /** The value of a path parameter. */
     public String name(String name) {
         return names.getOrDefault(name, "");
     }
 
-    /** A value behind the question mark; empty if there is none. */
+    /** The value of a query parameter; empty if it is absent. */
     public String query(String name) {
         return query.getOrDefault(name, "");
     }
 
-    /** Whether a value is there, be it empty. */
+    /** Whether a query parameter is present, even if empty. */
     public boolean has(String name) {
         return query.containsKey(name);
     }
 
-    /** A value that is true or false, as Go's clients write it. */
+    /** A boolean query parameter, as Go's clients write it. */
     public boolean flag(String name) {
         return switch (query(name).toLowerCase(Locale.ROOT)) {
             case "", "0", "false", "no", "none" -> false;
@@ -108,7 +109,7 @@ public final class HttpExchange {
         };
     }
 
-    /** A whole number, or what is so without one. */
+    /** An integer query parameter, or a default. */
     public long number(String name, long otherwise) throws DockerException {
         String text = query(name);
         if (text.isEmpty()) {
@@ -116,12 +117,27 @@ public final class HttpExchange {
         }
         if (!text.matches("-?[0-9]{1,18}")) {
             throw new DockerException(
-                    DockerException.BAD, "%s=%s is no number.".formatted(name, text));
+                    DockerException.BAD_REQUEST,
+                    "invalid parameter %s=%s: expected an integer.".formatted(name, text));
         }
         return Long.parseLong(text);
     }
 
-    /** Empty if it is not there. */
+    /** A query parameter that is a time, in any form that {@link Ages#time} takes; or a default. */
+    public Instant time(String name, Instant otherwise) throws DockerException {
+        String text = query(name);
+        if (text.isEmpty() || text.equals("0")) {
+            return otherwise;
+        }
+        Instant time = Ages.time(text);
+        if (time == null) {
+            throw DockerException.invalid(
+                    "invalid parameter %s=%s: expected a timestamp.".formatted(name, text));
+        }
+        return time;
+    }
+
+    /** The value of a header; empty if it is absent. */
     public String header(String name) {
         return headers.getOrDefault(name, "");
     }
@@ -130,11 +146,11 @@ public final class HttpExchange {
         return body;
     }
 
-    /** The members of the object that the body is; none for an empty one. */
+    /** The members of the JSON body; none if the body is empty. */
     public Map<String, @Nullable Object> json() throws DockerException, IOException {
         Map<String, @Nullable Object> known = members;
         if (known == null) {
-            Map<String, @Nullable Object> sent = JsonBody.read(body, body.length(), wire);
+            Map<String, @Nullable Object> sent = JsonBody.read(body, body.length(), connection);
             known = sent == null ? new LinkedHashMap<>() : sent;
             members = known;
         }
@@ -154,7 +170,7 @@ public final class HttpExchange {
         warnings.addAll(result.warnings());
     }
 
-    // ---- the answer
+    // ---- the response
 
     /** Adds a warning that the table of options cannot give, since it depends on several fields. */
     public void warn(String warning) {
@@ -162,8 +178,8 @@ public final class HttpExchange {
     }
 
     /**
-     * What of the request is not applied. Each is a {@code Warning} header of the answer; a route
-     * whose answer has a place that clients display puts them there, too.
+     * The options that are not applied. Each becomes a {@code Warning} header; routes also put them
+     * into the body where clients display them.
      */
     public List<String> warnings() {
         return List.copyOf(warnings);
@@ -183,15 +199,15 @@ public final class HttpExchange {
         for (String line : lines) {
             head.append(line).append("\r\n");
         }
-        wire.write(head.append("\r\n").toString());
+        connection.write(head.append("\r\n").toString());
     }
 
-    /** Answers with a value as JSON. */
+    /** Responds with JSON. */
     public void json(int status, @Nullable Object value) throws IOException {
         answer(status, "application/json", Json.write(value) + "\n");
     }
 
-    /** Answers a request that is malformed or past a limit, and ends the connection. */
+    /** Rejects a request that is malformed or exceeds a limit, and ends the connection. */
     public void refuse(RequestException e) throws IOException {
         last = true;
         answer(
@@ -199,10 +215,10 @@ public final class HttpExchange {
                 "application/json",
                 Json.write(Map.of("message", String.valueOf(e.getMessage()))) + "\n",
                 "Connection: close");
-        wire.drain();
+        connection.drain();
     }
 
-    /** Answers with a text. */
+    /** Responds with text. */
     public void answer(int status, String type, String text, String... headers) throws IOException {
         byte[] bytes = text.getBytes(StandardCharsets.UTF_8);
         String[] all = new String[headers.length + 2];
@@ -211,12 +227,12 @@ public final class HttpExchange {
         System.arraycopy(headers, 0, all, 2, headers.length);
         head(status, all);
         if (!method.equals("HEAD")) {
-            wire.write(ByteBuffer.wrap(bytes));
+            connection.write(ByteBuffer.wrap(bytes));
         }
     }
 
-    /** Answers without a body. */
-    public void nothing(int status, String... headers) throws IOException {
+    /** Responds without a body. */
+    public void empty(int status, String... headers) throws IOException {
         String[] all = headers;
         if (status != 204 && status != 304) {
             all = new String[headers.length + 1];
@@ -227,11 +243,11 @@ public final class HttpExchange {
     }
 
     /**
-     * Answers with what comes little by little: the headers are sent at once, since clients wait
-     * for them. To be closed at the end.
+     * Starts a chunked response. The headers are sent at once, since clients wait for them. The
+     * caller closes the stream.
      */
     public OutputStream stream(String type, String... headers) throws IOException {
-        last = true; // the other side may leave meanwhile, which is all that is read then
+        last = true; // from now on the connection is read only to detect a disconnect
         String[] all = new String[headers.length + 3];
         all[0] = "Content-Type: " + type;
         all[1] = "Transfer-Encoding: chunked";
@@ -249,7 +265,7 @@ public final class HttpExchange {
             @Override
             public void write(byte[] bytes, int start, int length) throws IOException {
                 if (length > 0) {
-                    wire.write(
+                    connection.write(
                             StandardCharsets.US_ASCII.encode(Integer.toHexString(length) + "\r\n"),
                             ByteBuffer.wrap(bytes, start, length),
                             StandardCharsets.US_ASCII.encode("\r\n"));
@@ -260,59 +276,59 @@ public final class HttpExchange {
             public void close() throws IOException {
                 if (!closed) {
                     closed = true;
-                    wire.write("0\r\n\r\n");
+                    connection.write("0\r\n\r\n");
                 }
             }
         };
     }
 
     /**
-     * Takes the connection over for bytes both ways. Docker's command line asks for an upgrade,
+     * Hijacks the connection for a bidirectional stream. Docker's command line requests an upgrade;
      * other clients do not.
      *
-     * @param terminal bytes as they are; else {@link Frames}
+     * @param terminal whether the bytes are raw rather than in {@link Frames}
      */
-    public HttpConnection takeOver(boolean terminal) throws IOException {
+    public HttpConnection hijack(boolean terminal) throws IOException {
         last = true;
         String type =
                 "Content-Type: application/vnd.docker.%s-stream"
                         .formatted(terminal ? "raw" : "multiplexed");
-        // What is left of the body is no input of the program.
-        long _ = body.transferTo(OutputStream.nullOutputStream());
+        // The rest of the body must not become the program's input.
+        body.transferTo(OutputStream.nullOutputStream());
         if (header("upgrade").isEmpty()) {
             head(200, type);
         } else {
             head(SWITCHING, type, "Connection: Upgrade", "Upgrade: tcp");
         }
-        return wire;
+        return connection;
     }
 
-    /** Runs a task once the other side has left. Nothing more is read of this connection. */
-    public void whenLeft(Runnable task) {
+    /** Runs a task when the client disconnects. All further input is discarded. */
+    public void onDisconnect(Runnable task) {
         Thread.ofVirtual()
                 .name("queztl-docker-left")
                 .start(() -> {
                     byte[] bytes = new byte[64];
                     try {
-                        while (wire.read(bytes, 0, bytes.length) >= 0) {
-                            // It has nothing to say.
+                        while (connection.read(bytes, 0, bytes.length) >= 0) {
+                            // Discarded.
                         }
                     } catch (IOException e) {
-                        // As good as its end.
+                        // Counts as a disconnect.
                     }
                     task.run();
                 });
     }
 
     /**
-     * Interrupts this thread if the other side leaves: nobody waits for the answer any more.
+     * Interrupts this thread if the client disconnects.
      *
-     * @return closed when the answer is complete
+     * @return to be closed when the response is complete
      */
-    public Closeable interruptedWhenLeft() {
+    public Closeable interruptOnDisconnect() {
         Thread thread = Thread.currentThread();
         AtomicBoolean over = new AtomicBoolean();
-        whenLeft(() -> {
+        onDisconnect(() -> {
             if (!over.getAndSet(true)) {
                 thread.interrupt();
             }
@@ -320,15 +336,17 @@ public final class HttpExchange {
         return () -> over.set(true);
     }
 
-    /** Whether anything of an answer has been sent. */
+    /** Whether the response has begun. */
     public boolean answered() {
         return answered;
     }
 
-    /** Whether another request can come. */
-    public boolean goesOn() throws IOException {
+    /**
+     * Discards the rest of the body; returns whether another request can follow on the connection.
+     */
+    public boolean keepAlive() throws IOException {
         if (!last) {
-            long _ = body.transferTo(OutputStream.nullOutputStream());
+            body.transferTo(OutputStream.nullOutputStream());
         }
         return !last;
     }

@@ -15,15 +15,15 @@ public final class NameFilters {
      * The filter {@code reference}: a wildcard pattern for an image's name, with or without tag.
      */
     public static boolean reference(String pattern, String name) {
-        String[] wanted = pattern.split("/", -1);
+        String[] requested = pattern.split("/", -1);
         String[] parts = name.split("/", -1);
-        if (wanted.length != parts.length) {
+        if (requested.length != parts.length) {
             return false;
         }
         for (int i = 0; i < parts.length; i++) {
-            boolean anyTag = i == parts.length - 1 && wanted[i].indexOf(':') < 0;
-            if (!Glob.ofName(wanted[i]).matches(parts[i])
-                    && !(anyTag && Glob.ofName(wanted[i] + ":*").matches(parts[i]))) {
+            boolean anyTag = i == parts.length - 1 && requested[i].indexOf(':') < 0;
+            if (!Glob.ofName(requested[i]).matches(parts[i])
+                    && !(anyTag && Glob.ofName(requested[i] + ":*").matches(parts[i]))) {
                 return false;
             }
         }

@@ -95,7 +95,7 @@ final class OptionCheck {
             Node member = any == null ? node.members.get(each.getKey()) : any;
             Object value = each.getValue();
             if (member == null) {
-                if (Fields.asksForSomething(value)) {
+                if (Fields.isNonZero(value)) {
                     warn(warnings, unknown("field", path + each.getKey()));
                 }
                 continue;
@@ -132,7 +132,7 @@ final class OptionCheck {
             String objection = rule.objection(value, siblings);
             if (objection != null) {
                 if (rule.verdict() == OptionRule.Verdict.REFUSED) {
-                    throw new DockerException(DockerException.UNKNOWN_HERE, objection);
+                    throw new DockerException(DockerException.NOT_IMPLEMENTED, objection);
                 }
                 warn(warnings, objection);
             }

@@ -15,38 +15,36 @@ import org.jspecify.annotations.Nullable;
 record OptionRule(Verdict verdict, String field, String option, List<String> when, String advice) {
     private static final int LONGEST_VALUE = 200;
 
-    /** What becomes of a field. */
+    /** How a field is treated. */
     enum Verdict {
         APPLIED,
         WARNED,
         REFUSED
     }
 
-    /** The same rule for a member of an object. */
+    /** This rule, applied to a member of a nested object. */
     OptionRule below(String prefix) {
         return new OptionRule(verdict, prefix + "." + field, option, when, advice);
     }
 
-    OptionRule with(String sentence) {
-        return new OptionRule(verdict, field, option, when, sentence);
+    OptionRule with(String message) {
+        return new OptionRule(verdict, field, option, when, message);
     }
 
     /**
-     * What the client is told of a value; null if the rule is not for that value.
+     * The warning or error for a value; null if the rule does not apply to it.
      *
      * @param siblings the object that the value is a member of
      */
     @Nullable String objection(@Nullable Object value, Fields siblings) {
-        if (verdict == Verdict.APPLIED || !Fields.asksForSomething(value)) {
+        if (verdict == Verdict.APPLIED || !Fields.isNonZero(value)) {
             return null;
         }
         if (when.isEmpty()) {
             return message("");
         }
         if (when.getFirst().equals("without")) {
-            return Fields.asksForSomething(siblings.members().get(when.getLast()))
-                    ? null
-                    : message("");
+            return Fields.isNonZero(siblings.members().get(when.getLast())) ? null : message("");
         }
         boolean negated = when.getFirst().equals("not");
         List<String> patterns = when.subList(negated ? 1 : 0, when.size());

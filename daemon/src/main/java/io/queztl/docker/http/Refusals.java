@@ -1,13 +1,13 @@
 package io.queztl.docker.http;
 
-/** What Docker's API has and this engine has not, each with a sentence. */
+/** The routes of Docker's API that this engine does not support, each with its error message. */
 public final class Refusals {
     private static final int NO_SWARM = 503;
 
     private Refusals() {}
 
     public static void addTo(Routes routes) {
-        String swarm = "there is no swarm; a container is a VM of this host.";
+        String swarm = "swarm mode is not supported; containers are VMs on this host.";
         for (String path :
                 new String[] {"/swarm", "/nodes", "/services", "/tasks", "/secrets", "/configs"}) {
             routes.refuse("GET", path, swarm);
@@ -16,19 +16,19 @@ public final class Refusals {
         routes.add(
                 "POST",
                 "/swarm/leave",
-                call -> {
+                exchange -> {
                     throw new DockerException(NO_SWARM, "This node is not part of a swarm");
                 });
         routes.refuse("POST", "/swarm/{what}", swarm);
         routes.refuse(
                 "GET",
                 "/containers/{id}/attach/ws",
-                "there is no WebSocket for containers; attach with a POST request.");
+                "attaching by WebSocket is not supported; attach with a POST request.");
         routes.refuse(
                 "GET",
                 "/distribution/{name*}/json",
-                "registries are not inspected; pull the image and inspect that.");
-        routes.refuse("GET", "/plugins", "there are no plugins.");
-        routes.refuse("GET", "/images/search", "registries are not searched.");
+                "inspecting a registry is not supported; pull the image and inspect it.");
+        routes.refuse("GET", "/plugins", "plugins are not supported.");
+        routes.refuse("GET", "/images/search", "searching registries is not supported.");
     }
 }

@@ -10,7 +10,7 @@ import java.util.Map;
 final class RequestBody extends InputStream {
     private static final int MAX_CHUNK_LINE = 4096;
 
-    private final HttpConnection wire;
+    private final HttpConnection connection;
     private final long length;
     private long left;
     private boolean ended;
@@ -18,8 +18,8 @@ final class RequestBody extends InputStream {
     /**
      * @throws RequestException if the headers give no valid length
      */
-    RequestBody(HttpConnection wire, Map<String, String> headers) throws RequestException {
-        this.wire = wire;
+    RequestBody(HttpConnection connection, Map<String, String> headers) throws RequestException {
+        this.connection = connection;
         String announced = headers.getOrDefault("content-length", "0");
         if ("chunked".equalsIgnoreCase(headers.get("transfer-encoding"))) {
             length = -1;
@@ -54,13 +54,13 @@ final class RequestBody extends InputStream {
         if (ended) {
             return -1;
         }
-        int n = wire.read(target, start, (int) Math.min(most, left));
+        int n = connection.read(target, start, (int) Math.min(most, left));
         if (n < 0) {
             throw new RequestException(400, "the request ends within its body.");
         }
         left -= n;
         if (left == 0 && length < 0) {
-            wire.line(MAX_CHUNK_LINE, RequestBody::badChunk);
+            connection.line(MAX_CHUNK_LINE, RequestBody::badChunk);
         } else if (left == 0) {
             ended = true;
         }
@@ -68,7 +68,7 @@ final class RequestBody extends InputStream {
     }
 
     private void beginChunk() throws IOException {
-        String line = wire.line(MAX_CHUNK_LINE, RequestBody::badChunk);
+        String line = connection.line(MAX_CHUNK_LINE, RequestBody::badChunk);
         String size = line == null ? "" : line.replaceFirst("[; ].*", "");
         if (!size.matches("[0-9A-Fa-f]{1,15}")) {
             throw badChunk();
@@ -76,7 +76,7 @@ final class RequestBody extends InputStream {
         left = Long.parseLong(size, 16);
         if (left == 0) {
             ended = true;
-            RequestHead.headers(wire, Limit.DOCKER_HEADER_BYTES.value());
+            RequestHead.headers(connection, Limit.DOCKER_HEADER_BYTES.value());
         }
     }
 

@@ -20,17 +20,17 @@ import org.jspecify.annotations.Nullable;
  */
 record RequestHead(
         String method, String path, Map<String, String> query, Map<String, String> headers) {
-    /** Stands in for a head that could not be read, so that the client gets an answer. */
+    /** A placeholder for a head that could not be parsed, so that the client gets a response. */
     static final RequestHead UNREADABLE = new RequestHead("GET", "/", Map.of(), Map.of());
 
     /**
-     * Reads the next one; null if the client has closed the connection.
+     * Reads the next head; null if the client has closed the connection.
      *
      * @throws RequestException if it is malformed or past a limit
      */
-    static @Nullable RequestHead read(HttpConnection wire) throws IOException {
+    static @Nullable RequestHead read(HttpConnection connection) throws IOException {
         int room = Limit.DOCKER_HEADER_BYTES.value();
-        String first = wire.line(room, () -> tooLong(414));
+        String first = connection.line(room, () -> tooLong(414));
         if (first == null) {
             return null;
         }
@@ -38,7 +38,7 @@ record RequestHead(
         if (words.length != 3 || !words[1].startsWith("/") || !words[2].startsWith("HTTP/1.")) {
             throw new RequestException(400, "the request is not HTTP/1.1.");
         }
-        Map<String, String> headers = headers(wire, room - first.length());
+        Map<String, String> headers = headers(connection, room - first.length());
         int mark = words[1].indexOf('?');
         String path = mark < 0 ? words[1] : words[1].substring(0, mark);
         return new RequestHead(
@@ -49,11 +49,11 @@ record RequestHead(
     }
 
     /** Reads header or trailer lines of at most {@code bytes} together, and the empty line. */
-    static Map<String, String> headers(HttpConnection wire, int bytes) throws IOException {
+    static Map<String, String> headers(HttpConnection connection, int bytes) throws IOException {
         Map<String, String> headers = new LinkedHashMap<>();
         int room = bytes;
         for (int count = 0; count <= Limit.DOCKER_HEADERS.value(); count++) {
-            String line = wire.line(room, () -> tooLong(431));
+            String line = connection.line(room, () -> tooLong(431));
             if (line == null) {
                 throw new EOFException("the request ends within its headers");
             }

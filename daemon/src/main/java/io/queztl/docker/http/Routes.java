@@ -17,7 +17,7 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
-/** Who answers which request. */
+/** Dispatches requests to their handlers, and turns exceptions into error responses. */
 public final class Routes {
     private static final Pattern PARAMETER = Pattern.compile("\\{([a-z]+)(\\*?)}");
     private static final Pattern VERSIONED = Pattern.compile("/v([0-9])\\.([0-9]{1,3})(/.*)");
@@ -25,32 +25,33 @@ public final class Routes {
 
     private final List<Route> routes = new ArrayList<>();
 
-    private Front front = (call, path) -> false;
+    private Interceptor interceptor = (exchange, path) -> false;
 
-    /** Who is asked before all others. */
+    /** A handler that sees every request before the routes do. */
     @FunctionalInterface
-    public interface Front {
+    public interface Interceptor {
         /**
-         * Answers a request, or leaves it to the others.
+         * Handles a request, or leaves it to the routes.
          *
          * @param path without the version
          * @return whether it is answered
          */
-        boolean answer(HttpExchange call, String path)
+        boolean answer(HttpExchange exchange, String path)
                 throws DockerException, IOException, InterruptedException;
     }
 
-    /** Answers one kind of request. */
+    /** Handles the requests of one route. */
     @FunctionalInterface
-    public interface Answer {
-        void to(HttpExchange call) throws DockerException, IOException, InterruptedException;
+    public interface Handler {
+        void handle(HttpExchange exchange)
+                throws DockerException, IOException, InterruptedException;
     }
 
     /**
-     * One kind of request.
+     * A route.
      *
      * @param path such as {@code /containers/{id}/json}
-     * @param refusal why it is not done; null if it is
+     * @param refusal why the route is not supported; null if it is
      * @param options its rows of the {@link OptionTable}
      */
     record Route(
@@ -59,33 +60,33 @@ public final class Routes {
             Pattern pattern,
             @Nullable String refusal,
             OptionCheck options,
-            Answer answer) {}
+            Handler answer) {}
 
     /**
-     * Adds one.
+     * Adds a route.
      *
-     * @param path names in braces stand for anything; {@code {name*}} may have slashes
+     * @param path with parameters in braces; {@code {name*}} may contain slashes
      */
-    public void add(String method, String path, Answer answer) {
+    public void add(String method, String path, Handler answer) {
         add(method, path, null, answer);
     }
 
     /**
-     * Adds one that Docker has, and this engine has not.
+     * Adds a route that Docker supports and this engine does not.
      *
-     * @param sentence why, and what to do instead
+     * @param message why, and what to do instead
      */
-    public void refuse(String method, String path, String sentence) {
+    public void refuse(String method, String path, String message) {
         add(
                 method,
                 path,
-                sentence,
-                call -> {
-                    throw new DockerException(DockerException.UNKNOWN_HERE, sentence);
+                message,
+                exchange -> {
+                    throw new DockerException(DockerException.NOT_IMPLEMENTED, message);
                 });
     }
 
-    private void add(String method, String path, @Nullable String refusal, Answer answer) {
+    private void add(String method, String path, @Nullable String refusal, Handler answer) {
         String pattern =
                 PARAMETER
                         .matcher(path)
@@ -99,24 +100,24 @@ public final class Routes {
         routes.add(new Route(method, path, Pattern.compile(pattern), refusal, options, answer));
     }
 
-    /** Has somebody asked before all others. */
-    public void first(Front asked) {
-        front = asked;
+    /** Sets the handler that comes before all routes. */
+    public void first(Interceptor asked) {
+        interceptor = asked;
     }
 
-    /** All of them, in order. */
+    /** All routes, in order. */
     List<Route> all() {
         return List.copyOf(routes);
     }
 
-    /** Answers a request, whatever it is. */
-    public void answer(HttpExchange call) throws IOException, InterruptedException {
+    /** Sends the response to a request, or an error. */
+    public void answer(HttpExchange exchange) throws IOException, InterruptedException {
         DockerException refusal;
         Throwable bug = null;
         try {
-            String path = path(call.path());
-            if (!front.answer(call, path)) {
-                find(call, path).to(call);
+            String path = path(exchange.path());
+            if (!interceptor.answer(exchange, path)) {
+                find(exchange, path).handle(exchange);
             }
             return;
         } catch (DockerException e) {
@@ -124,33 +125,36 @@ public final class Routes {
         } catch (CommandException e) {
             refusal = DockerException.of(e);
         } catch (VmException e) {
-            refusal = new DockerException(DockerException.BAD, String.valueOf(e.getMessage()));
+            refusal =
+                    new DockerException(
+                            DockerException.BAD_REQUEST, String.valueOf(e.getMessage()));
         } catch (RequestException e) {
-            if (call.answered()) {
+            if (exchange.answered()) {
                 throw e;
             }
-            call.refuse(e);
+            exchange.refuse(e);
             return;
         } catch (RuntimeException | StackOverflowError | OutOfMemoryError e) {
             bug = e;
             refusal = new DockerException(DockerException.FAILED, Failures.bug(e));
         } catch (IOException e) {
-            if (call.answered() && !(e instanceof FileSystemException)) {
-                throw e; // the client has left
+            if (exchange.answered() && !(e instanceof FileSystemException)) {
+                throw e; // the client has disconnected
             }
             refusal =
                     new DockerException(
                             DockerException.FAILED,
-                            "this host fails at it: %s.".formatted(reason(e)));
+                            "I/O error on the host: %s.".formatted(reason(e)));
         }
         if (refusal.status() == DockerException.FAILED) {
-            Failures.log(call.method() + " " + call.path(), refusal.getMessage(), bug);
+            Failures.log(exchange.method() + " " + exchange.path(), refusal.getMessage(), bug);
         }
-        if (call.answered()) {
-            // Half an answer must not look like a whole one.
+        if (exchange.answered()) {
+            // A partial response must not look complete.
             throw new IOException(refusal);
         }
-        call.json(refusal.status(), Map.of("message", Failures.shortened(refusal.getMessage())));
+        exchange.json(
+                refusal.status(), Map.of("message", Failures.shortened(refusal.getMessage())));
     }
 
     private static String reason(IOException e) {
@@ -164,26 +168,26 @@ public final class Routes {
                 : CacheFolder.reason(e);
     }
 
-    private Answer find(HttpExchange call, String path) throws DockerException, IOException {
+    private Handler find(HttpExchange exchange, String path) throws DockerException, IOException {
         for (Route route : routes) {
             Matcher found = route.pattern().matcher(path);
-            boolean head = call.method().equals("HEAD") && path.equals("/_ping");
-            if (found.matches() && (route.method().equals(call.method()) || head)) {
+            boolean head = exchange.method().equals("HEAD") && path.equals("/_ping");
+            if (found.matches() && (route.method().equals(exchange.method()) || head)) {
                 Map<String, String> names = new LinkedHashMap<>();
                 for (String name : found.namedGroups().keySet()) {
                     names.put(name, Objects.requireNonNull(found.group(name)));
                 }
-                call.names(names);
+                exchange.names(names);
                 if (route.refusal() == null) {
-                    call.check(route.options());
+                    exchange.check(route.options());
                 }
                 return route.answer();
             }
         }
-        throw new DockerException(DockerException.MISSING, "page not found");
+        throw new DockerException(DockerException.NOT_FOUND, "page not found");
     }
 
-    /** Without the version, which must be one that is spoken. */
+    /** Removes the version prefix, and refuses unsupported versions. */
     private static String path(String path) throws DockerException {
         Matcher m = VERSIONED.matcher(path);
         if (!m.matches()) {
@@ -193,13 +197,13 @@ public final class Routes {
         int newest = Integer.parseInt(HttpExchange.VERSION.substring(2));
         if (!m.group(1).equals("1") || minor > newest) {
             throw new DockerException(
-                    DockerException.BAD,
+                    DockerException.BAD_REQUEST,
                     "client version %s.%s is too new. Maximum supported API version is %s"
                             .formatted(m.group(1), m.group(2), HttpExchange.VERSION));
         }
         if (minor < OLDEST) {
             throw new DockerException(
-                    DockerException.BAD,
+                    DockerException.BAD_REQUEST,
                     ("client version 1.%d is too old. Minimum supported API version is 1.%d,"
                                     + " please upgrade your client to a newer version")
                             .formatted(minor, OLDEST));

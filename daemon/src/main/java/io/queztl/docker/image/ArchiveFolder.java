@@ -21,31 +21,33 @@ public final class ArchiveFolder implements AutoCloseable {
     private static final String PREFIX = "queztl-load-";
     private static final int CHUNK = 1 << 20;
 
-    /** Stays free, so that a compressed archive cannot fill the disk that VMs write to. */
+    /** Bytes left free, so that a compressed archive cannot fill the disk that VMs write to. */
     private static final long RESERVE = 64L << 20;
 
+    private final Path parent;
     private final Path folder;
     private int files;
 
-    ArchiveFolder() throws IOException {
-        Files.setPosixFilePermissions(parent(), PosixFilePermissions.fromString("rwx------"));
-        folder = WorkFolder.make(parent(), PREFIX);
+    ArchiveFolder(Home home) throws IOException {
+        parent = parent(home);
+        Files.setPosixFilePermissions(parent, PosixFilePermissions.fromString("rwx------"));
+        folder = WorkFolder.make(parent, PREFIX);
     }
 
-    private static Path parent() {
-        return CacheFolder.of(Home.current()).folder("archives");
+    private static Path parent(Home home) {
+        return CacheFolder.of(home).folder("archives");
     }
 
     /** Deletes the folders of daemons that are gone. */
-    public static void clean() {
+    public static void clean(Home home) {
         try {
-            WorkFolder.clean(parent(), PREFIX);
+            WorkFolder.clean(parent(home), PREFIX);
         } catch (IOException | CommandException e) {
             DebugLog.ended(ArchiveFolder.class, "the cleaning of image archives", e);
         }
     }
 
-    /** A name that is not taken yet. */
+    /** The path of a file that does not exist yet. */
     Path newFile() {
         return folder.resolve(String.valueOf(files++));
     }
@@ -58,8 +60,8 @@ public final class ArchiveFolder implements AutoCloseable {
                 if (folder.toFile().getUsableSpace() < RESERVE) {
                     throw new RequestException(
                             413,
-                            "the archive does not fit into %s; make room there."
-                                    .formatted(parent()));
+                            "the archive does not fit into %s; free some space there."
+                                    .formatted(parent));
                 }
                 out.write(part);
             }

@@ -14,21 +14,21 @@ import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Logins that a client sends with a request, from a file that may not be the one that counts here:
- * one for the registry that is meant, or one for each.
+ * Registry logins that a client sends with a request: one for the addressed registry, or one for
+ * each registry. They take precedence over the user's stored logins.
  */
 public record ClientLogins(@Nullable RegistryLogin one, Map<String, RegistryLogin> all) {
-    /** Those of a request. */
-    public static ClientLogins of(HttpExchange call) throws DockerException {
+    /** Reads the logins from a request's headers. */
+    public static ClientLogins of(HttpExchange exchange) throws DockerException {
         Map<String, RegistryLogin> all = new LinkedHashMap<>();
-        Fields many = header(call, "X-Registry-Config");
+        Fields many = header(exchange, "X-Registry-Config");
         for (String registry : many.members().keySet()) {
             RegistryLogin login = login(many.object(registry));
             if (login != null) {
                 all.put(RegistryLogin.registry(registry), login);
             }
         }
-        return new ClientLogins(login(header(call, "X-Registry-Auth")), all);
+        return new ClientLogins(login(header(exchange, "X-Registry-Auth")), all);
     }
 
     private static @Nullable RegistryLogin login(Fields fields) throws DockerException {
@@ -40,18 +40,20 @@ public record ClientLogins(@Nullable RegistryLogin one, Map<String, RegistryLogi
     }
 
     /** A JSON object in either of the two alphabets of Base64. */
-    private static Fields header(HttpExchange call, String name) throws DockerException {
-        String header = call.header(name.toLowerCase(Locale.ROOT));
+    private static Fields header(HttpExchange exchange, String name) throws DockerException {
+        String header = exchange.header(name.toLowerCase(Locale.ROOT));
         try {
             byte[] text = Base64.getUrlDecoder().decode(header.replace('+', '-').replace('/', '_'));
             return Fields.of(
                     text.length == 0 ? null : Json.parse(new String(text, StandardCharsets.UTF_8)));
         } catch (IllegalArgumentException | Json.SyntaxException e) {
-            throw new DockerException(DockerException.BAD, name + " has no login.");
+            throw new DockerException(
+                    DockerException.BAD_REQUEST,
+                    "invalid header " + name + ": expected JSON in Base64.");
         }
     }
 
-    /** The one for an image; null if the user's own counts. */
+    /** The login for an image; null to use the user's stored login. */
     public @Nullable RegistryLogin of(ImageReference image) {
         return one == null ? all.get(image.registry()) : one;
     }

@@ -4,11 +4,10 @@ import io.queztl.api.spec.Digest;
 import io.queztl.api.spec.ImageReference;
 import io.queztl.base.CommandException;
 import io.queztl.base.json.Json;
-import io.queztl.docker.build.StageConfig;
-import io.queztl.docker.container.Containers;
 import io.queztl.docker.http.DockerException;
 import io.queztl.docker.http.Fields;
 import io.queztl.docker.http.HttpExchange;
+import io.queztl.docker.http.JsonLines;
 import io.queztl.docker.http.Routes;
 import io.queztl.docker.request.Limit;
 import io.queztl.guests.oci.DiskFolder;
@@ -37,32 +36,38 @@ public final class ImageArchives {
 
     private final StoredImages images;
 
-    private ImageArchives(StoredImages images) {
+    ImageArchives(StoredImages images) {
         this.images = images;
     }
 
-    public static void addTo(Routes routes, Containers containers) {
-        ImageArchives all = new ImageArchives(containers.images());
+    public static void addTo(Routes routes, StoredImages images) {
+        ImageArchives all = new ImageArchives(images);
         routes.add("POST", "/images/load", all::load);
-        routes.add("GET", "/images/get", call -> all.save(call, call.query("names").split("\n")));
-        routes.add("GET", "/images/{name*}/get", call -> all.save(call, call.name("name")));
+        routes.add(
+                "GET",
+                "/images/get",
+                exchange -> all.save(exchange, exchange.query("names").split("\n")));
+        routes.add(
+                "GET",
+                "/images/{name*}/get",
+                exchange -> all.save(exchange, exchange.name("name")));
     }
 
     // ---- out
 
     /** Each image has one layer, with all its files. */
-    private void save(HttpExchange call, String... names) throws DockerException, IOException {
-        List<StoredImages.Stored> wanted = new ArrayList<>();
+    private void save(HttpExchange exchange, String... names) throws DockerException, IOException {
+        List<StoredImages.Stored> requested = new ArrayList<>();
         for (String name : names) {
-            wanted.add(images.get(name));
+            requested.add(images.get(name));
         }
-        try (ArchiveFolder folder = new ArchiveFolder();
-                OutputStream out = call.stream("application/x-tar");
+        try (ArchiveFolder folder = new ArchiveFolder(images.home());
+                OutputStream out = exchange.stream("application/x-tar");
                 TarArchiveOutputStream tar = DiskFolder.archive(out)) {
             Path layer = folder.newFile();
             List<Map<String, Object>> manifest = new ArrayList<>();
-            for (int i = 0; i < wanted.size(); i++) {
-                manifest.add(save(wanted.get(i), names[i], layer, tar));
+            for (int i = 0; i < requested.size(); i++) {
+                manifest.add(save(requested.get(i), names[i], layer, tar));
             }
             add(tar, MANIFEST, Json.write(manifest).getBytes(StandardCharsets.UTF_8));
         }
@@ -79,7 +84,7 @@ public final class ImageArchives {
         TarArchiveEntry entry = new TarArchiveEntry(name);
         entry.setSize(Files.size(layer));
         tar.putArchiveEntry(entry);
-        long _ = Files.copy(layer, tar);
+        Files.copy(layer, tar);
         tar.closeArchiveEntry();
         String digits = word.replaceFirst("^sha256:", "");
         boolean named = !image.id().startsWith("sha256:" + digits) && word.indexOf('@') < 0;
@@ -105,51 +110,49 @@ public final class ImageArchives {
 
     // ---- in
 
-    private void load(HttpExchange call) throws DockerException, IOException {
-        try (ArchiveFolder folder = new ArchiveFolder();
-                InputStream in = AnyCompression.open(call.body())) {
+    private void load(HttpExchange exchange) throws DockerException, IOException {
+        try (ArchiveFolder folder = new ArchiveFolder(images.home());
+                InputStream in = AnyCompression.open(exchange.body())) {
             SavedArchive archive = SavedArchive.unpack(in, folder);
-            call.body().transferTo(OutputStream.nullOutputStream());
-            try (OutputStream out = call.stream("application/json")) {
+            exchange.body().transferTo(OutputStream.nullOutputStream());
+            try (OutputStream out = exchange.stream("application/json")) {
                 try {
                     load(archive, out);
                 } catch (CommandException | DockerException e) {
-                    ImageRoutes.say(out, DockerException.told(e));
+                    JsonLines.write(out, DockerException.streamError(e));
                 }
             }
         }
     }
 
-    /** Makes an image of files alone; what its program is, the client says beside them. */
-    static void importFiles(HttpExchange call) throws DockerException, IOException {
-        if (!call.query("fromSrc").equals("-")) {
+    /** Creates an image from an archive of files; the query supplies its configuration. */
+    void importFiles(HttpExchange exchange) throws DockerException, IOException {
+        if (!exchange.query("fromSrc").equals("-")) {
             throw new DockerException(
-                    DockerException.UNKNOWN_HERE,
-                    "images are imported of files that the client sends: fetch the archive, and"
-                            + " name its file or '-'.");
+                    DockerException.NOT_IMPLEMENTED,
+                    "importing from a URL is not supported; download the archive, and name its file or '-'.");
         }
         StageConfig config = new StageConfig(new Fields(Map.of()));
-        config.change(call.query("changes"));
-        try (ArchiveFolder folder = new ArchiveFolder();
-                InputStream in = AnyCompression.open(call.body())) {
+        config.change(exchange.query("changes"));
+        try (ArchiveFolder folder = new ArchiveFolder(images.home());
+                InputStream in = AnyCompression.open(exchange.body())) {
             MessageDigest sum = Digest.start();
             Path layer = folder.store(new DigestInputStream(in, sum));
-            byte[] document = config.document("", call.query("message"), Digest.end(sum));
+            byte[] document = config.document("", exchange.query("message"), Digest.end(sum));
             String id = StoredImages.id(document);
-            String repository = call.query("repo");
+            String repository = exchange.query("repo");
             ImageReference name =
                     repository.isEmpty()
                             ? ImageReference.parse("loaded@" + id)
-                            : StoredImages.reference(repository, call.query("tag"));
-            ImageStore.Image _ = StoredImages.store().make(document, List.of(layer), name);
-            try (OutputStream out = call.stream("application/json")) {
-                ImageRoutes.say(out, Map.of("status", id));
+                            : StoredImages.reference(repository, exchange.query("tag"));
+            images.store().make(document, List.of(layer), name);
+            try (OutputStream out = exchange.stream("application/json")) {
+                JsonLines.write(out, Map.of("status", id));
             }
         }
     }
 
-    private static void load(SavedArchive archive, OutputStream out)
-            throws DockerException, IOException {
+    private void load(SavedArchive archive, OutputStream out) throws DockerException, IOException {
         Object manifest;
         try {
             manifest =
@@ -158,7 +161,8 @@ public final class ImageArchives {
                             Limit.JSON_VALUES.value());
         } catch (Json.SyntaxException e) {
             throw new DockerException(
-                    DockerException.BAD, "%s is no JSON: %s".formatted(MANIFEST, e.getMessage()));
+                    DockerException.BAD_REQUEST,
+                    "%s is not valid JSON: %s".formatted(MANIFEST, e.getMessage()));
         }
         Map<String, @Nullable Object> all = new LinkedHashMap<>();
         all.put("images", manifest);
@@ -173,15 +177,14 @@ public final class ImageArchives {
                 layers.add(archive.file(layer));
             }
             ImageStore.Image made =
-                    StoredImages.store()
-                            .make(config, layers, ImageReference.parse(names.getFirst()));
+                    images.store().make(config, layers, ImageReference.parse(names.getFirst()));
             for (String name : names) {
-                StoredImages.store().name(made, ImageReference.parse(name));
-                String said =
+                images.store().name(made, ImageReference.parse(name));
+                String text =
                         name.indexOf('@') > 0
                                 ? "Loaded image ID: " + StoredImages.id(config)
                                 : "Loaded image: " + name;
-                ImageRoutes.say(out, Map.of("stream", said + "\n"));
+                JsonLines.write(out, Map.of("stream", text + "\n"));
             }
         }
     }

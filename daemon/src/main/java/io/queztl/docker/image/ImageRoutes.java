@@ -3,22 +3,19 @@ package io.queztl.docker.image;
 import io.queztl.api.spec.Digest;
 import io.queztl.api.spec.ImageReference;
 import io.queztl.base.CommandException;
-import io.queztl.base.json.Json;
-import io.queztl.docker.container.Container;
-import io.queztl.docker.container.Containers;
 import io.queztl.docker.http.Ages;
 import io.queztl.docker.http.Defaults;
 import io.queztl.docker.http.DockerException;
 import io.queztl.docker.http.Fields;
 import io.queztl.docker.http.Filters;
 import io.queztl.docker.http.HttpExchange;
+import io.queztl.docker.http.JsonLines;
 import io.queztl.docker.http.NameFilters;
 import io.queztl.docker.http.Routes;
 import io.queztl.guests.oci.ImageStore;
 import io.queztl.guests.registry.RegistryLogin;
 import java.io.IOException;
 import java.io.OutputStream;
-import java.nio.charset.StandardCharsets;
 import java.time.Instant;
 import java.time.format.DateTimeParseException;
 import java.util.ArrayList;
@@ -28,18 +25,18 @@ import java.util.Map;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
-/** {@code /images}: what containers are made of. */
+/** {@code /images}: lists, pulls, tags and removes images. */
 public final class ImageRoutes {
-    private final Containers containers;
+    private final ImageUse use;
     private final StoredImages images;
 
-    private ImageRoutes(Containers containers) {
-        this.containers = containers;
-        images = containers.images();
+    private ImageRoutes(StoredImages images, ImageUse use) {
+        this.images = images;
+        this.use = use;
     }
 
-    public static void addTo(Routes routes, Containers containers) {
-        ImageRoutes all = new ImageRoutes(containers);
+    public static void addTo(Routes routes, StoredImages images, ImageUse use) {
+        ImageRoutes all = new ImageRoutes(images, use);
         routes.add("GET", "/images/json", all::list);
         routes.add("POST", "/images/create", all::pull);
         routes.add("POST", "/images/prune", all::prune);
@@ -51,34 +48,34 @@ public final class ImageRoutes {
 
     // ---- lists
 
-    private void list(HttpExchange call) throws DockerException, IOException {
-        Filters filters = Filters.of(call, "reference", "label", "dangling");
-        // How a name was asked for before version 1.41; docker-java does so with any.
-        String name = call.query("filter");
-        List<StoredImages.Stored> wanted = new ArrayList<>();
+    private void list(HttpExchange exchange) throws DockerException, IOException {
+        Filters filters = Filters.of(exchange, "reference", "label", "dangling");
+        // The name filter of versions before 1.41; docker-java sends it with any version.
+        String name = exchange.query("filter");
+        List<StoredImages.Stored> requested = new ArrayList<>();
         for (StoredImages.Stored each : images.list()) {
-            boolean fits =
+            boolean matches =
                     (name.isEmpty() || matches(each, name))
                             && filters.any("reference", pattern -> matches(each, pattern))
                             && filters.any(
                                     "dangling", word -> word.matches("true|1") == each.isNameless())
                             && filters.labels(each.config().strings("Labels"));
-            if (fits) {
-                wanted.add(each);
+            if (matches) {
+                requested.add(each);
             }
         }
-        List<Map<String, @Nullable Object>> lines = lines(wanted);
-        if (call.flag("shared-size")) {
+        List<Map<String, @Nullable Object>> lines = lines(requested);
+        if (exchange.flag("shared-size")) {
             lines.forEach(line -> line.put("SharedSize", 0)); // each image has a disk of its own
         }
-        call.json(200, lines);
+        exchange.json(200, lines);
     }
 
     private static boolean matches(StoredImages.Stored image, String pattern) {
         return image.names().stream().anyMatch(name -> NameFilters.reference(pattern, name));
     }
 
-    /** How they are in a list. */
+    /** The entries of a list of images. */
     public static List<Map<String, @Nullable Object>> lines(List<StoredImages.Stored> images)
             throws DockerException {
         List<Map<String, @Nullable Object>> lines = new ArrayList<>();
@@ -122,8 +119,8 @@ public final class ImageRoutes {
         }
     }
 
-    private void inspect(HttpExchange call) throws DockerException, IOException {
-        StoredImages.Stored image = images.get(call.name("name"));
+    private void inspect(HttpExchange exchange) throws DockerException, IOException {
+        StoredImages.Stored image = images.get(exchange.name("name"));
         Fields document = image.document();
         Map<String, @Nullable Object> members = new LinkedHashMap<>();
         members.put("Id", image.id());
@@ -159,11 +156,11 @@ public final class ImageRoutes {
                         "Layers",
                         document.object("rootfs").texts("diff_ids")));
         members.put("Metadata", Map.of("LastTagTime", Ages.NEVER));
-        call.json(200, members);
+        exchange.json(200, members);
     }
 
-    private void history(HttpExchange call) throws DockerException, IOException {
-        StoredImages.Stored image = images.get(call.name("name"));
+    private void history(HttpExchange exchange) throws DockerException, IOException {
+        StoredImages.Stored image = images.get(exchange.name("name"));
         List<Map<String, Object>> lines = new ArrayList<>();
         for (Fields each : image.document().objects("history")) {
             Map<String, Object> line = new LinkedHashMap<>();
@@ -171,7 +168,7 @@ public final class ImageRoutes {
             try {
                 created = Instant.parse(each.text("created")).getEpochSecond();
             } catch (DateTimeParseException e) {
-                // It does not say.
+                // The entry has no valid time.
             }
             line.put("Id", "<missing>");
             line.put("Created", created);
@@ -187,36 +184,37 @@ public final class ImageRoutes {
             lines.getFirst().put("Tags", tags(image));
             lines.getFirst().put("Size", image.image().bytes());
         }
-        call.json(200, lines);
+        exchange.json(200, lines);
     }
 
     // ---- changes
 
-    private void pull(HttpExchange call) throws DockerException, IOException {
-        String name = call.query("fromImage");
+    private void pull(HttpExchange exchange) throws DockerException, IOException {
+        String name = exchange.query("fromImage");
         if (name.isEmpty()) {
-            ImageArchives.importFiles(call);
+            new ImageArchives(images).importFiles(exchange);
             return;
         }
-        ImageReference reference = StoredImages.reference(name, call.query("tag"));
+        ImageReference reference = StoredImages.reference(name, exchange.query("tag"));
         String title = StoredImages.familiar(reference.toString());
         StoredImages.Stored before = images.find(reference.toString());
-        RegistryLogin login = ClientLogins.of(call).of(reference);
-        try (OutputStream out = call.stream("application/json")) {
-            call.warnings().forEach(warning -> tell(out, "WARNING: " + warning));
+        RegistryLogin login = ClientLogins.of(exchange).of(reference);
+        try (OutputStream out = exchange.stream("application/json")) {
+            exchange.warnings().forEach(warning -> send(out, "WARNING: " + warning));
             String version =
                     reference.tag() == null
                             ? Objects.requireNonNull(reference.digest())
                             : reference.tag();
-            say(out, Map.of("id", version, "status", "Pulling from " + reference.repository()));
+            JsonLines.write(
+                    out, Map.of("id", version, "status", "Pulling from " + reference.repository()));
             try {
                 ImageStore.Image now =
-                        StoredImages.store(line -> tell(out, line))
+                        images.store(line -> send(out, line))
                                 .as(login)
                                 .pull(reference, new LayerLines(out));
                 boolean same = before != null && before.image().digest().equals(now.digest());
-                say(out, Map.of("status", "Digest: " + now.digest()));
-                say(
+                JsonLines.write(out, Map.of("status", "Digest: " + now.digest()));
+                JsonLines.write(
                         out,
                         Map.of(
                                 "status",
@@ -227,45 +225,40 @@ public final class ImageRoutes {
                                                         : "Downloaded newer image",
                                                 title)));
             } catch (CommandException e) {
-                say(out, DockerException.told(e));
+                JsonLines.write(out, DockerException.streamError(e));
             }
         }
     }
 
-    /** A line of JSON, as all clients read them. */
-    public static void say(OutputStream out, Map<String, ?> members) throws IOException {
-        out.write((Json.write(members) + "\r\n").getBytes(StandardCharsets.UTF_8));
-    }
-
-    /** Whoever has asked may have gone; the image is pulled nevertheless. */
-    private static void tell(OutputStream out, String line) {
+    /** Sends a progress line. The pull continues if the client has disconnected. */
+    private static void send(OutputStream out, String line) {
         try {
-            say(out, Map.of("status", line));
+            JsonLines.write(out, Map.of("status", line));
         } catch (IOException e) {
-            // Nobody hears it.
+            // The client has disconnected.
         }
     }
 
-    private void tag(HttpExchange call) throws DockerException, IOException {
-        StoredImages.Stored image = images.get(call.name("name"));
-        ImageReference name = StoredImages.reference(call.query("repo"), call.query("tag"));
-        StoredImages.store().name(image.image(), name);
-        call.nothing(201);
+    private void tag(HttpExchange exchange) throws DockerException, IOException {
+        StoredImages.Stored image = images.get(exchange.name("name"));
+        ImageReference name = StoredImages.reference(exchange.query("repo"), exchange.query("tag"));
+        images.store().name(image.image(), name);
+        exchange.empty(201);
     }
 
-    private void remove(HttpExchange call) throws DockerException, IOException {
-        String word = call.name("name");
+    private void remove(HttpExchange exchange) throws DockerException, IOException {
+        String word = exchange.name("name");
         StoredImages.Stored image = images.getAny(word);
         String familiar = StoredImages.familiar(word);
         boolean byName =
                 image.names().contains(familiar) || image.names().contains(familiar + ":latest");
-        if (!byName && image.names().size() > 1 && !call.flag("force")) {
+        if (!byName && image.names().size() > 1 && !exchange.flag("force")) {
             throw new DockerException(
                     DockerException.CONFLICT,
                     "conflict: unable to delete %s (must be forced) - image is referenced in multiple repositories"
                             .formatted(word));
         }
-        if ((!byName || image.names().size() == 1) && !call.flag("force")) {
+        if ((!byName || image.names().size() == 1) && !exchange.flag("force")) {
             requireUnused(image, word);
         }
         List<Map<String, String>> done = new ArrayList<>();
@@ -275,77 +268,49 @@ public final class ImageRoutes {
                         : List.of(
                                 image.names().contains(familiar) ? familiar : familiar + ":latest");
         for (String name : names) {
-            boolean _ = StoredImages.store().remove(ImageReference.parse(name));
+            images.store().remove(ImageReference.parse(name));
             done.add(Map.of("Untagged", name));
         }
         if (names.size() == image.names().size()) {
             done.add(Map.of("Deleted", image.id()));
         }
-        call.json(200, done);
+        exchange.json(200, done);
     }
 
     private void requireUnused(StoredImages.Stored image, String word)
             throws DockerException, IOException {
-        for (Container each : containers.list()) {
-            if (StoredImages.idOf(each.vm().folder()).equals(image.id())) {
-                throw new DockerException(
-                        DockerException.CONFLICT,
-                        ("conflict: unable to remove repository reference \"%s\" (must force) -"
-                                        + " container %s is using its referenced image %s")
-                                .formatted(
-                                        word,
-                                        each.id().substring(0, 12),
-                                        Digest.shown(image.id())));
-            }
+        String container = use.containersByImage().get(image.id());
+        if (container != null) {
+            throw new DockerException(
+                    DockerException.CONFLICT,
+                    ("conflict: unable to remove repository reference \"%s\" (must force) -"
+                                    + " container %s is using its referenced image %s")
+                            .formatted(word, container.substring(0, 12), Digest.shown(image.id())));
         }
     }
 
-    /** Deletes images that have no name and are not used, with what steps of builds have left. */
-    private void prune(HttpExchange call) throws DockerException, IOException {
-        Filters filters = Filters.of(call, "dangling", "label", "label!", "until");
+    /** Deletes unused dangling images, and the build cache. */
+    private void prune(HttpExchange exchange) throws DockerException, IOException {
+        Filters filters = Filters.of(exchange, "dangling", "label", "label!", "until");
         Instant until = filters.until();
         boolean all = filters.values("dangling").stream().anyMatch(word -> word.matches("false|0"));
         List<Map<String, String>> done = new ArrayList<>();
         long bytes =
                 filters.values("label").isEmpty() && until.equals(Instant.MAX)
-                        ? StoredImages.steps().clear()
+                        ? images.steps().clear()
                         : 0;
-        for (StoredImages.Stored each : unused(containers)) {
+        for (StoredImages.Stored each : images.unused(use)) {
             if ((all || each.isNameless())
                     && created(each).isBefore(until)
                     && filters.labels(each.config().strings("Labels"))) {
                 for (String name : each.names()) {
-                    boolean _ = StoredImages.store().remove(ImageReference.parse(name));
+                    images.store().remove(ImageReference.parse(name));
                     done.add(Map.of("Untagged", name));
                 }
                 done.add(Map.of("Deleted", each.id()));
                 bytes += each.image().bytes();
             }
         }
-        call.json(200, Map.of("ImagesDeleted", done, "SpaceReclaimed", bytes));
-    }
-
-    /** Those that no container is made of. */
-    private static List<StoredImages.Stored> unused(Containers containers)
-            throws DockerException, IOException {
-        List<String> used =
-                containers.list().stream()
-                        .map(each -> StoredImages.idOf(each.vm().folder()))
-                        .toList();
-        return containers.images().list().stream()
-                .filter(each -> !used.contains(each.id()))
-                .toList();
-    }
-
-    /** Deletes those with labels, once their containers are gone. */
-    public static void reap(Containers containers, Map<String, String> labels)
-            throws DockerException, IOException {
-        for (StoredImages.Stored each : unused(containers)) {
-            if (each.config().strings("Labels").entrySet().containsAll(labels.entrySet())) {
-                for (String name : each.names()) {
-                    boolean _ = StoredImages.store().remove(ImageReference.parse(name));
-                }
-            }
-        }
+        exchange.json(200, Map.of("ImagesDeleted", done, "SpaceReclaimed", bytes));
     }
 }

@@ -1,6 +1,7 @@
 package io.queztl.docker.image;
 
 import io.queztl.api.spec.Digest;
+import io.queztl.docker.http.JsonLines;
 import io.queztl.guests.registry.LayerProgress;
 import java.io.IOException;
 import java.io.OutputStream;
@@ -9,14 +10,14 @@ import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 
-/** Tells a client how far the layers of an image are, a line of JSON each time. */
+/** Sends the progress of an image's layers to a client, as lines of JSON. */
 final class LayerLines implements LayerProgress {
-    /** Between two lines that say how much of a layer has moved. */
+    /** The minimum time between two progress lines of a layer. */
     private static final long PAUSE_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
 
     private final OutputStream out;
 
-    /** When each layer was told of last. */
+    /** When each layer's last line was sent. */
     private final Map<String, Long> last = new ConcurrentHashMap<>();
 
     LayerLines(OutputStream out) {
@@ -36,9 +37,9 @@ final class LayerLines implements LayerProgress {
         line.put("progressDetail", size == 0 ? Map.of() : Map.of("current", done, "total", size));
         line.put("id", Digest.shown(digest));
         try {
-            ImageRoutes.say(out, line);
+            JsonLines.write(out, line);
         } catch (IOException e) {
-            // Who has left is noticed elsewhere.
+            // The route notices that the client has disconnected.
         }
     }
 }

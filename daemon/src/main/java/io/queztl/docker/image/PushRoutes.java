@@ -3,11 +3,10 @@ package io.queztl.docker.image;
 import io.queztl.api.spec.ImageReference;
 import io.queztl.base.CommandException;
 import io.queztl.base.files.CacheFolder;
-import io.queztl.base.files.Home;
-import io.queztl.docker.container.Containers;
 import io.queztl.docker.http.DockerException;
 import io.queztl.docker.http.Fields;
 import io.queztl.docker.http.HttpExchange;
+import io.queztl.docker.http.JsonLines;
 import io.queztl.docker.http.Routes;
 import io.queztl.guests.oci.ImagePush;
 import io.queztl.guests.registry.LoginCheck;
@@ -19,7 +18,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 
-/** {@code /images/NAME/push}, and {@code /auth} for those who may. */
+/** {@code /images/NAME/push} and {@code /auth}. */
 public final class PushRoutes {
     private final StoredImages images;
 
@@ -27,14 +26,15 @@ public final class PushRoutes {
         this.images = images;
     }
 
-    public static void addTo(Routes routes, Containers containers) {
-        routes.add("POST", "/images/{name*}/push", new PushRoutes(containers.images())::push);
-        routes.add("POST", "/auth", PushRoutes::auth);
+    public static void addTo(Routes routes, StoredImages images) {
+        PushRoutes all = new PushRoutes(images);
+        routes.add("POST", "/images/{name*}/push", all::push);
+        routes.add("POST", "/auth", all::auth);
     }
 
-    /** Whether a registry knows somebody; the client keeps the login itself. */
-    private static void auth(HttpExchange call) throws DockerException, IOException {
-        Fields login = new Fields(call.json());
+    /** Checks a login with its registry; the client stores the login itself. */
+    private void auth(HttpExchange exchange) throws DockerException, IOException {
+        Fields login = new Fields(exchange.json());
         String registry = login.text("serveraddress");
         boolean known =
                 LoginCheck.isKnown(
@@ -43,64 +43,67 @@ public final class PushRoutes {
                                 login.text("username"),
                                 login.text("password"),
                                 login.text("identitytoken")),
-                        Home.current());
+                        images.home());
         if (!known) {
             throw new DockerException(
                     DockerException.UNAUTHORIZED, "unauthorized: incorrect username or password");
         }
-        call.json(200, Map.of("Status", "Login Succeeded", "IdentityToken", ""));
+        exchange.json(200, Map.of("Status", "Login Succeeded", "IdentityToken", ""));
     }
 
-    private void push(HttpExchange call) throws DockerException, IOException {
-        ImageReference name = StoredImages.reference(call.name("name"), call.query("tag"));
+    private void push(HttpExchange exchange) throws DockerException, IOException {
+        ImageReference name = StoredImages.reference(exchange.name("name"), exchange.query("tag"));
         ImagePush push =
-                new ImagePush(CacheFolder.of(Home.current()), Home.current(), line -> {})
-                        .as(ClientLogins.of(call).of(name));
+                new ImagePush(CacheFolder.of(images.home()), images.home(), line -> {})
+                        .as(ClientLogins.of(exchange).of(name));
         String repository = name.registry() + "/" + name.repository();
-        // Of a name without a tag all are meant.
-        boolean tagged = !call.query("tag").isEmpty() || call.name("name").matches(".*:[^:/]*");
+        // A name without a tag means all tags.
+        boolean tagged =
+                !exchange.query("tag").isEmpty() || exchange.name("name").matches(".*:[^:/]*");
         String tag = tagged ? String.valueOf(name.tag()) : "";
-        try (OutputStream out = call.stream("application/json");
-                Closeable _ = call.interruptedWhenLeft()) {
-            say(out, "The push refers to repository [%s]".formatted(repository));
+        try (OutputStream out = exchange.stream("application/json");
+                Closeable _ = exchange.interruptOnDisconnect()) {
+            sendStatus(out, "The push refers to repository [%s]".formatted(repository));
             try {
-                for (ImageReference each : wanted(repository, tag)) {
+                for (ImageReference each : requested(repository, tag)) {
                     push(push, each, out);
                 }
             } catch (CommandException | DockerException e) {
-                ImageRoutes.say(out, DockerException.told(e));
+                JsonLines.write(out, DockerException.streamError(e));
             }
         }
     }
 
-    /** An image by its name, or all of a repository. */
-    private List<ImageReference> wanted(String repository, String tag)
+    /** The image with a tag, or all images of a repository if the tag is empty. */
+    private List<ImageReference> requested(String repository, String tag)
             throws DockerException, IOException {
-        List<ImageReference> wanted = new ArrayList<>();
+        List<ImageReference> requested = new ArrayList<>();
         for (StoredImages.Stored image : images.list()) {
             for (String each : image.names()) {
                 ImageReference name = ImageReference.parse(each);
                 boolean same = (name.registry() + "/" + name.repository()).equals(repository);
                 if (same && name.tag() != null && (tag.isEmpty() || tag.equals(name.tag()))) {
-                    wanted.add(name);
+                    requested.add(name);
                 }
             }
         }
-        if (wanted.isEmpty()) {
+        if (requested.isEmpty()) {
             throw new DockerException(
-                    DockerException.MISSING,
+                    DockerException.NOT_FOUND,
                     "An image does not exist locally with the tag: %s"
                             .formatted(StoredImages.familiar(repository)));
         }
-        return wanted;
+        return requested;
     }
 
     private void push(ImagePush push, ImageReference name, OutputStream out)
             throws DockerException, IOException {
         ImagePush.Pushed pushed =
                 push.push(images.get(name.toString()).image(), name, new LayerLines(out));
-        say(out, "%s: digest: %s size: %d".formatted(name.tag(), pushed.digest(), pushed.size()));
-        ImageRoutes.say(
+        sendStatus(
+                out,
+                "%s: digest: %s size: %d".formatted(name.tag(), pushed.digest(), pushed.size()));
+        JsonLines.write(
                 out,
                 Map.of(
                         "progressDetail",
@@ -115,7 +118,7 @@ public final class PushRoutes {
                                 pushed.size())));
     }
 
-    private static void say(OutputStream out, String status) throws IOException {
-        ImageRoutes.say(out, Map.of("status", status));
+    private static void sendStatus(OutputStream out, String status) throws IOException {
+        JsonLines.write(out, Map.of("status", status));
     }
 }

@@ -27,9 +27,9 @@ final class SavedArchive {
     private SavedArchive() {}
 
     /**
-     * Reads all of it.
+     * Unpacks the whole archive.
      *
-     * @throws RequestException if it is no tar archive, or past a limit
+     * @throws RequestException if it is not a tar archive, or exceeds a limit
      */
     static SavedArchive unpack(InputStream in, ArchiveFolder folder) throws IOException {
         SavedArchive archive = new SavedArchive();
@@ -76,15 +76,16 @@ final class SavedArchive {
 
     /** The file of a member; layers that several images have may be links. */
     Path file(String name) throws DockerException {
-        String wanted = name;
+        String requested = name;
         for (int i = 0; i < MAX_LINKS; i++) {
-            wanted = links.getOrDefault(wanted, wanted);
+            requested = links.getOrDefault(requested, requested);
         }
-        Path file = files.get(wanted);
+        Path file = files.get(requested);
         if (file == null) {
             throw new DockerException(
-                    DockerException.BAD,
-                    "the archive has no '%s', and is none of 'docker save'".formatted(name));
+                    DockerException.BAD_REQUEST,
+                    "the archive has no '%s'; expected an archive of 'docker save'"
+                            .formatted(name));
         }
         return file;
     }
@@ -94,7 +95,7 @@ final class SavedArchive {
         Path file = file(name);
         if (Files.size(file) > Limit.ARCHIVE_DOCUMENT_BYTES.value()) {
             throw new DockerException(
-                    DockerException.BAD,
+                    DockerException.BAD_REQUEST,
                     "'%s' in the archive has more than %d MiB"
                             .formatted(name, Limit.ARCHIVE_DOCUMENT_BYTES.value() >> 20));
         }

@@ -18,63 +18,75 @@ import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
-/** The images of the user as Docker names them: an id, and any number of names. */
+/** The user's images as Docker identifies them: by an id and any number of names. */
 public final class StoredImages {
     private static final String PREFIX = "sha256:";
 
-    /** What the store calls images that have no name. */
+    /** The store's placeholder names of untagged images. */
     public static final String UNNAMED = "(built|loaded)@.*";
 
     /** The label of a damaged image, volume or network; its value says what is wrong. */
     public static final String DAMAGED = "io.queztl.damaged";
 
+    private final Home home;
+
+    /** The images of a home. */
+    public StoredImages(Home home) {
+        this.home = home;
+    }
+
+    Home home() {
+        return home;
+    }
+
     /**
      * An image.
      *
      * @param id the digest of its configuration
-     * @param names as people write them, such as {@code alpine:3.20}
-     * @param image one of those in the store
+     * @param names in their short form, such as {@code alpine:3.20}
+     * @param image one of its entries in the store
      * @param document its configuration
      */
     public record Stored(String id, List<String> names, ImageStore.Image image, Fields document) {
-        /** Whether nobody has given it a name: it was built or loaded without one. */
+        /** Whether it is dangling: it was built or loaded without a name. */
         boolean isNameless() {
             return names.stream().allMatch(name -> name.matches(UNNAMED));
         }
 
-        /** What the image says of its command. */
+        /** The {@code config} object of the image's configuration. */
         public Fields config() throws DockerException {
             return document.object("config");
         }
     }
 
-    /** The store itself. */
-    public static ImageStore store() {
+    /** The underlying store. */
+    public ImageStore store() {
         return store(line -> {});
     }
 
-    /** The same with somebody who is told what takes long. */
-    static ImageStore store(Consumer<String> progress) {
-        return new ImageStore(CacheFolder.of(Home.current()), Home.current(), progress);
+    /** The underlying store, reporting the progress of slow operations. */
+    ImageStore store(Consumer<String> progress) {
+        return new ImageStore(CacheFolder.of(home), home, progress);
     }
 
-    /** What the steps of builds have left. */
-    public static StepStore steps() {
-        return new StepStore(CacheFolder.of(Home.current()));
+    /** The build cache. */
+    public StepStore steps() {
+        return new StepStore(CacheFolder.of(home));
     }
 
-    /** A name as people write it. */
+    /** The short form of a name, without Docker Hub's prefix. */
     public static String familiar(String reference) {
         return reference.replaceFirst("^docker\\.io/(library/)?", "");
     }
 
     /**
-     * A name that clients give in two parts.
+     * Parses a name that clients send in two parts.
      *
-     * @param tag or digest, in place of that which the name may have; empty if there is none
+     * @param tag a tag or digest that replaces the name's own; empty if there is none
      */
     public static ImageReference reference(String name, String tag) {
         return ImageReference.parse(
@@ -103,12 +115,12 @@ public final class StoredImages {
     public List<Stored> list() throws IOException {
         List<Stored> all = new ArrayList<>(whole());
         for (ImageStore.Damaged each : store().damaged()) {
-            all.add(standIn(each));
+            all.add(placeholder(each));
         }
         return all;
     }
 
-    private static Stored standIn(ImageStore.Damaged damaged) {
+    private static Stored placeholder(ImageStore.Damaged damaged) {
 
         String id = id(damaged.reference().getBytes(StandardCharsets.UTF_8));
         return new Stored(
@@ -118,20 +130,19 @@ public final class StoredImages {
                 Fields.of(Map.of("config", Map.of("Labels", Map.of(DAMAGED, damaged.reason())))));
     }
 
-    private static List<Stored> whole() {
+    private List<Stored> whole() {
         Map<String, Stored> byId = new LinkedHashMap<>();
         for (ImageStore.Image image : store().list()) {
             Stored one = stored(image);
             if (one != null) {
-                Stored _ =
-                        byId.merge(
-                                one.id(),
-                                one,
-                                (all, more) -> {
-                                    List<String> names = new ArrayList<>(all.names());
-                                    names.addAll(more.names());
-                                    return new Stored(all.id(), names, all.image(), all.document());
-                                });
+                byId.merge(
+                        one.id(),
+                        one,
+                        (all, more) -> {
+                            List<String> names = new ArrayList<>(all.names());
+                            names.addAll(more.names());
+                            return new Stored(all.id(), names, all.image(), all.document());
+                        });
             }
         }
         return List.copyOf(byId.values());
@@ -150,10 +161,7 @@ public final class StoredImages {
         }
     }
 
-    /**
-     * The one that a word means: a name, an id, or the beginning of one; null if there is none, or
-     * it is damaged.
-     */
+    /** Finds an image by name, id or id prefix; null if it is missing or damaged. */
     public @Nullable Stored find(String word) throws DockerException, IOException {
         return find(word, whole());
     }
@@ -178,14 +186,14 @@ public final class StoredImages {
                         .toList();
         if (begin.size() > 1) {
             throw new DockerException(
-                    DockerException.BAD,
-                    "%d images have ids that begin with '%s'; say more of it."
+                    DockerException.BAD_REQUEST,
+                    "%d images have ids that begin with '%s'; use a longer prefix."
                             .formatted(begin.size(), word));
         }
         return begin.isEmpty() ? null : begin.getFirst();
     }
 
-    /** The same; one that is missing is an error that clients know. */
+    /** Like {@link #find}, but fails with the error that clients expect. */
     public Stored get(String word) throws DockerException, IOException {
         Stored found = find(word);
         if (found != null) {
@@ -193,7 +201,7 @@ public final class StoredImages {
         }
         for (ImageStore.Damaged each : store().damaged()) {
             // One in the cache counts as missing, so that the client pulls it again.
-            if (!each.cached() && find(word, List.of(standIn(each))) != null) {
+            if (!each.cached() && find(word, List.of(placeholder(each))) != null) {
                 throw new DockerException(
                         DockerException.CONFLICT,
                         "the image %s is damaged (%s); build or load it again, or remove it."
@@ -203,7 +211,7 @@ public final class StoredImages {
         throw missing(word);
     }
 
-    /** The same for its removal: it may be damaged. */
+    /** Like {@link #get}, but also finds damaged images, so that they can be removed. */
     Stored getAny(String word) throws DockerException, IOException {
         Stored found = find(word, list());
         if (found == null) {
@@ -214,7 +222,7 @@ public final class StoredImages {
 
     private static DockerException missing(String word) { // Docker's clients pull it then.
         return new DockerException(
-                DockerException.MISSING, "No such image: %s".formatted(familiar(word)));
+                DockerException.NOT_FOUND, "No such image: %s".formatted(familiar(word)));
     }
 
     private static @Nullable String reference(String word) {
@@ -222,6 +230,24 @@ public final class StoredImages {
             return ImageReference.parse(word).toString();
         } catch (CommandException e) {
             return null;
+        }
+    }
+
+    /** The images that no container uses. */
+    List<Stored> unused(ImageUse use) throws IOException {
+        Set<String> used = use.containersByImage().keySet();
+        return list().stream().filter(each -> !used.contains(each.id())).toList();
+    }
+
+    /** Deletes the unused images that have all of these labels. */
+    public void removeUnused(ImageUse use, Map<String, String> labels)
+            throws DockerException, IOException {
+        for (Stored each : unused(use)) {
+            if (each.config().strings("Labels").entrySet().containsAll(labels.entrySet())) {
+                for (String name : each.names()) {
+                    store().remove(ImageReference.parse(name));
+                }
+            }
         }
     }
 }

@@ -4,26 +4,26 @@ import java.util.logging.Level;
 import java.util.logging.Logger;
 import org.jspecify.annotations.Nullable;
 
-/** Words and logs the failures of requests. */
+/** Formats and logs the failures of requests. */
 public final class Failures {
     private static final Logger LOG = Logger.getLogger(Failures.class.getName());
-    private static final int MAX_SENTENCE = 4096;
+    private static final int MAX_MESSAGE = 4096;
 
     private Failures() {}
 
-    /** The sentence for an exception that Queztl does not expect. */
+    /** The message for an unexpected exception. */
     public static String bug(Throwable e) {
         return "an error in Queztl, please report it: %s.".formatted(e);
     }
 
-    /** A sentence without the middle of an overlong value that it quotes. */
-    public static String shortened(@Nullable String sentence) {
-        String text = String.valueOf(sentence);
-        return text.length() <= MAX_SENTENCE
+    /** Cuts the middle out of a message that quotes an overlong value. */
+    public static String shortened(@Nullable String message) {
+        String text = String.valueOf(message);
+        return text.length() <= MAX_MESSAGE
                 ? text
-                : text.substring(0, MAX_SENTENCE / 2)
+                : text.substring(0, MAX_MESSAGE / 2)
                         + "..."
-                        + text.substring(text.length() - MAX_SENTENCE / 2);
+                        + text.substring(text.length() - MAX_MESSAGE / 2);
     }
 
     /**
@@ -32,10 +32,10 @@ public final class Failures {
      * @param what such as {@code GET /v1/vms}
      * @param bug the exception, if its stack trace is of use
      */
-    public static void log(String what, @Nullable String sentence, @Nullable Throwable bug) {
+    public static void log(String what, @Nullable String message, @Nullable Throwable bug) {
         LOG.log(
                 Level.SEVERE,
-                shortened("%s failed with status 500: %s".formatted(what, sentence)),
+                shortened("%s failed with status 500: %s".formatted(what, message)),
                 bug);
     }
 }

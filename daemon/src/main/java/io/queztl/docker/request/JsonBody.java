@@ -91,7 +91,8 @@ public final class JsonBody {
         } catch (UserText.EncodingException e) {
             throw new RequestException(400, "the body is %s.".formatted(e.getMessage()));
         } catch (Json.SyntaxException e) {
-            throw new RequestException(400, "the body is no JSON: %s.".formatted(e.getMessage()));
+            throw new RequestException(
+                    400, "the body is not valid JSON: %s.".formatted(e.getMessage()));
         }
         if (json == null) {
             return null;

@@ -13,10 +13,10 @@ public final class RequestException extends IOException {
 
     /**
      * @param status of the HTTP response
-     * @param sentence for the user
+     * @param message for the user
      */
-    public RequestException(int status, String sentence) {
-        super(sentence);
+    public RequestException(int status, String message) {
+        super(message);
         this.status = status;
     }
 

@@ -45,7 +45,7 @@ public final class SshForwarder implements Closeable {
     private static final long WINDOW_BYTES = 256 << 10;
     private static final int KEY_BITS = 2048;
 
-    /** Held here, since a logger that nobody refers to loses its level. */
+    /** A strong reference: a logger that is garbage-collected loses its level. */
     private static final Logger SSHD = Logger.getLogger("org.apache.sshd");
 
     static {
@@ -68,7 +68,7 @@ public final class SshForwarder implements Closeable {
      * Listens on a free port.
      *
      * @param listener receives the client's ports after each change, each with the port of
-     *     127.0.0.1 that leads to it
+     *     127.0.0.1 that is forwarded to it
      */
     public static SshForwarder start(String password, Consumer<Map<Integer, Integer>> listener)
             throws IOException {

@@ -4,16 +4,17 @@ import java.io.Closeable;
 import java.io.IOException;
 
 /**
- * What the engine does in the place of one of Testcontainers' own containers: a port of this host.
+ * A service of the engine that replaces one of Testcontainers' helper containers. It listens on a
+ * port of this host.
  */
 interface BuiltinContainer extends Closeable {
-    /** Listens from now on. */
+    /** Starts listening. */
     void start() throws IOException;
 
     /** The port of 127.0.0.1; 0 before the start and after the end. */
     int port();
 
-    /** Whether tests may need it. */
+    /** Whether it is listening. */
     default boolean runs() {
         return port() != 0;
     }

@@ -9,7 +9,7 @@ import io.queztl.docker.http.DockerException;
 import io.queztl.docker.http.Fields;
 import io.queztl.docker.http.Frames;
 import io.queztl.docker.http.HttpExchange;
-import io.queztl.docker.image.ImageRoutes;
+import io.queztl.docker.http.JsonLines;
 import io.queztl.docker.image.StoredImages;
 import java.io.IOException;
 import java.io.OutputStream;
@@ -29,11 +29,11 @@ import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Testcontainers' own containers, which the engine plays itself: their images are never pulled, and
- * a guest could not do what they do. Answers what clients ask of them.
+ * Handles the requests for Testcontainers' helper containers, which the engine implements itself
+ * because they cannot work in a guest. Their images are never pulled.
  */
 public final class BuiltinContainers {
-    /** What a test run's things are labelled with. */
+    /** The label that names a test session. */
     private static final String SESSION = "org\\.testcontainers\\.session-?[iI]d";
 
     private static final Pattern CONTAINER =
@@ -45,28 +45,28 @@ public final class BuiltinContainers {
 
     private static final int POLL_MILLIS = 200;
 
-    /** Tests that were killed delete none. */
+    /** How long a stopped one is listed: killed tests never remove theirs. */
     private static final Duration REMEMBERED = Duration.ofHours(1);
 
-    /** Which there are, by their images; mirrors put names in front. */
+    /** The kinds, by image name; mirrors add a prefix to it. */
     private enum Kind {
         RYUK("ryuk", "8080/tcp") {
             @Override
-            BuiltinContainer make(String name, Fields order, Containers containers) {
+            BuiltinContainer make(String name, Fields request, Containers containers) {
                 return new Reaper(containers, name);
             }
         },
         SSHD("sshd", "22/tcp") {
             @Override
-            BuiltinContainer make(String name, Fields order, Containers containers)
+            BuiltinContainer make(String name, Fields request, Containers containers)
                     throws DockerException {
-                return new PortForwarder(order, containers);
+                return new PortForwarder(request, containers);
             }
         };
 
         private final Pattern image;
 
-        /** The container's, which is one of the host's here. */
+        /** The container's port, which is published on the host. */
         private final String port;
 
         Kind(String image, String port) {
@@ -74,7 +74,7 @@ public final class BuiltinContainers {
             this.port = port;
         }
 
-        abstract BuiltinContainer make(String name, Fields order, Containers containers)
+        abstract BuiltinContainer make(String name, Fields request, Containers containers)
                 throws DockerException;
 
         static @Nullable Kind of(String image) {
@@ -88,27 +88,27 @@ public final class BuiltinContainers {
     }
 
     /**
-     * One of them, as a container.
+     * A built-in container with what clients can inspect.
      *
-     * @param order as a client has asked for it
+     * @param request the request that created it
      */
-    private record Played(
+    private record Entry(
             String id,
             String name,
             Kind kind,
-            Fields order,
+            Fields request,
             Instant created,
             BuiltinContainer part) {}
 
     private final Containers containers;
-    private final Map<String, Played> all = new ConcurrentHashMap<>();
+    private final Map<String, Entry> all = new ConcurrentHashMap<>();
 
     public BuiltinContainers(Containers containers) {
         this.containers = containers;
         containers.onStarted(this::started);
     }
 
-    /** The test run that something belongs to; empty if that is none. */
+    /** The test session in these labels; empty if there is none. */
     static String session(Map<String, String> labels) {
         return labels.entrySet().stream()
                 .filter(label -> label.getKey().matches(SESSION))
@@ -118,56 +118,56 @@ public final class BuiltinContainers {
     }
 
     /**
-     * Whether something is there for a test run. Containers that several runs use are of none: they
-     * are the next one's as well.
+     * Whether a container belongs to a session. Reused containers have no session label, and belong
+     * to every session.
      */
     public static boolean isOf(String session, Map<String, String> labels) {
         String own = session(labels);
         return own.isEmpty() || own.equals(session);
     }
 
-    /** Whether tests may need one of them. */
+    /** Whether any of them is running. */
     public boolean needed() {
         return all.values().stream().anyMatch(each -> each.part.runs());
     }
 
     private void started(Container container) {
-        for (Played each : all.values()) {
+        for (Entry each : all.values()) {
             if (each.part instanceof PortForwarder forwarder && forwarder.runs()) {
-                forwarder.tell(container);
+                forwarder.send(container);
             }
         }
     }
 
     /**
-     * Answers a request if it is about one of them.
+     * Handles a request if it concerns a built-in container or its image.
      *
      * @param path without the version
      */
-    public boolean answer(HttpExchange call, String path)
+    public boolean answer(HttpExchange exchange, String path)
             throws DockerException, IOException, InterruptedException {
         if (path.startsWith("/images/")) {
-            return image(call, path);
+            return image(exchange, path);
         }
-        if (call.method().equals("POST") && path.equals("/containers/create")) {
-            return create(call);
+        if (exchange.method().equals("POST") && path.equals("/containers/create")) {
+            return create(exchange);
         }
         Matcher asked = CONTAINER.matcher(path);
-        Played played = asked.matches() ? find(asked.group(2)) : null;
-        if (played == null) {
+        Entry entry = asked.matches() ? find(asked.group(2)) : null;
+        if (entry == null) {
             return false;
         }
         String what = asked.group(3) == null ? "" : asked.group(3);
         switch (asked.group(1)) {
-            case "exec" -> exec(call, played, what);
-            case "networks" -> network(call, played, what);
-            default -> answer(call, played, what);
+            case "exec" -> exec(exchange, entry, what);
+            case "networks" -> network(exchange, entry, what);
+            default -> answer(exchange, entry, what);
         }
         return true;
     }
 
-    private @Nullable Played find(String word) {
-        for (Played each : all.values()) {
+    private @Nullable Entry find(String word) {
+        for (Entry each : all.values()) {
             if (word.length() >= 4 && each.id.startsWith(word) || each.name.equals(word)) {
                 return each;
             }
@@ -175,18 +175,18 @@ public final class BuiltinContainers {
         return null;
     }
 
-    private static boolean image(HttpExchange call, String path) throws IOException {
+    private static boolean image(HttpExchange exchange, String path) throws IOException {
         String name =
                 path.equals("/images/create")
-                        ? call.query("fromImage")
+                        ? exchange.query("fromImage")
                         : path.replaceFirst("^/images/", "").replaceFirst("/json$", "");
         Kind kind = Kind.of(name);
         if (kind == null) {
             return false;
         }
-        if (call.method().equals("POST")) {
-            try (OutputStream out = call.stream("application/json")) {
-                ImageRoutes.say(out, Map.of("status", "Status: Image is up to date for " + name));
+        if (exchange.method().equals("POST")) {
+            try (OutputStream out = exchange.stream("application/json")) {
+                JsonLines.write(out, Map.of("status", "Status: Image is up to date for " + name));
             }
             return true;
         }
@@ -199,12 +199,12 @@ public final class BuiltinContainers {
         members.put("Os", "linux");
         members.put("Size", 0);
         members.put("Config", Map.of("ExposedPorts", Map.of(kind.port, Map.of())));
-        call.json(200, members);
+        exchange.json(200, members);
         return true;
     }
 
-    private boolean create(HttpExchange call) throws DockerException, IOException {
-        Fields body = new Fields(call.json());
+    private boolean create(HttpExchange exchange) throws DockerException, IOException {
+        Fields body = new Fields(exchange.json());
         Kind kind = Kind.of(body.text("Image"));
         if (kind == null) {
             return false;
@@ -212,7 +212,7 @@ public final class BuiltinContainers {
         byte[] random = new byte[32];
         RandomGenerator.of("SecureRandom").nextBytes(random);
         String id = HexFormat.of().formatHex(random);
-        String name = call.query("name");
+        String name = exchange.query("name");
         Instant old = Instant.now().minus(REMEMBERED);
         all.values()
                 .removeIf(each ->
@@ -220,87 +220,87 @@ public final class BuiltinContainers {
                                 && (each.name.equals(name) || each.created.isBefore(old)));
         String title = name.isEmpty() ? "testcontainers-" + id.substring(0, 12) : name;
         BuiltinContainer part = kind.make(title, body, containers);
-        Played _ = all.put(id, new Played(id, title, kind, body, Instant.now(), part));
-        call.json(201, Map.of("Id", id, "Warnings", List.of()));
+        all.put(id, new Entry(id, title, kind, body, Instant.now(), part));
+        exchange.json(201, Map.of("Id", id, "Warnings", List.of()));
         return true;
     }
 
     private static DockerException refused(String what) {
         return new DockerException(
-                DockerException.UNKNOWN_HERE,
-                "this container is a part of the engine here, and has no '%s'.".formatted(what));
+                DockerException.NOT_IMPLEMENTED,
+                "'%s' is not supported: this container is built into the engine.".formatted(what));
     }
 
-    private void answer(HttpExchange call, Played played, String what)
+    private void answer(HttpExchange exchange, Entry entry, String what)
             throws DockerException, IOException, InterruptedException {
         switch (what) {
-            case "json" -> call.json(200, describe(played));
+            case "json" -> exchange.json(200, describe(entry));
             case "start" -> {
-                played.part.start();
-                call.nothing(204);
+                entry.part.start();
+                exchange.empty(204);
             }
-            case "logs" -> logs(call, played.part);
+            case "logs" -> logs(exchange, entry.part);
             case "stop", "kill" -> {
-                played.part.close();
-                call.nothing(204);
+                entry.part.close();
+                exchange.empty(204);
             }
             case "exec" -> {
-                // Tests look whether its port is open before they connect.
+                // Tests check that its port is open before they connect.
                 if (!PORT_CHECK
-                        .matcher(String.join(" ", new Fields(call.json()).texts("Cmd")))
+                        .matcher(String.join(" ", new Fields(exchange.json()).texts("Cmd")))
                         .find()) {
                     throw refused(what);
                 }
-                call.json(201, Map.of("Id", played.id));
+                exchange.json(201, Map.of("Id", entry.id));
             }
             case "" -> {
-                played.part.close();
-                Played _ = all.remove(played.id);
-                call.nothing(204);
+                entry.part.close();
+                all.remove(entry.id);
+                exchange.empty(204);
             }
             default -> throw refused(what);
         }
     }
 
-    private static void exec(HttpExchange call, Played played, String what)
+    private static void exec(HttpExchange exchange, Entry entry, String what)
             throws DockerException, IOException {
         switch (what) {
-            case "start" -> call.takeOver(false).endOutput();
+            case "start" -> exchange.hijack(false).endOutput();
             case "json" -> {
                 Map<String, Object> members = new LinkedHashMap<>();
-                members.put("ID", played.id);
-                members.put("ContainerID", played.id);
+                members.put("ID", entry.id);
+                members.put("ContainerID", entry.id);
                 members.put("Running", false);
-                members.put("ExitCode", played.part.runs() ? 0 : 1);
-                call.json(200, members);
+                members.put("ExitCode", entry.part.runs() ? 0 : 1);
+                exchange.json(200, members);
             }
             default -> throw refused(what);
         }
     }
 
-    /** Containers are to be in its network, which they need not. */
-    private static void network(HttpExchange call, Played played, String what)
+    /** Clients connect containers to its network; that is accepted, and is not needed. */
+    private static void network(HttpExchange exchange, Entry entry, String what)
             throws DockerException, IOException {
         switch (what) {
             case "" ->
-                    call.json(
+                    exchange.json(
                             200,
-                            Map.of("Id", played.id, "Name", played.name, "Containers", Map.of()));
-            case "connect", "disconnect" -> call.nothing(200);
+                            Map.of("Id", entry.id, "Name", entry.name, "Containers", Map.of()));
+            case "connect", "disconnect" -> exchange.empty(200);
             default -> throw refused(what);
         }
     }
 
-    private static void logs(HttpExchange call, BuiltinContainer part)
+    private static void logs(HttpExchange exchange, BuiltinContainer part)
             throws IOException, InterruptedException {
         AtomicBoolean left = new AtomicBoolean();
-        try (OutputStream out = call.stream("application/vnd.docker.multiplexed-stream")) {
+        try (OutputStream out = exchange.stream("application/vnd.docker.multiplexed-stream")) {
             if (part.runs()) {
                 Frames.stream(out, Frames.OUTPUT)
                         .write("Started\n".getBytes(StandardCharsets.US_ASCII));
             }
-            if (call.flag("follow")) {
-                call.whenLeft(() -> left.set(true));
+            if (exchange.flag("follow")) {
+                exchange.onDisconnect(() -> left.set(true));
                 while (part.runs() && !left.get()) {
                     TimeUnit.MILLISECONDS.sleep(POLL_MILLIS);
                 }
@@ -308,8 +308,8 @@ public final class BuiltinContainers {
         }
     }
 
-    private static Map<String, Object> describe(Played played) throws DockerException {
-        boolean runs = played.part.runs();
+    private static Map<String, Object> describe(Entry entry) throws DockerException {
+        boolean runs = entry.part.runs();
         Map<String, Object> state = new LinkedHashMap<>();
         state.put("Status", runs ? "running" : "created");
         state.put("Running", runs);
@@ -320,29 +320,29 @@ public final class BuiltinContainers {
         state.put("Pid", runs ? ProcessHandle.current().pid() : 0);
         state.put("ExitCode", 0);
         state.put("Error", "");
-        state.put("StartedAt", runs ? played.created.toString() : Ages.NEVER);
+        state.put("StartedAt", runs ? entry.created.toString() : Ages.NEVER);
         state.put("FinishedAt", Ages.NEVER);
         Map<String, Object> ports =
                 runs
                         ? Map.of(
-                                played.kind.port,
+                                entry.kind.port,
                                 List.of(
                                         Map.of(
                                                 "HostIp",
                                                 "127.0.0.1",
                                                 "HostPort",
-                                                String.valueOf(played.part.port()))))
+                                                String.valueOf(entry.part.port()))))
                         : Map.of();
-        Map<String, @Nullable Object> config = new LinkedHashMap<>(played.order.members());
+        Map<String, @Nullable Object> config = new LinkedHashMap<>(entry.request.members());
         Object host = config.remove("HostConfig");
         Map<String, Object> members = new LinkedHashMap<>();
-        members.put("Id", played.id);
-        members.put("Name", "/" + played.name);
-        members.put("Created", played.created.toString());
+        members.put("Id", entry.id);
+        members.put("Name", "/" + entry.name);
+        members.put("Created", entry.created.toString());
         members.put("Path", "testcontainers");
         members.put("Args", List.of());
         members.put("State", state);
-        members.put("Image", played.order.text("Image"));
+        members.put("Image", entry.request.text("Image"));
         members.put("HostConfig", Defaults.HOST_CONFIG.complete(Fields.of(host).members()));
         members.put("Mounts", List.of());
         members.put("Config", Defaults.CONFIG.complete(config));
@@ -355,7 +355,7 @@ public final class BuiltinContainers {
                         // Other containers find it at their own gateway.
                         Map.of(
                                 "bridge",
-                                Map.of("NetworkID", played.id, "IPAddress", HostGateway.CLOSED)),
+                                Map.of("NetworkID", entry.id, "IPAddress", HostGateway.CLOSED)),
                         "IPAddress",
                         "",
                         "Gateway",

@@ -1,8 +1,6 @@
 package io.queztl.docker.testcontainers;
 
-import io.queztl.api.control.ControlClient;
 import io.queztl.api.control.Operation;
-import io.queztl.api.control.Operations;
 import io.queztl.api.spec.HostGateway;
 import io.queztl.base.CommandException;
 import io.queztl.base.DebugLog;
@@ -17,9 +15,8 @@ import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Testcontainers' way from containers to the tests' host ({@code testcontainers/sshd}), without a
- * container: the tests say by SSH which of their ports they expose. Containers of the same tests
- * reach these, and no others, at their gateway.
+ * The built-in replacement for {@code testcontainers/sshd}. Tests expose host ports by SSH remote
+ * forwarding; containers of the same session reach these ports, and no others, at their gateway.
  */
 final class PortForwarder implements BuiltinContainer {
     private static final String PASSWORD = "PASSWORD=";
@@ -32,22 +29,21 @@ final class PortForwarder implements BuiltinContainer {
     private Map<String, Integer> ports = Map.of();
 
     /**
-     * @param order as a client has asked for the container
+     * @param request the request that created the container
      */
-    PortForwarder(Fields order, Containers containers) throws DockerException {
+    PortForwarder(Fields request, Containers containers) throws DockerException {
         this.containers = containers;
-        session = BuiltinContainers.session(order.strings("Labels"));
+        session = BuiltinContainers.session(request.strings("Labels"));
         password =
-                order.texts("Env").stream()
+                request.texts("Env").stream()
                         .filter(each -> each.startsWith(PASSWORD))
                         .map(each -> each.substring(PASSWORD.length()))
                         .findFirst()
                         .orElse("");
         if (password.isEmpty() || session.isEmpty()) {
             throw new DockerException(
-                    DockerException.BAD,
-                    "testcontainers/sshd is a part of the engine here, which needs the variable"
-                            + " PASSWORD and the label of a session.");
+                    DockerException.BAD_REQUEST,
+                    "cannot create the built-in testcontainers/sshd: it needs the variable PASSWORD and a session label.");
         }
     }
 
@@ -70,14 +66,14 @@ final class PortForwarder implements BuiltinContainer {
             ports = now;
         }
         try {
-            containers.list().forEach(this::tell);
+            containers.list().forEach(this::send);
         } catch (IOException e) {
             DebugLog.ended(PortForwarder.class, "ports for containers", e);
         }
     }
 
-    /** Has a container know the ports, if it is one of these tests'. */
-    void tell(Container container) {
+    /** Sends the exposed ports to a container if it belongs to this session. */
+    void send(Container container) {
         Map<String, Integer> now;
         synchronized (this) {
             now = ports;
@@ -91,9 +87,7 @@ final class PortForwarder implements BuiltinContainer {
                     || !container.vm().running()) {
                 return;
             }
-            try (ControlClient control = containers.vms().connect(container.id())) {
-                Operation.Done _ = Operations.ask(control, new Operation.HostPorts(now));
-            }
+            containers.node().call(container.id(), new Operation.HostPorts(now));
         } catch (CommandException | DockerException e) {
             DebugLog.ended(PortForwarder.class, "ports for a container", e);
         }

@@ -5,10 +5,7 @@ import io.queztl.base.DebugLog;
 import io.queztl.base.process.ServiceLoop;
 import io.queztl.docker.container.Container;
 import io.queztl.docker.container.Containers;
-import io.queztl.docker.container.NetworkRoutes;
-import io.queztl.docker.container.VolumeRoutes;
 import io.queztl.docker.http.DockerException;
-import io.queztl.docker.image.ImageRoutes;
 import java.io.BufferedReader;
 import java.io.IOException;
 import java.io.InputStreamReader;
@@ -27,16 +24,16 @@ import java.util.concurrent.locks.ReentrantLock;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Testcontainers' clean-up container, Ryuk, without a container: tests keep a connection to it, and
- * some time after the last one has ended, all that they have made is deleted. A guest could not
- * have the engine's socket.
+ * The built-in replacement for Ryuk, Testcontainers' clean-up container, which cannot run in a
+ * guest because it needs the engine's socket. Tests hold a connection to it; shortly after the last
+ * one closes, it deletes everything that they created.
  */
 final class Reaper implements BuiltinContainer {
     private static final long FIRST_SECONDS = 60;
     private static final long AGAIN_SECONDS = 10;
     private static final int MAX_LINE = 1 << 16;
 
-    /** Of the name of a session; that of Node has the fewest characters. */
+    /** The minimum length of a session id; Testcontainers for Node.js has the shortest. */
     private static final int LONG = 12;
 
     private final Containers containers;
@@ -45,7 +42,7 @@ final class Reaper implements BuiltinContainer {
     private final ReentrantLock lock = new ReentrantLock();
     private final Condition changed = lock.newCondition();
     // guarded by the lock
-    private final List<Map<String, String>> doomed = new ArrayList<>();
+    private final List<Map<String, String>> filters = new ArrayList<>();
     private int clients;
     private boolean seen;
     private boolean closed;
@@ -78,8 +75,8 @@ final class Reaper implements BuiltinContainer {
             }
             ServerSocket open = new ServerSocket(0, 50, InetAddress.getLoopbackAddress());
             listener = open;
-            Thread _ = Thread.ofVirtual().name("queztl-reaper").start(() -> accept(open));
-            Thread _ = Thread.ofVirtual().name("queztl-reaper-end").start(this::await);
+            Thread.ofVirtual().name("queztl-reaper").start(() -> accept(open));
+            Thread.ofVirtual().name("queztl-reaper-end").start(this::await);
         } finally {
             lock.unlock();
         }
@@ -115,10 +112,10 @@ final class Reaper implements BuiltinContainer {
     }
 
     /**
-     * Lines of labels, as in the query of an address; each is answered once it is noted. Other
-     * users of this host can connect, but do not know what a session is called. So a line must name
-     * one, until the client has named that of this container: then it may be a project of Compose,
-     * say.
+     * Reads label filters in URL query syntax, one per line, and acknowledges each. Other users of
+     * this host can connect but do not know a session id. So each line must name a session until
+     * the client has named this container's; after that any filter is accepted, such as a Compose
+     * project.
      */
     private void serve(Socket client) {
         try (client;
@@ -139,20 +136,20 @@ final class Reaper implements BuiltinContainer {
                 owner |= name.endsWith("-" + session) || name.endsWith("_" + session);
                 lock.lock();
                 try {
-                    doomed.add(labels);
+                    filters.add(labels);
                 } finally {
                     lock.unlock();
                 }
                 client.getOutputStream().write("ACK\n".getBytes(StandardCharsets.US_ASCII));
             }
         } catch (IOException e) {
-            // As good as its end: the test may have been killed.
+            // Counts as a disconnect: the test may have been killed.
         } finally {
             count(-1);
         }
     }
 
-    /** The next line, of which no more is read than tells that it is too long; null at the end. */
+    /** The next line, truncated just past the maximum length; null at the end of the stream. */
     private static @Nullable String line(BufferedReader in) throws IOException {
         StringBuilder line = new StringBuilder();
         int c = in.read();
@@ -165,7 +162,7 @@ final class Reaper implements BuiltinContainer {
         return line.toString().stripTrailing();
     }
 
-    /** What all that is deleted must have; null if the line says anything else. */
+    /** The labels of a filter line; null if the line has anything else. */
     private static @Nullable Map<String, String> labels(String line) {
         Map<String, String> labels = new LinkedHashMap<>();
         if (line.length() > MAX_LINE) {
@@ -184,7 +181,7 @@ final class Reaper implements BuiltinContainer {
             }
             String label = text.substring("label=".length(), equals);
             String value = text.substring(equals + 1);
-            String _ = labels.put(label, value);
+            labels.put(label, value);
         }
         return labels;
     }
@@ -220,7 +217,7 @@ final class Reaper implements BuiltinContainer {
         List<Map<String, String>> all;
         lock.lock();
         try {
-            all = List.copyOf(doomed);
+            all = List.copyOf(filters);
         } finally {
             lock.unlock();
         }
@@ -231,9 +228,9 @@ final class Reaper implements BuiltinContainer {
                         remove(each);
                     }
                 }
-                NetworkRoutes.reap(labels);
-                VolumeRoutes.reap(labels);
-                ImageRoutes.reap(containers, labels);
+                containers.networks().removeUnused(labels);
+                containers.volumes().removeUnused(labels);
+                containers.images().removeUnused(containers, labels);
             } catch (IOException | DockerException e) {
                 DebugLog.ended(Reaper.class, "what tests have left", e);
             }
@@ -259,7 +256,7 @@ final class Reaper implements BuiltinContainer {
                 listener.close();
             }
         } catch (IOException e) {
-            // Nobody can connect any more.
+            // The listener is unusable either way.
         } finally {
             lock.unlock();
         }

@@ -12,6 +12,7 @@ import io.queztl.docker.dockerfile.Dockerfile;
 import io.queztl.docker.dockerfile.Instruction;
 import io.queztl.docker.dockerfile.Lexer;
 import io.queztl.docker.http.Fields;
+import io.queztl.docker.image.StageConfig;
 import io.queztl.guests.oci.BuildDisks;
 import io.queztl.guests.oci.DiskFolder;
 import io.queztl.guests.oci.StepStore;

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.queztl.base.json.Json;
 import io.queztl.devices.net.user.PortForward;
+import io.queztl.docker.TestEngine;
 import io.queztl.docker.http.DockerException;
 import io.queztl.docker.http.Fields;
 import io.queztl.store.vm.StoredVm;
@@ -71,7 +72,7 @@ class ContainerMountsTest {
         assertThatThrownBy(() -> mounts("{}", host))
                 .isInstanceOfSatisfying(
                         DockerException.class,
-                        e -> assertThat(e.status()).isEqualTo(DockerException.BAD))
+                        e -> assertThat(e.status()).isEqualTo(DockerException.BAD_REQUEST))
                 .hasMessageContaining(message);
     }
 
@@ -83,7 +84,12 @@ class ContainerMountsTest {
                         {"version":1,"Config":{"Volumes":{"/db":{}}},"HostConfig":{
                         "Binds":["data:/data:ro,z"],"Mounts":[{"Type":"volume","Target":"/own"}]}}\
                         """);
-        assertThat(new Container(new StoredVm("id", "name", Path.of("")), about).mounts())
+        assertThat(
+                        new Container(
+                                        new StoredVm("id", "name", Path.of("")),
+                                        about,
+                                        TestEngine.home())
+                                .mounts())
                 .containsExactly(new MountPoint("data", "/data", List.of("ro", "z"), "", false));
     }
 
@@ -93,7 +99,8 @@ class ContainerMountsTest {
                         MountPoint.ofShare(
                                 new ShareConfig(Path.of("."), "tag", false),
                                 "/src/",
-                                Path.of("/home")))
+                                Path.of("/home"),
+                                TestEngine.home()))
                 .isEqualTo(new MountPoint("/home", "/src", List.of("ro"), "", false));
     }
 
@@ -101,6 +108,7 @@ class ContainerMountsTest {
     void rangeOfPorts_givesEachContainerAnotherFreeOne() throws Exception {
         InetAddress loopback = InetAddress.getByName("127.0.0.1");
         try (ServerSocket busy = new ServerSocket(0, 1, loopback)) {
+            PortRanges ranges = new PortRanges();
             List<PortForward> range;
             try (ServerSocket one = new ServerSocket(0, 1, loopback);
                     ServerSocket two = new ServerSocket(0, 1, loopback)) {
@@ -109,11 +117,7 @@ class ContainerMountsTest {
                                 .map(each -> PortForward.parse(each.getLocalPort() + ":80"))
                                 .toList();
             }
-            assertThat(
-                            List.of(
-                                    PortRanges.choose(range),
-                                    PortRanges.choose(range),
-                                    PortRanges.choose(range)))
+            assertThat(List.of(ranges.choose(range), ranges.choose(range), ranges.choose(range)))
                     .containsExactly(range.get(1), range.get(2), range.get(1));
         }
     }

@@ -19,8 +19,8 @@ class HealthRequestTest {
 
     private static @Nullable HealthCheck check(String container, String image) throws Exception {
         return HealthRequest.check(
-                HealthRequest.order(Fields.of(Json.parse(container)))
-                        .or(HealthRequest.order(Fields.of(Json.parse(image)))));
+                HealthRequest.parse(Fields.of(Json.parse(container)))
+                        .or(HealthRequest.parse(Fields.of(Json.parse(image)))));
     }
 
     @Test
@@ -53,9 +53,9 @@ class HealthRequestTest {
                     {"Test":["CMD","a"],"Retries":-1}  | cannot be negative
                     {"Test":["CMD","a"],"Interval":"1s"} | whole number
                     """)
-    void wrongOne_isASentence(String check, String sentence) {
+    void wrongOne_isASentence(String check, String message) {
         assertThatThrownBy(() -> check("{\"Healthcheck\":%s}".formatted(check), "{}"))
                 .isInstanceOf(DockerException.class)
-                .hasMessageContaining(sentence);
+                .hasMessageContaining(message);
     }
 }

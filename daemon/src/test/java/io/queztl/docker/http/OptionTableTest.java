@@ -4,8 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.queztl.base.json.Json;
-import io.queztl.docker.DockerService;
-import io.queztl.docker.container.Containers;
+import io.queztl.docker.TestEngine;
 import io.queztl.testkit.oracle.DockerSchema;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -26,7 +25,7 @@ class OptionTableTest {
     private static final String UNTYPED = "IPAM.Config";
 
     private static List<String> routes() {
-        return DockerService.routes(new Containers((vm, progress) -> {})).all().stream()
+        return TestEngine.routes().all().stream()
                 .filter(route -> route.refusal() == null)
                 .map(route -> route.method() + " " + route.path().replace("*}", "}"))
                 .toList();

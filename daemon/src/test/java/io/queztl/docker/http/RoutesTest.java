@@ -2,8 +2,7 @@ package io.queztl.docker.http;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.queztl.docker.DockerService;
-import io.queztl.docker.container.Containers;
+import io.queztl.docker.TestEngine;
 import io.queztl.docker.image.StoredImages;
 import io.queztl.docker.testcontainers.BuiltinContainers;
 import java.io.ByteArrayOutputStream;
@@ -41,7 +40,7 @@ class RoutesTest {
 
     @Test
     void manual_hasAllRequests() throws Exception {
-        Routes routes = DockerService.routes(new Containers((vm, progress) -> {}));
+        Routes routes = TestEngine.routes();
         assertThat(Files.readString(Path.of("../docs/use/docker.md"))).contains(table(routes));
     }
 
@@ -53,12 +52,12 @@ class RoutesTest {
             try (SocketChannel client = SocketChannel.open(UnixDomainSocketAddress.of(socket))) {
                 client.write(ByteBuffer.wrap(text.getBytes(StandardCharsets.UTF_8)));
                 client.shutdownOutput();
-                try (HttpConnection wire = new HttpConnection(server.accept())) {
-                    for (HttpExchange call = HttpExchange.read(wire);
-                            call != null;
-                            call = HttpExchange.read(wire)) {
-                        routes.answer(call);
-                        if (!call.goesOn()) {
+                try (HttpConnection connection = new HttpConnection(server.accept())) {
+                    for (HttpExchange exchange = HttpExchange.read(connection);
+                            exchange != null;
+                            exchange = HttpExchange.read(connection)) {
+                        routes.answer(exchange);
+                        if (!exchange.keepAlive()) {
                             break;
                         }
                     }
@@ -89,18 +88,18 @@ class RoutesTest {
                     """)
     void request_isAnswered(String path, int status, String text) throws Exception {
         Routes routes = new Routes();
-        routes.add("GET", "/a/{name*}", call -> call.json(200, call.name("name")));
+        routes.add("GET", "/a/{name*}", exchange -> exchange.json(200, exchange.name("name")));
         routes.refuse("GET", "/refused", "a sentence.");
         routes.add(
                 "GET",
                 "/fails",
-                call -> {
+                exchange -> {
                     throw new IllegalStateException();
                 });
         routes.add(
                 "GET",
                 "/full",
-                call -> {
+                exchange -> {
                     throw new FileSystemException("/disk", null, "no space left");
                 });
         assertThat(ask(routes, "GET %s HTTP/1.1\r\n\r\n".formatted(path)))
@@ -111,7 +110,7 @@ class RoutesTest {
     @Test
     void bodies_endWhereTheyEnd() throws Exception {
         Routes routes = new Routes();
-        routes.add("POST", "/echo", call -> call.json(200, call.json()));
+        routes.add("POST", "/echo", exchange -> exchange.json(200, exchange.json()));
         String answers =
                 ask(
                         routes,
@@ -138,7 +137,7 @@ class RoutesTest {
                 .contains("{\"a\":1}\n")
                 .contains("{\"b\":2}\n")
                 .contains("HTTP/1.1 400")
-                .contains("no JSON");
+                .contains("not valid JSON");
     }
 
     @ParameterizedTest
@@ -152,18 +151,18 @@ class RoutesTest {
                     {"label":{"a=1":true}}        | true
                     {"label!":["a"]}              | false
                     """)
-    void filters_meanWhatTheySay(String filters, boolean fits) throws Exception {
+    void filters_meanWhatTheySay(String filters, boolean matches) throws Exception {
         Routes routes = new Routes();
         routes.add(
                 "GET",
                 "/list",
-                call -> {
-                    Filters read = Filters.of(call, "label", "label!", "name");
-                    call.json(200, read.labels(Map.of("a", "1")));
+                exchange -> {
+                    Filters read = Filters.of(exchange, "label", "label!", "name");
+                    exchange.json(200, read.labels(Map.of("a", "1")));
                 });
         String query = URLEncoder.encode(filters, StandardCharsets.UTF_8);
         assertThat(ask(routes, "GET /list?filters=" + query + " HTTP/1.1\r\n\r\n"))
-                .endsWith("\r\n\r\n" + fits + "\n");
+                .endsWith("\r\n\r\n" + matches + "\n");
     }
 
     private String post(Routes routes, String path, String body) throws Exception {
@@ -176,17 +175,17 @@ class RoutesTest {
     @Test
     void testcontainersOwnContainer_isPlayed() throws Exception {
         Routes routes = new Routes();
-        BuiltinContainers all = new BuiltinContainers(new Containers((vm, progress) -> {}));
+        BuiltinContainers all = new BuiltinContainers(TestEngine.containers());
         routes.first(all::answer);
-        String order =
+        String request =
                 """
                 {"Image":"mirror:5000/testcontainers/sshd:1.3.0","Env":["PASSWORD=x"],
                 "Labels":{"org.testcontainers.sessionId":"%s"}}\
                 """
                         .formatted("0123456789abcdef");
-        assertThat(post(routes, "/containers/create", order.replace("PASSWORD", "P")))
+        assertThat(post(routes, "/containers/create", request.replace("PASSWORD", "P")))
                 .contains("HTTP/1.1 400", "PASSWORD");
-        assertThat(post(routes, "/containers/create?name=way", order)).contains("HTTP/1.1 201");
+        assertThat(post(routes, "/containers/create?name=way", request)).contains("HTTP/1.1 201");
         assertThat(all.needed()).isFalse();
         assertThat(post(routes, "/containers/way/start", "")).contains("HTTP/1.1 204");
         assertThat(all.needed()).isTrue();
@@ -223,7 +222,10 @@ class RoutesTest {
     @Test
     void unknownFilter_isRefused() throws Exception {
         Routes routes = new Routes();
-        routes.add("GET", "/list", call -> call.json(200, Filters.of(call, "label").values("x")));
+        routes.add(
+                "GET",
+                "/list",
+                exchange -> exchange.json(200, Filters.of(exchange, "label").values("x")));
         assertThat(ask(routes, "GET /list?filters=%7B%22x%22:%5B%5D%7D HTTP/1.1\r\n\r\n"))
                 .contains("HTTP/1.1 400")
                 .contains("invalid filter 'x'");

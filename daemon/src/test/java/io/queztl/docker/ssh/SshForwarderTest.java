@@ -148,16 +148,15 @@ class SshForwarderTest {
 
     private static byte[] echo(int port, byte[] data) throws IOException {
         try (Socket socket = new Socket("127.0.0.1", port)) {
-            Thread _ =
-                    Thread.ofVirtual()
-                            .start(() -> {
-                                try {
-                                    socket.getOutputStream().write(data);
-                                    socket.shutdownOutput();
-                                } catch (IOException e) {
-                                    // The other side says more.
-                                }
-                            });
+            Thread.ofVirtual()
+                    .start(() -> {
+                        try {
+                            socket.getOutputStream().write(data);
+                            socket.shutdownOutput();
+                        } catch (IOException e) {
+                            // The other side says more.
+                        }
+                    });
             return socket.getInputStream().readAllBytes();
         }
     }

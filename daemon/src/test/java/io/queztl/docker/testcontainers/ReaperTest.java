@@ -2,7 +2,7 @@ package io.queztl.docker.testcontainers;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.queztl.docker.container.Containers;
+import io.queztl.docker.TestEngine;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.Socket;
@@ -18,8 +18,7 @@ class ReaperTest {
     private static final String OWN = "0123456789abcdef";
     private static final String PROJECT = "label=com.docker.compose.project%3Dshop";
 
-    private final Reaper reaper =
-            new Reaper(new Containers((vm, progress) -> {}), "testcontainers-ryuk-" + OWN);
+    private final Reaper reaper = new Reaper(TestEngine.containers(), "testcontainers-ryuk-" + OWN);
 
     @BeforeEach
     void start() throws IOException {

@@ -1,15 +1,15 @@
-package io.queztl.docker.container;
+package io.queztl.docker.stream;
 
-import io.queztl.api.control.ControlClient;
+import io.queztl.api.VmInfo;
 import io.queztl.api.control.Operation;
-import io.queztl.api.control.Operations;
 import io.queztl.base.CommandException;
 import io.queztl.base.json.Json;
+import io.queztl.docker.container.Container;
+import io.queztl.docker.container.Containers;
 import io.queztl.docker.http.DockerException;
 import io.queztl.docker.http.HttpExchange;
 import io.queztl.docker.http.Routes;
 import io.queztl.node.HostUsage;
-import io.queztl.node.Vms;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.nio.charset.StandardCharsets;
@@ -23,7 +23,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import org.jspecify.annotations.Nullable;
 
-/** What containers take, as {@code docker stats} shows it. */
+/** {@code docker stats}: the resource usage of containers. */
 public final class StatisticsRoutes {
     private final Containers containers;
 
@@ -36,16 +36,16 @@ public final class StatisticsRoutes {
         routes.add("GET", "/containers/{id}/stats", all::statistics);
     }
 
-    private void statistics(HttpExchange call)
+    private void statistics(HttpExchange exchange)
             throws DockerException, IOException, InterruptedException {
-        Container container = containers.get(call);
-        boolean again = !call.has("stream") || call.flag("stream");
+        Container container = containers.get(exchange);
+        boolean again = !exchange.has("stream") || exchange.flag("stream");
         AtomicBoolean left = new AtomicBoolean();
-        try (OutputStream out = call.stream("application/json")) {
-            call.whenLeft(() -> left.set(true));
+        try (OutputStream out = exchange.stream("application/json")) {
+            exchange.onDisconnect(() -> left.set(true));
             HostUsage before = usage(container);
             do {
-                if (before != null && !call.flag("one-shot")) {
+                if (before != null && !exchange.flag("one-shot")) {
                     TimeUnit.SECONDS.sleep(1);
                 }
                 HostUsage now = usage(container);
@@ -58,7 +58,7 @@ public final class StatisticsRoutes {
     }
 
     private @Nullable HostUsage usage(Container container) {
-        Vms.Line line = containers.vms().line(container.id());
+        VmInfo line = containers.node().find(container.id());
         Long pid = line == null ? null : line.pid();
         try {
             return pid == null ? null : HostUsage.of(pid);
@@ -67,10 +67,10 @@ public final class StatisticsRoutes {
         }
     }
 
-    /** What the guest has moved by now; nothing if it has just ended. */
+    /** The guest's disk and network traffic so far; empty if it has just exited. */
     private List<Operation.Way> traffic(Container container) {
-        try (ControlClient client = containers.vms().connect(container.id())) {
-            return Operations.ask(client, new Operation.Traffic()).ways();
+        try {
+            return containers.node().call(container.id(), new Operation.Traffic()).ways();
         } catch (CommandException e) {
             return List.of();
         }
@@ -102,10 +102,10 @@ public final class StatisticsRoutes {
         return Map.of("io_service_bytes_recursive", bytes);
     }
 
-    /** What the VM's process takes of the host, and its guest of disks and networks. */
+    /** The CPU and memory usage of the VM's process, and the guest's I/O. */
     private Map<String, Object> statistics(
             Container container, @Nullable HostUsage before, @Nullable HostUsage now) {
-        Vms.Line line = containers.vms().line(container.id());
+        VmInfo line = containers.node().find(container.id());
         Long memory = line == null ? null : line.memoryBytes();
         Map<String, Object> members = new LinkedHashMap<>();
         members.put("read", Instant.now().toString());

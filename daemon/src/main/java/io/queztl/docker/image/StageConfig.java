@@ -1,4 +1,4 @@
-package io.queztl.docker.build;
+package io.queztl.docker.image;
 
 import io.queztl.base.json.Json;
 import io.queztl.docker.dockerfile.Budget;
@@ -50,11 +50,11 @@ public final class StageConfig {
     }
 
     /** Every stage has a PATH, which {@code ENV PATH=/opt/bin:$PATH} relies on. */
-    void addDefaultPath() {
+    public void addDefaultPath() {
         environmentChanged |= environment.putIfAbsent("PATH", PATH) == null;
     }
 
-    Fields fields() {
+    public Fields fields() {
         if (environmentChanged) {
             List<String> lines = new ArrayList<>();
             environment.forEach((name, value) -> lines.add(name + "=" + value));
@@ -65,28 +65,28 @@ public final class StageConfig {
     }
 
     /** A member that is a string; empty if there is none. */
-    String text(String member) throws DockerException {
+    public String text(String member) throws DockerException {
         return new Fields(members).text(member);
     }
 
     /** Takes over the author of the base image. */
-    void author(String inherited) {
+    public void author(String inherited) {
         author = inherited;
     }
 
-    /** What MAINTAINER has said. */
-    String author() {
+    /** The value of MAINTAINER. */
+    public String author() {
         return author;
     }
 
-    Map<String, String> environment() {
+    public Map<String, String> environment() {
         return Collections.unmodifiableMap(environment);
     }
 
     /** Refuses a configuration above the limit. */
-    void checkSize() throws DockerException {
+    public void checkSize() throws DockerException {
         if (Json.write(fields().members()).length() > MAX_BYTES) {
-            throw Build.wrong(
+            throw DockerException.invalid(
                     "the image's configuration is larger than the limit of %d MiB"
                             .formatted(MAX_BYTES >> 20));
         }
@@ -112,13 +112,13 @@ public final class StageConfig {
     }
 
     /** The program and the arguments of RUN, CMD or ENTRYPOINT. No variable is substituted. */
-    List<String> words(Instruction each) throws DockerException {
+    public List<String> words(Instruction each) throws DockerException {
         List<String> array = each.array();
         return array == null ? inShell(each.textWithDocuments()) : array;
     }
 
     /** A command as the stage's shell runs it. */
-    List<String> inShell(String command) throws DockerException {
+    public List<String> inShell(String command) throws DockerException {
         List<String> own = new Fields(members).texts("Shell");
         List<String> words = new ArrayList<>(own.isEmpty() ? SHELL : own);
         words.add(command);
@@ -126,7 +126,7 @@ public final class StageConfig {
     }
 
     /** An absolute path of the image; a relative one starts at the working folder. */
-    String inside(String path) throws DockerException {
+    public String inside(String path) throws DockerException {
         String whole = path.startsWith("/") ? path : text("WorkingDir") + "/" + path;
         if (whole.length() > IgnoreRules.MAX_PATTERN) {
             throw new DockerfileException(
@@ -137,14 +137,14 @@ public final class StageConfig {
     }
 
     /** Takes the ONBUILD instructions of the base image: they are not inherited any further. */
-    List<Instruction> triggers() throws DockerException {
+    public List<Instruction> triggers() throws DockerException {
         String all = String.join("\n", fields().texts("OnBuild"));
         members.remove("OnBuild");
         return Dockerfile.read(all);
     }
 
     /** Adds labels. */
-    void label(Map<String, String> labels) throws DockerException {
+    public void label(Map<String, String> labels) throws DockerException {
         object("Labels").putAll(labels);
     }
 
@@ -156,7 +156,7 @@ public final class StageConfig {
                 apply(each, new Lexer(each.escape(), environment::get, budget));
             }
         } catch (DockerfileException e) {
-            throw Build.wrong("--change: " + e.getMessage());
+            throw DockerException.invalid("--change: " + e.getMessage());
         }
         checkSize();
     }
@@ -166,7 +166,7 @@ public final class StageConfig {
      *
      * @return what it has set, after substitution, as a JSON value
      */
-    Object apply(Instruction each, Lexer lexer) throws DockerException {
+    public Object apply(Instruction each, Lexer lexer) throws DockerException {
         return switch (each.name()) {
             case "ENV" -> {
                 Map<String, String> pairs = lexer.pairs(each);
@@ -221,7 +221,7 @@ public final class StageConfig {
             }
             default ->
                     throw new DockerException(
-                            DockerException.UNKNOWN_HERE,
+                            DockerException.NOT_IMPLEMENTED,
                             "%s is not a valid change command.".formatted(each.name()));
         };
     }

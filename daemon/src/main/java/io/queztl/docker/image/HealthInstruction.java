@@ -1,4 +1,4 @@
-package io.queztl.docker.build;
+package io.queztl.docker.image;
 
 import io.queztl.base.process.Durations;
 import io.queztl.docker.dockerfile.Instruction;
@@ -17,7 +17,7 @@ final class HealthInstruction {
     private static final Pattern COMMAND =
             Pattern.compile("(?s)(NONE)\\s*|CMD\\s+(.+)", Pattern.CASE_INSENSITIVE);
 
-    /** What each flag is called in the configuration. */
+    /** The configuration's key for each flag. */
     private static final Map<String, String> TIMES =
             Map.of(
                     "interval", "Interval",
@@ -29,16 +29,16 @@ final class HealthInstruction {
 
     private HealthInstruction() {}
 
-    /** What the configuration has for it: times are in nanoseconds. */
+    /** The {@code Healthcheck} object of the image's configuration, with times in nanoseconds. */
     static Map<String, Object> read(Instruction each, Lexer lexer) throws DockerException {
         Matcher command = COMMAND.matcher(each.text());
         if (!command.matches()) {
-            throw Build.wrong(
+            throw DockerException.invalid(
                     "Unknown type in HEALTHCHECK (try CMD or NONE): '%s'".formatted(each.text()));
         }
         if (command.group(1) != null) {
             if (!each.flags().isEmpty()) {
-                throw Build.wrong("HEALTHCHECK NONE takes no flags");
+                throw DockerException.invalid("HEALTHCHECK NONE takes no flags");
             }
             return Map.of("Test", List.of("NONE"));
         }
@@ -58,13 +58,13 @@ final class HealthInstruction {
                 health.put(time, nanos(flag, value));
             } else if (flag.equals("retries")) {
                 if (!value.matches("[0-9]{1,9}")) {
-                    throw Build.wrong(
+                    throw DockerException.invalid(
                             "--retries takes a number that is not negative, not '%s'"
                                     .formatted(value));
                 }
                 health.put("Retries", Long.valueOf(value));
             } else {
-                throw Build.wrong("Unknown flag: %s".formatted(flag));
+                throw DockerException.invalid("Unknown flag: %s".formatted(flag));
             }
         }
         return health;
@@ -73,10 +73,12 @@ final class HealthInstruction {
     private static long nanos(String flag, String text) throws DockerException {
         Duration time = Durations.parse(text);
         if (time == null) {
-            throw Build.wrong("--%s takes a time such as 1m30s, not '%s'".formatted(flag, text));
+            throw DockerException.invalid(
+                    "--%s takes a time such as 1m30s, not '%s'".formatted(flag, text));
         }
         if (!time.isZero() && time.toNanos() < LEAST_NANOS) {
-            throw Build.wrong("Interval \"%s\" cannot be less than 1ms".formatted(flag));
+            throw DockerException.invalid(
+                    "Interval \"%s\" cannot be less than 1ms".formatted(flag));
         }
         return time.toNanos();
     }

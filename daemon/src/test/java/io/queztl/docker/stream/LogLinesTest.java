@@ -1,4 +1,4 @@
-package io.queztl.docker.container;
+package io.queztl.docker.stream;
 
 import static org.assertj.core.api.Assertions.assertThat;
 

@@ -1,4 +1,4 @@
-package io.queztl.docker.build;
+package io.queztl.docker.image;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;

@@ -1,27 +1,28 @@
-package io.queztl.docker.container;
+package io.queztl.docker.stream;
 
-import io.queztl.store.vm.StoredVm;
+import io.queztl.docker.container.Container;
+import io.queztl.docker.container.Containers;
 import java.util.concurrent.atomic.AtomicBoolean;
 
-/** Looks out for the end of a container's run, until it is closed: a client may leave before. */
+/** Watches for the end of a container's run until it is closed: a client may disconnect earlier. */
 final class EndWatch implements AutoCloseable {
-    /** Set when the run is over, or nobody wants to know any more. */
+    /** Set when the run has ended or the watch is closed. */
     final AtomicBoolean over = new AtomicBoolean();
 
     private final Thread thread;
 
     /**
-     * Begins to look.
+     * Starts watching.
      *
-     * @param before the number of the run before it
+     * @param before the number of the previous run
      */
-    EndWatch(Containers containers, StoredVm vm, long before) {
+    EndWatch(Containers containers, Container container, long before) {
         thread =
                 Thread.ofVirtual()
                         .name("queztl-docker-end")
                         .start(() -> {
                             try {
-                                int _ = containers.awaitEnd(vm, before);
+                                containers.awaitExit(container, before);
                             } catch (InterruptedException e) {
                                 Thread.currentThread().interrupt();
                             } finally {

@@ -1,17 +1,15 @@
-package io.queztl.docker.container;
+package io.queztl.docker.archive;
 
-import io.queztl.api.control.ControlClient;
-import io.queztl.api.control.ExecClient;
-import io.queztl.api.control.Operation;
-import io.queztl.api.control.Operations;
 import io.queztl.base.json.Json;
 import io.queztl.base.process.InputSource;
 import io.queztl.base.process.ShellText;
-import io.queztl.docker.build.StageConfig;
+import io.queztl.docker.container.Container;
+import io.queztl.docker.container.Containers;
 import io.queztl.docker.http.DockerException;
 import io.queztl.docker.http.Fields;
 import io.queztl.docker.http.HttpExchange;
 import io.queztl.docker.http.Routes;
+import io.queztl.docker.image.StageConfig;
 import io.queztl.docker.image.StoredImages;
 import io.queztl.docker.request.GuestOutput;
 import io.queztl.guests.oci.DiskChanges;
@@ -33,13 +31,15 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import org.apache.commons.compress.archivers.tar.TarArchiveOutputStream;
-import org.jspecify.annotations.Nullable;
 
-/** Files in and out of containers, as tar archives. */
+/**
+ * Copies files into and out of containers as tar archives: {@code cp}, {@code export}, {@code diff}
+ * and {@code commit}.
+ */
 public final class ArchiveRoutes {
     private static final String PATH_STAT = "X-Docker-Container-Path-Stat: ";
 
-    /** Files that Docker has beside a container's disk. */
+    /** Files that Docker mounts over a container's disk, and so never reports as changed. */
     private static final Set<String> OF_ENGINE =
             Set.of("/etc/hosts", "/etc/hostname", "/etc/resolv.conf", "/etc/mtab", "/.dockerenv");
 
@@ -59,27 +59,19 @@ public final class ArchiveRoutes {
         routes.add("POST", "/commit", all::commit);
     }
 
-    private int run(Container container, String script, @Nullable InputSource in, OutputStream out)
-            throws IOException {
-        try (ControlClient client = containers.vms().connect(container.id())) {
-            Operations.ask(client, Operation.Exec.script(script));
-            return new ExecClient(client.connection())
-                    .run(in, out, OutputStream.nullOutputStream());
-        }
-    }
-
-    private static String path(HttpExchange call) throws DockerException {
-        String path = call.query("path");
+    private static String path(HttpExchange exchange) throws DockerException {
+        String path = exchange.query("path");
         if (path.isEmpty() || path.indexOf('\0') >= 0) {
-            throw new DockerException(DockerException.BAD, "'path' must name a file or folder.");
+            throw new DockerException(
+                    DockerException.BAD_REQUEST, "'path' must name a file or folder.");
         }
         return path.startsWith("/") ? path : "/" + path;
     }
 
-    /** What Docker's clients ask before they copy. */
+    /** The encoded status of a file, which Docker's clients request before they copy. */
     private String stat(Container container, String path) throws DockerException, IOException {
         if (!container.vm().running()) {
-            MountedFiles mounted = new MountedFiles(container);
+            MountedFiles mounted = new MountedFiles(container, containers.volumes().service());
             if (mounted.covers(path)) {
                 MountedFiles.Status file = mounted.status(path);
                 if (file == null) {
@@ -104,7 +96,7 @@ public final class ArchiveRoutes {
         String quoted = ShellText.quoted(path);
         GuestOutput printed = new GuestOutput();
         int status =
-                run(
+                containers.runScript(
                         container,
                         "stat -c '%%f %%s %%Y' %s && readlink -f %s".formatted(quoted, quoted),
                         null,
@@ -125,7 +117,7 @@ public final class ArchiveRoutes {
 
     private static DockerException missing(Container container, String path) {
         return new DockerException(
-                DockerException.MISSING,
+                DockerException.NOT_FOUND,
                 "Could not find the file %s in container %s".formatted(path, container.id()));
     }
 
@@ -153,7 +145,7 @@ public final class ArchiveRoutes {
                 .encodeToString(Json.write(members).getBytes(StandardCharsets.UTF_8));
     }
 
-    /** A mode of Linux as Go has it ({@code io/fs}, FileMode). */
+    /** Converts a Linux file mode to Go's ({@code io/fs}, FileMode). */
     private static long mode(int mode) {
         long kind =
                 switch (mode & 0170000) {
@@ -172,14 +164,14 @@ public final class ArchiveRoutes {
                 | ((mode & 01000) != 0 ? 1L << 20 : 0);
     }
 
-    private void look(HttpExchange call) throws DockerException, IOException {
-        Container container = containers.get(call);
-        call.nothing(200, PATH_STAT + stat(container, path(call)));
+    private void look(HttpExchange exchange) throws DockerException, IOException {
+        Container container = containers.get(exchange);
+        exchange.empty(200, PATH_STAT + stat(container, path(exchange)));
     }
 
-    private void get(HttpExchange call) throws DockerException, IOException {
-        Container container = containers.get(call);
-        String path = path(call);
+    private void get(HttpExchange exchange) throws DockerException, IOException {
+        Container container = containers.get(exchange);
+        String path = path(exchange);
         String stat = stat(container, path);
         String bare = path.replaceFirst("(.)/+$", "$1");
         int slash = bare.lastIndexOf('/');
@@ -187,9 +179,9 @@ public final class ArchiveRoutes {
         if (!container.vm().running()) {
             try (ContainerDisk at = ContainerDisk.of(containers, container);
                     DiskFolder disk = at.open();
-                    OutputStream out = call.stream("application/x-tar", PATH_STAT + stat);
+                    OutputStream out = exchange.stream("application/x-tar", PATH_STAT + stat);
                     TarArchiveOutputStream tar = DiskFolder.archive(out)) {
-                MountedFiles mounted = new MountedFiles(container);
+                MountedFiles mounted = new MountedFiles(container, containers.volumes().service());
                 if (!mounted.covers(bare)) {
                     disk.copy(bare, name.isEmpty() ? "." : name, tar, entry -> {});
                 }
@@ -197,9 +189,9 @@ public final class ArchiveRoutes {
             }
             return;
         }
-        try (OutputStream out = call.stream("application/x-tar", PATH_STAT + stat)) {
+        try (OutputStream out = exchange.stream("application/x-tar", PATH_STAT + stat)) {
             int status =
-                    run(
+                    containers.runScript(
                             container,
                             "exec tar -c -f - -C %s -- %s"
                                     .formatted(
@@ -214,20 +206,20 @@ public final class ArchiveRoutes {
         }
     }
 
-    /** All files. */
-    private void export(HttpExchange call) throws DockerException, IOException {
-        Container container = containers.get(call);
+    /** Sends all files of a container. */
+    private void export(HttpExchange exchange) throws DockerException, IOException {
+        Container container = containers.get(exchange);
         try (ContainerDisk at = ContainerDisk.of(containers, container);
                 DiskFolder disk = at.open();
-                OutputStream out = call.stream("application/octet-stream");
+                OutputStream out = exchange.stream("application/octet-stream");
                 TarArchiveOutputStream tar = DiskFolder.archive(out)) {
-            boolean _ = disk.copy("/", "", tar, entry -> {});
+            disk.copy("/", "", tar, entry -> {});
         }
     }
 
-    /** In what its files differ from those of its image. */
-    private void changes(HttpExchange call) throws DockerException, IOException {
-        Container container = containers.get(call);
+    /** Lists the files that differ from the image's. */
+    private void changes(HttpExchange exchange) throws DockerException, IOException {
+        Container container = containers.get(exchange);
         List<DiskChanges.Change> changes;
         try (ContainerDisk at = ContainerDisk.of(containers, container);
                 DiskFolder now = at.open();
@@ -246,20 +238,20 @@ public final class ArchiveRoutes {
                 answer.add(Map.of("Path", each.path(), "Kind", each.kind().ordinal()));
             }
         }
-        call.json(200, answer.isEmpty() ? null : answer); // as Docker does
+        exchange.json(200, answer.isEmpty() ? null : answer); // as Docker does
     }
 
     /** A container's configuration with what a request to commit it adds or replaces. */
-    private static Fields committed(Fields config, Fields wanted) throws DockerException {
+    private static Fields committed(Fields config, Fields requested) throws DockerException {
         Fields all = Fields.of(config.members());
-        for (String name : wanted.members().keySet()) {
-            if (!wanted.says(name)) {
+        for (String name : requested.members().keySet()) {
+            if (!requested.isSet(name)) {
                 continue;
             }
             switch (name) {
                 case "Env" -> {
                     Map<String, String> variables = new LinkedHashMap<>();
-                    for (Fields each : List.of(config, wanted)) {
+                    for (Fields each : List.of(config, requested)) {
                         each.texts(name)
                                 .forEach(text -> variables.put(text.split("=", 2)[0], text));
                     }
@@ -267,51 +259,58 @@ public final class ArchiveRoutes {
                 }
                 case "Labels", "ExposedPorts", "Volumes" -> {
                     Fields both = config.object(name);
-                    both.members().putAll(wanted.object(name).members());
+                    both.members().putAll(requested.object(name).members());
                     all.members().put(name, both.members());
                 }
-                default -> all.members().put(name, wanted.members().get(name));
+                default -> all.members().put(name, requested.members().get(name));
             }
         }
         return all;
     }
 
-    /** An image of one. */
-    private void commit(HttpExchange call) throws DockerException, IOException {
-        Container container = containers.get(call.query("container"));
+    /** Creates an image from a container. */
+    private void commit(HttpExchange exchange) throws DockerException, IOException {
+        Container container = containers.get(exchange.query("container"));
         StageConfig config =
-                new StageConfig(committed(container.config(), new Fields(call.json())));
-        config.change(call.query("changes"));
+                new StageConfig(committed(container.config(), new Fields(exchange.json())));
+        config.change(exchange.query("changes"));
         byte[] document =
                 config.document(
-                        call.query("author"), call.query("comment"), "sha256:" + container.id());
-        String repository = call.query("repo");
+                        exchange.query("author"),
+                        exchange.query("comment"),
+                        "sha256:" + container.id());
+        String repository = exchange.query("repo");
         ImageStore.Image made;
         try (ContainerDisk disk = ContainerDisk.of(containers, container)) {
             made =
-                    StoredImages.store()
+                    containers
+                            .images()
+                            .store()
                             .make(
                                     disk.config(),
                                     document,
                                     repository.isEmpty()
                                             ? null
                                             : StoredImages.reference(
-                                                    repository, call.query("tag")));
+                                                    repository, exchange.query("tag")));
         }
-        call.json(201, Map.of("Id", containers.images().get(made.reference()).id()));
+        exchange.json(201, Map.of("Id", containers.images().get(made.reference()).id()));
     }
 
-    /** Into one that does not run: it is there before its program starts. */
-    private void put(HttpExchange call) throws DockerException, IOException {
-        Container container = containers.get(call);
-        String path = path(call);
-        try (InputStream tar = AnyCompression.open(call.body())) {
+    /**
+     * Unpacks an archive into a container. A stopped one unpacks it at its next start, before its
+     * command.
+     */
+    private void put(HttpExchange exchange) throws DockerException, IOException {
+        Container container = containers.get(exchange);
+        String path = path(exchange);
+        try (InputStream tar = AnyCompression.open(exchange.body())) {
             if (!container.vm().running()) {
                 PendingFiles.add(container.vm(), path, tar);
             } else {
                 String quoted = ShellText.quoted(path);
                 int status =
-                        run(
+                        containers.runScript(
                                 container,
                                 "[ -d %s ] || exit 44; exec tar -x --numeric-owner -f - -C %s"
                                         .formatted(quoted, quoted),
@@ -319,17 +318,18 @@ public final class ArchiveRoutes {
                                 OutputStream.nullOutputStream());
                 if (status == 44) {
                     throw new DockerException(
-                            DockerException.MISSING,
+                            DockerException.NOT_FOUND,
                             "Could not find the file %s in container %s"
                                     .formatted(path, container.id()));
                 }
                 if (status != 0) {
                     throw new DockerException(
                             DockerException.FAILED,
-                            "the guest cannot unpack the files (status %d).".formatted(status));
+                            "cannot unpack the archive in the container: tar exited with status %d."
+                                    .formatted(status));
                 }
             }
         }
-        call.nothing(200);
+        exchange.empty(200);
     }
 }

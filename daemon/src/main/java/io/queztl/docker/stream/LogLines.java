@@ -1,4 +1,4 @@
-package io.queztl.docker.container;
+package io.queztl.docker.stream;
 
 import io.queztl.store.vm.OutputLog;
 import io.queztl.store.vm.OutputReader;
@@ -8,7 +8,7 @@ import java.io.OutputStream;
 import java.nio.charset.StandardCharsets;
 import java.time.Instant;
 
-/** A log as lines: the last so many of them, each with its time if that is wanted. */
+/** Splits a log into lines, to skip the first ones and to add timestamps. */
 final class LogLines {
     private final boolean times;
     private final Stream output;
@@ -75,7 +75,7 @@ final class LogLines {
         (frame.kind() == OutputLog.Kind.OUTPUT ? output : errors).take(frame);
     }
 
-    /** How many lines there are; the reader is where it was then. */
+    /** Counts the lines, and restores the reader's position. */
     static long count(OutputReader reader, Instant since, boolean output, boolean errors)
             throws IOException {
         long start = reader.position();

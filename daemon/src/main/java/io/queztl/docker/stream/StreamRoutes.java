@@ -1,11 +1,13 @@
-package io.queztl.docker.container;
+package io.queztl.docker.stream;
 
-import io.queztl.api.control.ControlClient;
+import io.queztl.api.StreamRequest;
 import io.queztl.api.control.ExecFrames;
 import io.queztl.api.control.Operation;
-import io.queztl.api.control.Operations;
+import io.queztl.api.control.VmStream;
 import io.queztl.base.CommandException;
-import io.queztl.docker.SystemRoutes;
+import io.queztl.base.DebugLog;
+import io.queztl.docker.container.Container;
+import io.queztl.docker.container.Containers;
 import io.queztl.docker.http.DockerException;
 import io.queztl.docker.http.Frames;
 import io.queztl.docker.http.HttpConnection;
@@ -16,7 +18,6 @@ import io.queztl.store.vm.OutputReader;
 import io.queztl.store.vm.StoredVm;
 import java.io.IOException;
 import java.io.OutputStream;
-import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.time.Duration;
 import java.time.Instant;
@@ -24,12 +25,12 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import org.jspecify.annotations.Nullable;
 
-/** What containers print and read, and what they take of the host. */
+/** The standard streams of containers: {@code logs}, {@code attach} and {@code resize}. */
 public final class StreamRoutes {
     private static final int LONGEST_PAUSE = 40;
     private static final int CONNECT_MILLIS = 20;
 
-    /** For a client that has read all to close its end. */
+    /** How long a client has to close its end after the last output. */
     private static final int LEAVE_SECONDS = 10;
 
     private final Containers containers;
@@ -48,7 +49,7 @@ public final class StreamRoutes {
     private static OutputReader reader(Container container) throws DockerException, IOException {
         if (Files.notExists(OutputLog.file(container.vm()))) {
             throw new DockerException(
-                    DockerException.UNKNOWN_HERE,
+                    DockerException.NOT_IMPLEMENTED,
                     "'queztl logs %s' prints what this VM has printed; Docker's clients see that of"
                                     .formatted(container.vm().title())
                             + " containers that they have made.");
@@ -56,17 +57,17 @@ public final class StreamRoutes {
         return new OutputReader(OutputLog.file(container.vm()));
     }
 
-    /** Takes what a program prints. */
+    /** Receives a container's output. */
     public interface Sink {
         void take(OutputLog.Frame frame) throws IOException;
     }
 
-    /** Passes on what there is and what comes, until it is over. */
+    /** Forwards existing and new output until {@code over} is set. */
     public static void follow(OutputReader reader, AtomicBoolean over, Sink sink)
             throws IOException, InterruptedException {
         int pause = 1;
         for (; ; ) {
-            // Asked first: the last words come before the end.
+            // Checked before the read, so that the last output is not lost.
             boolean last = over.get();
             OutputLog.Frame frame = reader.next();
             if (frame != null) {
@@ -83,36 +84,40 @@ public final class StreamRoutes {
 
     // ---- logs
 
-    private void logs(HttpExchange call) throws DockerException, IOException, InterruptedException {
-        Container container = containers.get(call);
-        boolean output = call.flag("stdout");
-        boolean errors = call.flag("stderr");
+    private void logs(HttpExchange exchange)
+            throws DockerException, IOException, InterruptedException {
+        Container container = containers.get(exchange);
+        boolean output = exchange.flag("stdout");
+        boolean errors = exchange.flag("stderr");
         if (!output && !errors) {
             throw new DockerException(
-                    DockerException.BAD, "Bad parameters: you must choose at least one stream");
+                    DockerException.BAD_REQUEST,
+                    "Bad parameters: you must choose at least one stream");
         }
         boolean terminal = container.terminal();
-        Instant since = SystemRoutes.time(call, "since", Instant.MIN);
-        Instant until = SystemRoutes.time(call, "until", Instant.MAX);
-        String tail = call.query("tail");
+        Instant since = exchange.time("since", Instant.MIN);
+        Instant until = exchange.time("until", Instant.MAX);
+        String tail = exchange.query("tail");
         StoredVm vm = container.vm();
-        boolean follows = call.flag("follow") && vm.running();
+        boolean follows = exchange.flag("follow") && vm.running();
         try (OutputReader reader = reader(container);
                 EndWatch watch =
-                        follows ? new EndWatch(containers, vm, Containers.number(vm) - 1) : null) {
+                        follows
+                                ? new EndWatch(containers, container, container.runs() - 1)
+                                : null) {
             long skipped =
                     tail.matches("[0-9]{1,15}")
                             ? LogLines.count(reader, since, output, errors) - Long.parseLong(tail)
                             : 0;
             AtomicBoolean end = watch == null ? new AtomicBoolean(true) : watch.over;
             try (OutputStream out =
-                    call.stream(
+                    exchange.stream(
                             "application/vnd.docker.%s-stream"
                                     .formatted(terminal ? "raw" : "multiplexed"))) {
-                call.whenLeft(() -> end.set(true));
+                exchange.onDisconnect(() -> end.set(true));
                 LogLines lines =
                         new LogLines(
-                                call.flag("timestamps"),
+                                exchange.flag("timestamps"),
                                 skipped,
                                 terminal ? out : Frames.stream(out, Frames.OUTPUT),
                                 terminal ? out : Frames.stream(out, Frames.ERRORS));
@@ -120,9 +125,9 @@ public final class StreamRoutes {
                         reader,
                         end,
                         frame -> {
-                            boolean wanted =
+                            boolean requested =
                                     frame.kind() == OutputLog.Kind.OUTPUT ? output : errors;
-                            if (wanted
+                            if (requested
                                     && !frame.time().isBefore(since)
                                     && frame.time().isBefore(until)) {
                                 lines.take(frame);
@@ -134,36 +139,37 @@ public final class StreamRoutes {
 
     // ---- attaching
 
-    /** Comes before the start, too: then it goes on until the end of that run. */
-    private void attach(HttpExchange call)
+    /** Clients also attach before the start; the stream then lasts until the end of that run. */
+    private void attach(HttpExchange exchange)
             throws DockerException, IOException, InterruptedException {
-        Container container = containers.get(call);
+        Container container = containers.get(exchange);
         boolean terminal = container.terminal();
-        boolean input = call.flag("stdin") && container.config().flag("OpenStdin");
+        boolean input = exchange.flag("stdin") && container.config().flag("OpenStdin");
         boolean once = container.config().flag("StdinOnce");
-        long before = Containers.before(container.vm());
+        long before = container.endedRuns();
         try (OutputReader reader = reader(container);
-                EndWatch watch = new EndWatch(containers, container.vm(), before)) {
-            if (!call.flag("logs")) {
+                EndWatch watch = new EndWatch(containers, container, before)) {
+            if (!exchange.flag("logs")) {
                 while (reader.next() != null) {
-                    // It was printed before.
+                    // Skips earlier output.
                 }
             }
             AtomicBoolean over = watch.over;
-            HttpConnection wire = call.takeOver(terminal);
-            Thread typing =
+            HttpConnection connection = exchange.hijack(terminal);
+            Thread forwarder =
                     Thread.ofVirtual()
                             .name("queztl-docker-input")
-                            .start(() -> type(container.vm(), wire, input, once, over));
-            OutputStream all = wire.out();
+                            .start(() ->
+                                    forwardInput(container.vm(), connection, input, once, over));
+            OutputStream all = connection.out();
             OutputStream out = terminal ? all : Frames.stream(all, Frames.OUTPUT);
             OutputStream err = terminal ? all : Frames.stream(all, Frames.ERRORS);
-            boolean printed = call.flag("stdout");
-            boolean failed = call.flag("stderr");
-            if (call.flag("stream") || call.flag("logs")) {
+            boolean printed = exchange.flag("stdout");
+            boolean failed = exchange.flag("stderr");
+            if (exchange.flag("stream") || exchange.flag("logs")) {
                 follow(
                         reader,
-                        call.flag("stream") ? over : new AtomicBoolean(true),
+                        exchange.flag("stream") ? over : new AtomicBoolean(true),
                         frame -> {
                             boolean ofErrors = frame.kind() == OutputLog.Kind.ERRORS;
                             if (ofErrors ? failed : printed) {
@@ -171,52 +177,50 @@ public final class StreamRoutes {
                             }
                         });
             }
-            wire.endOutput();
-            boolean _ = typing.join(Duration.ofSeconds(LEAVE_SECONDS));
+            connection.endOutput();
+            forwarder.join(Duration.ofSeconds(LEAVE_SECONDS));
         }
     }
 
-    /**
-     * Passes on what the client types, if it does; its end may mean that only the output counts.
-     */
-    private void type(
-            StoredVm vm, HttpConnection wire, boolean input, boolean once, AtomicBoolean over) {
+    /** Forwards the client's input. Its end does not end the output. */
+    private void forwardInput(
+            StoredVm vm,
+            HttpConnection connection,
+            boolean input,
+            boolean once,
+            AtomicBoolean over) {
         byte[] bytes = new byte[ExecFrames.MAX];
-        try (ControlClient client = input ? connect(vm, over) : null) {
+        try (VmStream client = input ? connect(vm, over) : null) {
             int n;
-            while ((n = wire.read(bytes, 0, bytes.length)) >= 0) {
+            while ((n = connection.read(bytes, 0, bytes.length)) >= 0) {
                 if (client != null && !over.get()) {
                     try {
-                        ExecFrames.send(client.connection(), ExecFrames.INPUT, bytes, 0, n);
+                        client.write(ExecFrames.INPUT, bytes, n);
                     } catch (IOException e) {
-                        // It ends, or reads no more.
+                        // The container is exiting, or has closed its input.
                     }
                 }
             }
             if (client != null && once) {
-                ExecFrames.send(client.connection(), ExecFrames.INPUT, ByteBuffer.allocate(0));
+                client.write(ExecFrames.INPUT, bytes, 0);
             }
         } catch (IOException e) {
-            // One of both is gone, which the output shows.
+            // The client or the container is gone; the output side notices.
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
         }
     }
 
-    /** Waits until a VM runs; null if it has ended by then. */
-    private @Nullable ControlClient connect(StoredVm vm, AtomicBoolean over)
-            throws InterruptedException {
+    /** Attaches to the VM's input once it is running; null if the run ends first. */
+    private @Nullable VmStream connect(StoredVm vm, AtomicBoolean over)
+            throws IOException, InterruptedException {
         while (!over.get()) {
             if (vm.running()) {
-                ControlClient client = null;
                 try {
-                    client = containers.vms().connect(vm.id());
-                    Operations.ask(client, new Operation.Attach());
-                    return client;
+                    return containers.node().open(vm.id(), new StreamRequest.Attach());
                 } catch (CommandException e) {
-                    if (client != null) {
-                        client.close();
-                    }
+                    DebugLog.ended(
+                            StreamRoutes.class, "attaching to a VM that is still starting", e);
                 }
             }
             TimeUnit.MILLISECONDS.sleep(CONNECT_MILLIS);
@@ -224,12 +228,13 @@ public final class StreamRoutes {
         return null;
     }
 
-    private void resize(HttpExchange call) throws DockerException, IOException {
-        Container container = containers.get(call);
-        try (ControlClient client = containers.vms().connect(container.id())) {
-            Operations.ask(
-                    client, new Operation.Resize(call.number("h", 24), call.number("w", 80)));
-        }
-        call.nothing(200);
+    private void resize(HttpExchange exchange) throws DockerException, IOException {
+        Container container = containers.get(exchange);
+        containers
+                .node()
+                .call(
+                        container.id(),
+                        new Operation.Resize(exchange.number("h", 24), exchange.number("w", 80)));
+        exchange.empty(200);
     }
 }

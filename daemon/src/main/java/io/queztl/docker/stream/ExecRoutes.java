@@ -1,11 +1,15 @@
-package io.queztl.docker.container;
+package io.queztl.docker.stream;
 
-import io.queztl.api.control.ControlClient;
+import io.queztl.api.StreamRequest;
 import io.queztl.api.control.ExecClient;
 import io.queztl.api.control.Operation;
-import io.queztl.api.control.Operations;
+import io.queztl.api.control.VmStream;
 import io.queztl.base.CommandException;
+import io.queztl.base.ErrorCode;
 import io.queztl.base.process.InputSource;
+import io.queztl.docker.container.Container;
+import io.queztl.docker.container.Containers;
+import io.queztl.docker.container.Views;
 import io.queztl.docker.http.DockerException;
 import io.queztl.docker.http.Fields;
 import io.queztl.docker.http.Frames;
@@ -14,7 +18,6 @@ import io.queztl.docker.http.HttpExchange;
 import io.queztl.docker.http.Routes;
 import io.queztl.docker.request.GuestOutput;
 import io.queztl.linux.Terminal;
-import io.queztl.runner.ExitStatus;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.nio.charset.StandardCharsets;
@@ -26,9 +29,9 @@ import java.util.Map;
 import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
 
-/** Further programs in containers that run. */
+/** {@code docker exec} and {@code top}: additional processes in running containers. */
 public final class ExecRoutes {
-    /** The latest are remembered. */
+    /** How many of the latest exec instances can be inspected. */
     private static final int REMEMBERED = 10_000;
 
     private static final int ID_BYTES = 32;
@@ -48,11 +51,11 @@ public final class ExecRoutes {
                 }
             }; // guarded by itself
 
-    /** One of them. */
+    /** An exec instance. */
     private static final class Exec {
         private final String id;
         private final Container container;
-        private final Fields order;
+        private final Fields request;
         // guarded by this
         private boolean begun;
         private boolean running;
@@ -60,10 +63,10 @@ public final class ExecRoutes {
         private @Nullable ExecClient client;
         private Terminal.Size size = new Terminal.Size(24, 80);
 
-        Exec(String id, Container container, Fields order) {
+        Exec(String id, Container container, Fields request) {
             this.id = id;
             this.container = container;
-            this.order = order;
+            this.request = request;
         }
 
         /** Whether this is its first start. */
@@ -107,13 +110,13 @@ public final class ExecRoutes {
         routes.add("GET", "/exec/{id}/json", all::inspect);
     }
 
-    private Exec find(HttpExchange call) throws DockerException {
+    private Exec find(HttpExchange exchange) throws DockerException {
         synchronized (all) {
-            Exec found = all.get(call.name("id"));
+            Exec found = all.get(exchange.name("id"));
             if (found == null) {
                 throw new DockerException(
-                        DockerException.MISSING,
-                        "No such exec instance: %s".formatted(call.name("id")));
+                        DockerException.NOT_FOUND,
+                        "No such exec instance: %s".formatted(exchange.name("id")));
             }
             return found;
         }
@@ -127,140 +130,152 @@ public final class ExecRoutes {
         }
     }
 
-    private void create(HttpExchange call) throws DockerException, IOException {
-        Container container = containers.get(call);
+    private void create(HttpExchange exchange) throws DockerException, IOException {
+        Container container = containers.get(exchange);
         requireRunning(container);
-        if (Views.state(containers.vms().line(container.id())).equals("paused")) {
+        if (Views.state(containers.node().find(container.id())).equals("paused")) {
             throw new DockerException(
                     DockerException.CONFLICT,
                     "Container %s is paused, unpause the container before exec"
-                            .formatted(call.name("id")));
+                            .formatted(exchange.name("id")));
         }
-        Fields order = new Fields(call.json());
-        if (order.texts("Cmd").isEmpty()) {
-            throw new DockerException(DockerException.BAD, "No exec command specified");
+        Fields request = new Fields(exchange.json());
+        if (request.texts("Cmd").isEmpty()) {
+            throw new DockerException(DockerException.BAD_REQUEST, "No exec command specified");
         }
         byte[] random = new byte[ID_BYTES];
         RandomGenerator.of("SecureRandom").nextBytes(random);
         String id = HexFormat.of().formatHex(random);
         synchronized (all) {
-            Exec _ = all.put(id, new Exec(id, container, order));
+            all.put(id, new Exec(id, container, request));
         }
-        call.json(201, Map.of("Id", id));
+        exchange.json(201, Map.of("Id", id));
     }
 
-    private void start(HttpExchange call) throws DockerException, IOException {
-        Exec exec = find(call);
-        Fields how = new Fields(call.json());
-        Fields order = exec.order;
+    private void start(HttpExchange exchange) throws DockerException, IOException {
+        Exec exec = find(exchange);
+        Fields how = new Fields(exchange.json());
+        Fields request = exec.request;
         requireRunning(exec.container);
-        boolean terminal = order.flag("Tty");
+        boolean terminal = request.flag("Tty");
         boolean detached = how.flag("Detach");
-        // The client reads frames unless this request says otherwise.
+        // The client expects frames unless this request asks for a terminal.
         boolean raw = how.members().get("Tty") == null ? terminal : how.flag("Tty");
         if (!exec.begin()) {
             String message = "Error: Exec command %s is already running".formatted(exec.id);
             if (detached) {
                 throw new DockerException(DockerException.CONFLICT, message);
             }
-            tell(call.takeOver(raw), raw, message);
+            send(exchange.hijack(raw), raw, message);
             return;
         }
-        for (Fields each : List.of(order, how)) {
+        for (Fields each : List.of(request, how)) {
             Terminal.Size first = each.size("ConsoleSize");
             if (first != null) {
                 exec.resize(first);
             }
         }
-        int status = ExitStatus.REFUSED;
-        try (ControlClient client = containers.vms().connect(exec.container.id())) {
-            String user = order.text("User");
-            String own = exec.container.config().text("User");
-            Terminal.Size size;
-            synchronized (exec) {
-                size = exec.size;
-            }
-            Operations.ask(
-                    client,
-                    new Operation.Exec(
-                            order.texts("Cmd"),
-                            null,
-                            order.texts("Env"),
-                            emptyAsNull(order.text("WorkingDir")),
-                            emptyAsNull(user.isEmpty() ? own : user),
-                            terminal ? (long) size.rows() : null,
-                            terminal ? (long) size.columns() : null,
-                            false,
-                            detached,
-                            order.flag("Privileged")));
-            ExecClient program = new ExecClient(client.connection());
+        int status = ErrorCode.CONFLICT.exitStatus();
+        try (VmStream stream =
+                containers
+                        .node()
+                        .open(
+                                exec.container.id(),
+                                new StreamRequest.Exec(operation(exec, detached)))) {
+            ExecClient program = new ExecClient(stream);
             if (detached) {
                 OutputStream nothing = OutputStream.nullOutputStream();
                 status = program.run(null, nothing, nothing);
-                call.nothing(200);
+                exchange.empty(200);
                 return;
             }
             exec.runs(program);
-            HttpConnection wire = call.takeOver(raw);
-            OutputStream out = stream(wire, raw, Frames.OUTPUT);
-            OutputStream errors = stream(wire, raw, Frames.ERRORS);
+            HttpConnection connection = exchange.hijack(raw);
+            OutputStream out = stream(connection, raw, Frames.OUTPUT);
+            OutputStream errors = stream(connection, raw, Frames.ERRORS);
             OutputStream nothing = OutputStream.nullOutputStream();
             try {
                 status =
                         program.run(
-                                order.flag("AttachStdin") ? InputSource.of(wire.in()) : null,
-                                order.flag("AttachStdout") ? out : nothing,
-                                order.flag("AttachStderr") ? errors : nothing);
+                                request.flag("AttachStdin")
+                                        ? InputSource.of(connection.in())
+                                        : null,
+                                request.flag("AttachStdout") ? out : nothing,
+                                request.flag("AttachStderr") ? errors : nothing);
             } catch (CommandException e) {
                 errors.write((e.getMessage() + "\n").getBytes(StandardCharsets.UTF_8));
             }
             exec.end(status);
-            wire.endOutput();
+            connection.endOutput();
         } catch (CommandException e) {
-            if (detached || call.answered()) {
+            if (detached || exchange.answered()) {
                 throw e;
             }
             // A client that waits for a stream shows the status of an error, but not its text.
             status = CANNOT_RUN;
             exec.end(status);
-            tell(call.takeOver(raw), raw, String.valueOf(e.getMessage()));
+            send(exchange.hijack(raw), raw, String.valueOf(e.getMessage()));
         } finally {
             exec.end(status);
         }
     }
 
-    private static OutputStream stream(HttpConnection wire, boolean raw, int kind) {
-        return raw ? wire.out() : Frames.stream(wire.out(), kind);
+    private static Operation.Exec operation(Exec exec, boolean detached) throws DockerException {
+        Fields request = exec.request;
+        boolean terminal = request.flag("Tty");
+        String user = request.text("User");
+        String own = exec.container.config().text("User");
+        Terminal.Size size;
+        synchronized (exec) {
+            size = exec.size;
+        }
+        return new Operation.Exec(
+                request.texts("Cmd"),
+                null,
+                request.texts("Env"),
+                emptyAsNull(request.text("WorkingDir")),
+                emptyAsNull(user.isEmpty() ? own : user),
+                terminal ? (long) size.rows() : null,
+                terminal ? (long) size.columns() : null,
+                false,
+                detached,
+                request.flag("Privileged"));
+    }
+
+    private static OutputStream stream(HttpConnection connection, boolean raw, int kind) {
+        return raw ? connection.out() : Frames.stream(connection.out(), kind);
     }
 
     /** Sends an error as all the output of a program. */
-    private static void tell(HttpConnection wire, boolean raw, String message) throws IOException {
-        stream(wire, raw, Frames.ERRORS).write((message + "\n").getBytes(StandardCharsets.UTF_8));
-        wire.endOutput();
+    private static void send(HttpConnection connection, boolean raw, String message)
+            throws IOException {
+        stream(connection, raw, Frames.ERRORS)
+                .write((message + "\n").getBytes(StandardCharsets.UTF_8));
+        connection.endOutput();
     }
 
     private static @Nullable String emptyAsNull(String text) {
         return text.isEmpty() ? null : text;
     }
 
-    private void resize(HttpExchange call) throws DockerException, IOException {
-        find(call)
+    private void resize(HttpExchange exchange) throws DockerException, IOException {
+        find(exchange)
                 .resize(
                         new Terminal.Size(
-                                Math.clamp(call.number("h", 24), 1, 1000),
-                                Math.clamp(call.number("w", 80), 1, 1000)));
-        call.nothing(200);
+                                Math.clamp(exchange.number("h", 24), 1, 1000),
+                                Math.clamp(exchange.number("w", 80), 1, 1000)));
+        exchange.empty(200);
     }
 
-    private void inspect(HttpExchange call) throws DockerException, IOException {
-        Exec exec = find(call);
-        List<String> words = exec.order.texts("Cmd");
+    private void inspect(HttpExchange exchange) throws DockerException, IOException {
+        Exec exec = find(exchange);
+        List<String> words = exec.request.texts("Cmd");
         Map<String, Object> process = new LinkedHashMap<>();
-        process.put("tty", exec.order.flag("Tty"));
+        process.put("tty", exec.request.flag("Tty"));
         process.put("entrypoint", words.getFirst());
         process.put("arguments", words.subList(1, words.size()));
-        process.put("privileged", exec.order.flag("Privileged"));
-        process.put("user", exec.order.text("User"));
+        process.put("privileged", exec.request.flag("Privileged"));
+        process.put("user", exec.request.text("User"));
         Map<String, @Nullable Object> members = new LinkedHashMap<>();
         members.put("ID", exec.id);
         synchronized (exec) {
@@ -268,25 +283,32 @@ public final class ExecRoutes {
             members.put("ExitCode", exec.status);
         }
         members.put("ProcessConfig", process);
-        members.put("OpenStdin", exec.order.flag("AttachStdin"));
-        members.put("OpenStderr", exec.order.flag("AttachStderr"));
-        members.put("OpenStdout", exec.order.flag("AttachStdout"));
+        members.put("OpenStdin", exec.request.flag("AttachStdin"));
+        members.put("OpenStderr", exec.request.flag("AttachStderr"));
+        members.put("OpenStdout", exec.request.flag("AttachStdout"));
         members.put("CanRemove", false);
         members.put("ContainerID", exec.container.id());
         members.put("DetachKeys", "");
         members.put("Pid", 0);
-        call.json(200, members);
+        exchange.json(200, members);
     }
 
-    /** Programs of the container, without the kernel's and ours. */
-    private void top(HttpExchange call) throws DockerException, IOException {
-        Container container = containers.get(call);
+    /** Lists the container's processes, without kernel threads and Queztl's own. */
+    private void top(HttpExchange exchange) throws DockerException, IOException {
+        Container container = containers.get(exchange);
         requireRunning(container);
         GuestOutput printed = new GuestOutput();
-        int status = run(container, "exec /dev/.queztl/busybox ps -o pid,ppid,user,args", printed);
+        int status =
+                containers.runScript(
+                        container,
+                        "exec /dev/.queztl/busybox ps -o pid,ppid,user,args",
+                        null,
+                        printed);
         if (status != 0) {
             throw new DockerException(
-                    DockerException.FAILED, "the guest's ps failed (status %d).".formatted(status));
+                    DockerException.FAILED,
+                    "cannot list the container's processes: ps exited with status %d."
+                            .formatted(status));
         }
         List<List<String>> processes = new ArrayList<>();
         for (String line : printed.toString(StandardCharsets.UTF_8).lines().skip(1).toList()) {
@@ -300,16 +322,8 @@ public final class ExecRoutes {
                 processes.add(List.of(words[2], words[0], words[1], words[3]));
             }
         }
-        call.json(
+        exchange.json(
                 200,
                 Map.of("Titles", List.of("UID", "PID", "PPID", "CMD"), "Processes", processes));
-    }
-
-    private int run(Container container, String script, OutputStream out) throws IOException {
-        try (ControlClient client = containers.vms().connect(container.id())) {
-            Operations.ask(client, Operation.Exec.script(script));
-            return new ExecClient(client.connection())
-                    .run(null, out, OutputStream.nullOutputStream());
-        }
     }
 }

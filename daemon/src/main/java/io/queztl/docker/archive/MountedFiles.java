@@ -1,10 +1,11 @@
-package io.queztl.docker.container;
+package io.queztl.docker.archive;
 
 import io.queztl.api.resource.VolumeInfo;
-import io.queztl.base.files.Home;
+import io.queztl.api.resource.VolumeService;
+import io.queztl.docker.container.Container;
+import io.queztl.docker.container.MountPoint;
 import io.queztl.docker.http.DockerException;
 import io.queztl.guests.oci.DiskFolder;
-import io.queztl.store.volume.VolumeStore;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.channels.Channels;
@@ -39,7 +40,7 @@ final class MountedFiles {
     private record Mount(String target, Path source, String subpath) {}
 
     /**
-     * What {@code stat} says of a file.
+     * The status of a file.
      *
      * @param mode type and permissions, as Linux has them
      * @param target of a symbolic link; else empty
@@ -51,9 +52,9 @@ final class MountedFiles {
         T of(SecureDirectoryStream<Path> folder, Path file) throws IOException;
     }
 
-    MountedFiles(Container container) throws DockerException, IOException {
+    MountedFiles(Container container, VolumeService volumes) throws DockerException, IOException {
         for (MountPoint point : container.mounts()) {
-            VolumeInfo volume = VolumeStore.of(Home.current()).find(point.source());
+            VolumeInfo volume = volumes.find(point.source());
             Path source = volume == null ? Path.of(point.source()) : volume.folder();
             // A volume is filled at the first start; until then its files are those on the disk.
             if (source.isAbsolute()

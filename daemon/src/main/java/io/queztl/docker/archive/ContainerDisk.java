@@ -1,30 +1,30 @@
-package io.queztl.docker.container;
+package io.queztl.docker.archive;
 
-import io.queztl.api.control.ControlClient;
-import io.queztl.api.control.ExecClient;
 import io.queztl.api.control.Operation;
-import io.queztl.api.control.Operations;
 import io.queztl.base.CommandException;
 import io.queztl.base.files.CacheFolder;
 import io.queztl.base.files.WorkFolder;
+import io.queztl.docker.container.Container;
+import io.queztl.docker.container.Containers;
 import io.queztl.docker.http.DockerException;
 import io.queztl.guests.oci.DiskFolder;
 import io.queztl.guests.oci.RootDisk;
 import io.queztl.images.disk.ImageFormat;
-import io.queztl.node.Ends;
 import io.queztl.store.vm.PendingFiles;
 import io.queztl.vmm.config.DiskConfig;
 import java.io.Closeable;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.nio.file.Path;
+import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
-/** The disk of a container as it is at one moment; one that runs goes on meanwhile. */
+/** A point-in-time view of a container's disk. A running container keeps running. */
 final class ContainerDisk implements Closeable {
     private static final String COPY = ".copy-";
 
     private static final int ENDING_SECONDS = 10;
+    private static final int POLL_MILLIS = 50;
 
     private final DiskConfig config;
     private final @Nullable Path copy;
@@ -39,8 +39,8 @@ final class ContainerDisk implements Closeable {
         if (!container.vm().running()) {
             if (!PendingFiles.list(container.vm()).isEmpty()) {
                 throw new DockerException(
-                        DockerException.UNKNOWN_HERE,
-                        "what was copied into '%s' is on its disk once it has run; start it first."
+                        DockerException.NOT_IMPLEMENTED,
+                        "cannot read the disk of '%s': copied files are unpacked at its next start; start it first."
                                 .formatted(container.vm().title()));
             }
             return new ContainerDisk(RootDisk.existing(container.vm().folder()), null);
@@ -55,10 +55,14 @@ final class ContainerDisk implements Closeable {
         }
     }
 
-    /** A guest whose program has ended answers no more, a moment before its VM is gone. */
+    /** A guest whose command has exited stops responding shortly before its VM ends. */
     private static boolean hasEnded(Container container) {
         try {
-            return Ends.await(container.vm(), ENDING_SECONDS);
+            long deadline = System.nanoTime() + TimeUnit.SECONDS.toNanos(ENDING_SECONDS);
+            while (container.vm().running() && System.nanoTime() - deadline < 0) {
+                TimeUnit.MILLISECONDS.sleep(POLL_MILLIS);
+            }
+            return !container.vm().running();
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
             return false;
@@ -68,15 +72,13 @@ final class ContainerDisk implements Closeable {
     /** A copy of the disk of a running container. */
     private static ContainerDisk copy(Containers containers, Container container)
             throws DockerException, IOException {
-        try (ControlClient client = containers.vms().connect(container.id())) {
-            write(client, container);
-        }
-        // Beside the VM: what its disk lies over can be linked there.
+        sync(containers, container);
+        // Next to the VM, so that the disk's backing file can be hard-linked.
         Path folder = WorkFolder.make(container.vm().folder().resolveSibling("."), COPY);
         Path file = folder.resolve("disk.qcow2");
         boolean done = false;
-        try (ControlClient client = containers.vms().connect(container.id())) {
-            Operation.Done _ = Operations.ask(client, new Operation.DiskCopy(0, file.toString()));
+        try {
+            containers.node().call(container.id(), new Operation.DiskCopy(0, file.toString()));
             done = true;
         } finally {
             if (!done) {
@@ -88,14 +90,12 @@ final class ContainerDisk implements Closeable {
                 folder);
     }
 
-    /** Has the guest write what it has in memory only. */
-    private static void write(ControlClient client, Container container)
+    /** Flushes the guest's page cache to its disk. */
+    private static void sync(Containers containers, Container container)
             throws DockerException, IOException {
         int status;
         try {
-            Operation.Done _ = Operations.ask(client, Operation.Exec.script("sync"));
-            OutputStream nobody = OutputStream.nullOutputStream();
-            status = new ExecClient(client.connection()).run(null, nobody, nobody);
+            status = containers.runScript(container, "sync", null, OutputStream.nullOutputStream());
         } catch (CommandException e) {
             throw new DockerException(
                     DockerException.CONFLICT,
@@ -104,8 +104,8 @@ final class ContainerDisk implements Closeable {
         }
         if (status != 0) {
             throw new DockerException(
-                    DockerException.UNKNOWN_HERE,
-                    "'%s' has no 'sync' that would write what it has in memory; stop it first."
+                    DockerException.NOT_IMPLEMENTED,
+                    "cannot flush the disk of '%s': 'sync' failed in the container; stop it first."
                             .formatted(container.vm().title()));
         }
     }
@@ -114,7 +114,7 @@ final class ContainerDisk implements Closeable {
         return config;
     }
 
-    /** Its files; to be closed before this. */
+    /** Opens the file system; close it before this object. */
     DiskFolder open() throws IOException {
         return DiskFolder.open(config);
     }

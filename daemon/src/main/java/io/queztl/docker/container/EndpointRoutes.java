@@ -1,0 +1,77 @@
+package io.queztl.docker.container;
+
+import io.queztl.api.resource.NetworkInfo;
+import io.queztl.docker.http.DockerException;
+import io.queztl.docker.http.Fields;
+import io.queztl.docker.http.HttpExchange;
+import io.queztl.docker.http.Routes;
+import io.queztl.docker.network.NetworkRoutes;
+import io.queztl.docker.network.Networks;
+import java.io.IOException;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+
+/**
+ * The endpoints of containers in named networks: {@code docker network connect} and {@code
+ * disconnect}.
+ */
+public final class EndpointRoutes {
+    private final Containers containers;
+    private final Networks networks;
+
+    private EndpointRoutes(Containers containers) {
+        this.containers = containers;
+        networks = containers.networks();
+    }
+
+    /** Adds these routes, and those of the networks themselves. */
+    public static void addTo(Routes routes, Containers containers) {
+        EndpointRoutes all = new EndpointRoutes(containers);
+        NetworkRoutes.addTo(routes, containers.networks(), all::describe);
+        routes.add("POST", "/networks/{id}/connect", all::connect);
+        routes.add("POST", "/networks/{id}/disconnect", all::disconnect);
+    }
+
+    private Map<String, Object> describe(NetworkInfo network) throws IOException {
+        Map<String, Object> endpoints = new LinkedHashMap<>();
+        for (Container each : containers.list()) {
+            String address = each.vm().running() ? networks.address(network, each.vm()) : "";
+            if (!address.isEmpty()) {
+                endpoints.put(
+                        each.id(),
+                        Map.of(
+                                "Name",
+                                each.vm().title(),
+                                "EndpointID",
+                                "",
+                                "MacAddress",
+                                each.macAddress(network.name()),
+                                "IPv4Address",
+                                address + "/" + Networks.prefixLength(network),
+                                "IPv6Address",
+                                ""));
+            }
+        }
+        return endpoints;
+    }
+
+    private void connect(HttpExchange exchange) throws DockerException, IOException {
+        NetworkInfo network = networks.get(exchange.name("id"));
+        Fields body = new Fields(exchange.json());
+        Container container = containers.get(body.text("Container"));
+        networks.service()
+                .connect(
+                        container.id(),
+                        new Memberships(containers.node().store())
+                                .of(network, body.object("EndpointConfig"), List.of()));
+        exchange.empty(200);
+    }
+
+    private void disconnect(HttpExchange exchange) throws DockerException, IOException {
+        NetworkInfo network = networks.get(exchange.name("id"));
+        Container container = containers.get(new Fields(exchange.json()).text("Container"));
+        networks.service().disconnect(container.id(), network.name());
+        exchange.empty(200);
+    }
+}

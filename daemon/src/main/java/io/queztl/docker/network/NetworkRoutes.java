@@ -1,0 +1,256 @@
+package io.queztl.docker.network;
+
+import io.queztl.api.resource.NetworkInfo;
+import io.queztl.api.resource.NetworkRequest;
+import io.queztl.docker.http.Ages;
+import io.queztl.docker.http.DockerException;
+import io.queztl.docker.http.Fields;
+import io.queztl.docker.http.Filters;
+import io.queztl.docker.http.HttpExchange;
+import io.queztl.docker.http.Routes;
+import io.queztl.docker.image.StoredImages;
+import java.io.IOException;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * {@code /networks}: named networks, and {@code bridge}, which represents the private network of
+ * each guest.
+ */
+public final class NetworkRoutes {
+    private static final String BRIDGE = "bridge";
+    private static final String NONE = "none";
+
+    private final Networks networks;
+    private final Endpoints endpoints;
+
+    /** Describes the containers that are connected to a network. */
+    @FunctionalInterface
+    public interface Endpoints {
+        /** The member {@code Containers} of a network's description. */
+        Map<String, Object> of(NetworkInfo network) throws IOException;
+    }
+
+    private NetworkRoutes(Networks networks, Endpoints endpoints) {
+        this.networks = networks;
+        this.endpoints = endpoints;
+    }
+
+    public static void addTo(Routes routes, Networks networks, Endpoints endpoints) {
+        NetworkRoutes all = new NetworkRoutes(networks, endpoints);
+        routes.add("GET", "/networks", all::list);
+        routes.add("POST", "/networks/create", all::create);
+        routes.add("POST", "/networks/prune", all::prune);
+        routes.add("GET", "/networks/{id}", all::inspect);
+        routes.add("DELETE", "/networks/{id}", all::remove);
+    }
+
+    // ---- lists
+
+    /** Published ports are on the loopback address, where some clients take the gateway for it. */
+    private Map<String, Object> builtIn(String name) {
+        Map<String, Object> members = describe(name, networks.id(name), Ages.NEVER, name, Map.of());
+        members.put(
+                "IPAM",
+                Map.of(
+                        "Driver",
+                        "default",
+                        "Options",
+                        Map.of(),
+                        "Config",
+                        name.equals(NONE)
+                                ? List.of()
+                                : List.of(addresses("127.0.0.0/8", "127.0.0.1"))));
+        return members;
+    }
+
+    private static Map<String, Object> describe(
+            String name, String id, String created, String driver, Map<String, String> labels) {
+        Map<String, Object> members = new LinkedHashMap<>();
+        members.put("Name", name);
+        members.put("Id", id);
+        members.put("Created", created);
+        members.put("Scope", "local");
+        members.put("Driver", driver.equals(NONE) ? "null" : BRIDGE);
+        members.put("EnableIPv6", false);
+        members.put("Internal", false);
+        members.put("Attachable", false);
+        members.put("Ingress", false);
+        members.put("ConfigFrom", Map.of("Network", ""));
+        members.put("ConfigOnly", false);
+        members.put("Containers", Map.of());
+        members.put("Peers", List.of());
+        members.put("Options", Map.of());
+        members.put("Labels", labels);
+        return members;
+    }
+
+    private static Map<String, Object> describe(NetworkInfo network) {
+        Map<String, Object> members =
+                describe(
+                        network.name(),
+                        network.id(),
+                        network.created().toString(),
+                        BRIDGE,
+                        network.labels());
+        members.put("Internal", network.internal());
+        members.put(
+                "IPAM",
+                Map.of(
+                        "Driver",
+                        "default",
+                        "Options",
+                        Map.of(),
+                        "Config",
+                        List.of(addresses(network.subnet(), network.gateway()))));
+        return members;
+    }
+
+    /** Compose takes an empty range, unlike a null, for a network that has changed. */
+    private static Map<String, @Nullable Object> addresses(String subnet, String gateway) {
+        Map<String, @Nullable Object> members = new LinkedHashMap<>();
+        members.put("Subnet", subnet);
+        members.put("IPRange", null);
+        members.put("Gateway", gateway);
+        members.put("AuxiliaryAddresses", null);
+        return members;
+    }
+
+    private void list(HttpExchange exchange) throws DockerException, IOException {
+        Filters filters =
+                Filters.of(exchange, "name", "id", "driver", "type", "scope", "label", "dangling");
+        List<Map<String, Object>> all = new ArrayList<>();
+        for (String name : List.of(BRIDGE, NONE)) {
+            if (matches(
+                            filters,
+                            name,
+                            networks.id(name),
+                            name.equals(NONE) ? "null" : BRIDGE,
+                            Map.of())
+                    && filters.any("type", "builtin"::equals)
+                    && filters.values("dangling").isEmpty()) {
+                all.add(builtIn(name));
+            }
+        }
+        Set<String> used =
+                filters.values("dangling").isEmpty() ? Set.of() : networks.service().referenced();
+        for (NetworkInfo each : networks.service().list()) {
+            boolean dangles = !used.contains(each.name());
+            if (matches(filters, each.name(), each.id(), BRIDGE, each.labels())
+                    && filters.any("type", "custom"::equals)
+                    && filters.any("dangling", word -> word.matches("true|1") == dangles)) {
+                all.add(describe(each));
+            }
+        }
+        networks.service()
+                .damaged()
+                .forEach((name, reason) -> {
+                    Map<String, String> labels = Map.of(StoredImages.DAMAGED, reason);
+                    if (matches(filters, name, networks.id(name), BRIDGE, labels)
+                            && filters.any("type", "custom"::equals)) {
+                        all.add(describe(name, networks.id(name), Ages.NEVER, BRIDGE, labels));
+                    }
+                });
+        exchange.json(200, all);
+    }
+
+    private static boolean matches(
+            Filters filters, String name, String id, String driver, Map<String, String> labels) {
+        return filters.any("name", word -> name.contains(word.replaceAll("[\\^$]", "")))
+                && filters.any("id", id::startsWith)
+                && filters.any("driver", driver::equals)
+                && filters.any("scope", "local"::equals)
+                && filters.labels(labels);
+    }
+
+    private void inspect(HttpExchange exchange) throws DockerException, IOException {
+        String word = exchange.name("id");
+        for (String name : List.of(BRIDGE, NONE)) {
+            if (word.equals(name) || word.length() >= 12 && networks.id(name).startsWith(word)) {
+                exchange.json(200, builtIn(name));
+                return;
+            }
+        }
+        NetworkInfo network = networks.get(word);
+        Map<String, Object> members = describe(network);
+        members.put("Containers", endpoints.of(network));
+        exchange.json(200, members);
+    }
+
+    // ---- changes
+
+    private void create(HttpExchange exchange) throws DockerException, IOException {
+        Fields body = new Fields(exchange.json());
+        String name = body.text("Name");
+        if (networks.service().list().stream().anyMatch(each -> each.name().equals(name))) {
+            // Scripts match Docker's message, here and below.
+            throw new DockerException(
+                    DockerException.CONFLICT,
+                    "network with name %s already exists".formatted(name));
+        }
+        List<Fields> addresses = body.object("IPAM").objects("Config");
+        Fields first = addresses.isEmpty() ? new Fields(Map.of()) : addresses.getFirst();
+        if (addresses.size() > 1) {
+            exchange.warn(
+                    "--subnet (IPAM.Config) is applied only once: a network has one subnet; create a network for each.");
+        }
+        NetworkInfo made =
+                networks.service()
+                        .create(
+                                new NetworkRequest(
+                                        name,
+                                        orNull(first.text("Subnet")),
+                                        orNull(first.text("Gateway")),
+                                        body.flag("Internal"),
+                                        body.strings("Labels")));
+        exchange.json(
+                201, Map.of("Id", made.id(), "Warning", String.join("\n", exchange.warnings())));
+    }
+
+    private static @Nullable String orNull(String text) {
+        return text.isEmpty() ? null : text;
+    }
+
+    private void remove(HttpExchange exchange) throws DockerException, IOException {
+        String word = exchange.name("id");
+        for (String name : networks.service().damaged().keySet()) {
+            boolean meant =
+                    name.equals(word) || word.length() >= 12 && networks.id(name).startsWith(word);
+            if (meant) {
+                networks.service().remove(name);
+                exchange.empty(204);
+                return;
+            }
+        }
+        NetworkInfo network = networks.get(word);
+        if (!networks.service().members(network).isEmpty()) {
+            throw new DockerException(
+                    DockerException.CONFLICT,
+                    "error while removing network: network %s id %s has active endpoints"
+                            .formatted(network.name(), network.id()));
+        }
+        networks.service().remove(network.name());
+        exchange.empty(204);
+    }
+
+    private void prune(HttpExchange exchange) throws DockerException, IOException {
+        Filters filters = Filters.of(exchange, "label", "label!", "until");
+        Instant until = filters.until();
+        List<String> done = new ArrayList<>();
+        Set<String> used = networks.service().referenced();
+        for (NetworkInfo each : networks.service().list()) {
+            if (!used.contains(each.name())
+                    && each.created().isBefore(until)
+                    && filters.labels(each.labels())
+                    && networks.tryRemove(each)) {
+                done.add(each.name());
+            }
+        }
+        exchange.json(200, Map.of("NetworksDeleted", done));
+    }
+}

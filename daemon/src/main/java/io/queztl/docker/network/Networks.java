@@ -1,0 +1,91 @@
+package io.queztl.docker.network;
+
+import io.queztl.api.resource.NetworkInfo;
+import io.queztl.api.resource.NetworkService;
+import io.queztl.base.CommandException;
+import io.queztl.docker.http.DockerException;
+import io.queztl.docker.image.StoredImages;
+import io.queztl.store.vm.StoredVm;
+import java.nio.charset.StandardCharsets;
+import java.util.Locale;
+import java.util.Map;
+import org.jspecify.annotations.Nullable;
+
+/** The user's named networks, by the names and ids that Docker's clients use. */
+public final class Networks {
+    private final NetworkService service;
+
+    /** The networks of a node. */
+    public Networks(NetworkService service) {
+        this.service = service;
+    }
+
+    /** The node's service. */
+    public NetworkService service() {
+        return service;
+    }
+
+    /** The id of a network with this name, whether or not it exists. */
+    public String id(String name) {
+        NetworkInfo network = usable(name);
+        return network != null
+                ? network.id()
+                : StoredImages.id(("network " + name).getBytes(StandardCharsets.UTF_8))
+                        .substring(7);
+    }
+
+    /** The network of a name or id; null if there is none, or it is damaged. */
+    public @Nullable NetworkInfo usable(String word) {
+        try {
+            return service.find(word);
+        } catch (CommandException e) {
+            return null;
+        }
+    }
+
+    /** The network of a name or id, which must exist. */
+    public NetworkInfo get(String word) throws DockerException {
+        NetworkInfo network = service.find(word);
+        if (network == null) {
+            throw new DockerException(
+                    DockerException.NOT_FOUND, "network %s not found".formatted(word));
+        }
+        return network;
+    }
+
+    /** The address of a container in a network; empty if it is not connected now. */
+    public String address(NetworkInfo network, StoredVm vm) {
+        String name = vm.id().substring(0, 12);
+        String title = vm.title().toLowerCase(Locale.ROOT);
+        for (NetworkService.Member member : service.members(network)) {
+            if (member.names().contains(name) || member.names().contains(title)) {
+                return member.address();
+            }
+        }
+        return "";
+    }
+
+    /** Deletes the unused networks that have all of these labels. */
+    public void removeUnused(Map<String, String> labels) {
+        for (NetworkInfo each : service.list()) {
+            if (each.labels().entrySet().containsAll(labels.entrySet())) {
+                tryRemove(each);
+            }
+        }
+    }
+
+    /** Deletes a network; false if a VM is connected to it. */
+    boolean tryRemove(NetworkInfo network) {
+        try {
+            service.remove(network.name());
+            return true;
+        } catch (CommandException e) {
+            return false;
+        }
+    }
+
+    /** The length of a network's prefix, in bits. */
+    public static int prefixLength(NetworkInfo network) {
+        return Integer.parseInt(network.subnet().replaceFirst(".*/", ""));
+    }
+}

@@ -1,0 +1,147 @@
+package io.queztl.docker.volume;
+
+import io.queztl.api.resource.VolumeInfo;
+import io.queztl.docker.http.DockerException;
+import io.queztl.docker.http.Fields;
+import io.queztl.docker.http.Filters;
+import io.queztl.docker.http.HttpExchange;
+import io.queztl.docker.http.Routes;
+import io.queztl.docker.image.StoredImages;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import org.jspecify.annotations.Nullable;
+
+/** {@code /volumes}: named folders that outlive containers. */
+public final class VolumeRoutes {
+
+    private final Volumes volumes;
+
+    private VolumeRoutes(Volumes volumes) {
+        this.volumes = volumes;
+    }
+
+    /** All volumes with their sizes, for {@code docker system df}. */
+    public static List<Map<String, @Nullable Object>> usage(Volumes volumes) throws IOException {
+        List<Map<String, @Nullable Object>> all = new ArrayList<>();
+        for (VolumeInfo each : volumes.service().list()) {
+            all.add(describe(each));
+            all.getLast()
+                    .put(
+                            "UsageData",
+                            Map.of(
+                                    "Size",
+                                    FileSizes.of(each.folder()),
+                                    "RefCount",
+                                    volumes.users(each).size()));
+        }
+        return all;
+    }
+
+    public static void addTo(Routes routes, Volumes volumes) {
+        VolumeRoutes all = new VolumeRoutes(volumes);
+        routes.add("GET", "/volumes", all::list);
+        routes.add("POST", "/volumes/create", all::create);
+        routes.add("POST", "/volumes/prune", all::prune);
+        routes.add("GET", "/volumes/{name}", all::inspect);
+        routes.add("DELETE", "/volumes/{name}", all::remove);
+    }
+
+    private static Map<String, @Nullable Object> describe(VolumeInfo volume) {
+        Map<String, @Nullable Object> members = new LinkedHashMap<>();
+        members.put("Name", volume.name());
+        members.put("Driver", "local");
+        members.put("Mountpoint", volume.folder().toString());
+        members.put("CreatedAt", volume.created().toString());
+        String damage = volume.damage();
+        members.put(
+                "Labels", damage == null ? volume.labels() : Map.of(StoredImages.DAMAGED, damage));
+        members.put("Scope", "local");
+        members.put("Options", null);
+        members.put("Status", null);
+        members.put("UsageData", null);
+        members.put("ClusterVolume", null);
+        return members;
+    }
+
+    private VolumeInfo get(HttpExchange exchange) throws DockerException {
+        VolumeInfo volume = volumes.service().find(exchange.name("name"));
+        if (volume == null) {
+            throw new DockerException(
+                    DockerException.NOT_FOUND,
+                    "get %s: no such volume".formatted(exchange.name("name")));
+        }
+        return volume;
+    }
+
+    private void list(HttpExchange exchange) throws DockerException, IOException {
+        Filters filters = Filters.of(exchange, "name", "label", "dangling", "driver");
+        List<Map<String, @Nullable Object>> all = new ArrayList<>();
+        for (VolumeInfo each : volumes.service().list()) {
+            boolean requested =
+                    filters.any("name", each.name()::contains)
+                            && filters.any("driver", "local"::equals)
+                            && filters.labels(each.labels())
+                            && (filters.values("dangling").isEmpty()
+                                    || filters.any(
+                                            "dangling",
+                                            word ->
+                                                    word.matches("true|1")
+                                                            == volumes.users(each).isEmpty()));
+            if (requested) {
+                all.add(describe(each));
+            }
+        }
+        Map<String, @Nullable Object> members = new LinkedHashMap<>();
+        members.put("Volumes", all);
+        members.put("Warnings", null);
+        exchange.json(200, members);
+    }
+
+    private void create(HttpExchange exchange) throws DockerException, IOException {
+        Fields body = new Fields(exchange.json());
+        String name = body.text("Name");
+        Map<String, String> labels = body.strings("Labels");
+        exchange.json(
+                201,
+                describe(
+                        name.isEmpty()
+                                ? volumes.service()
+                                        .create(Volumes.anonymousName(), Volumes.anonymous(labels))
+                                : volumes.service().create(name, labels)));
+    }
+
+    private void inspect(HttpExchange exchange) throws DockerException, IOException {
+        exchange.json(200, describe(get(exchange)));
+    }
+
+    private void remove(HttpExchange exchange) throws DockerException, IOException {
+        if (!exchange.flag("force") || volumes.service().find(exchange.name("name")) != null) {
+            volumes.remove(get(exchange));
+        }
+        exchange.empty(204);
+    }
+
+    /** Deletes unused anonymous volumes; with {@code all}, named ones too. */
+    private void prune(HttpExchange exchange) throws DockerException, IOException {
+        Filters filters = Filters.of(exchange, "label", "label!", "all");
+        boolean all = filters.values("all").stream().anyMatch(word -> word.matches("true|1"));
+        List<String> done = new ArrayList<>();
+        long reclaimed = 0;
+        for (VolumeInfo each : volumes.service().list()) {
+            if ((all || Volumes.isAnonymous(each))
+                    && filters.labels(each.labels())
+                    && each.damage() == null
+                    && volumes.users(each).isEmpty()) {
+                long bytes = FileSizes.of(each.folder());
+                if (volumes.tryRemove(each)) {
+                    done.add(each.name());
+                    reclaimed += bytes;
+                }
+            }
+        }
+        exchange.json(200, Map.of("VolumesDeleted", done, "SpaceReclaimed", reclaimed));
+    }
+}

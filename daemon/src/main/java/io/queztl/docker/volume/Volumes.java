@@ -1,0 +1,85 @@
+package io.queztl.docker.volume;
+
+import io.queztl.api.resource.VolumeInfo;
+import io.queztl.api.resource.VolumeService;
+import io.queztl.base.CommandException;
+import io.queztl.store.vm.VmStore;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+
+/** The user's volumes, with Docker's notion of anonymous ones. */
+public final class Volumes {
+    /** The label by which Docker marks a volume whose name it has generated. */
+    private static final String ANONYMOUS = "com.docker.volume.anonymous";
+
+    private final VolumeService service;
+
+    /** The volumes of a node. */
+    public Volumes(VolumeService service) {
+        this.service = service;
+    }
+
+    /** The node's service. */
+    public VolumeService service() {
+        return service;
+    }
+
+    /** A name for an anonymous volume: 64 hexadecimal digits. */
+    public static String anonymousName() {
+        return VmStore.newId();
+    }
+
+    /** Adds the label of anonymous volumes. */
+    public static Map<String, String> anonymous(Map<String, String> labels) {
+        Map<String, String> all = new LinkedHashMap<>(labels);
+        all.put(ANONYMOUS, "");
+        return all;
+    }
+
+    /**
+     * Anonymous volumes of older versions have no label; their name is a random UUID without
+     * dashes.
+     */
+    static boolean isAnonymous(VolumeInfo volume) {
+        return volume.labels().containsKey(ANONYMOUS)
+                || volume.name().matches("[0-9a-f]{12}4[0-9a-f]{3}[89ab][0-9a-f]{15}");
+    }
+
+    /** The VMs that use a volume. */
+    List<String> users(VolumeInfo volume) {
+        return service.users(volume.name());
+    }
+
+    /** Deletes a volume, or fails if a VM uses it. */
+    void remove(VolumeInfo volume) {
+        service.remove(volume.name());
+    }
+
+    /** Deletes a volume; false if a VM uses it. */
+    boolean tryRemove(VolumeInfo volume) {
+        try {
+            remove(volume);
+            return true;
+        } catch (CommandException e) {
+            return false;
+        }
+    }
+
+    /** Deletes a volume, unless it is gone or a VM uses it. */
+    public void removeIfUnused(String name) {
+        VolumeInfo volume = service.find(name);
+        if (volume != null) {
+            tryRemove(volume);
+        }
+    }
+
+    /** Deletes the unused volumes that have all of these labels. */
+    public void removeUnused(Map<String, String> labels) {
+        for (VolumeInfo each : service.list()) {
+            if (each.labels().entrySet().containsAll(labels.entrySet())) {
+                tryRemove(each);
+            }
+        }
+    }
+}
