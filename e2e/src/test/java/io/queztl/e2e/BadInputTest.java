@@ -43,19 +43,19 @@ class BadInputTest {
                     run Extra                        | 2 | is no name of an image
                     run --kernel @good extra         | 2 | leave files, --initrd and --firmware out
                     run --kernel                     | 2 | missing required parameter
-                    run -c 0                         | 2 | a VM has 1 to 64 vCPUs, not 0
-                    run -c -1                        | 2 | a VM has 1 to 64 vCPUs, not -1
-                    run -c 65                        | 2 | a VM has 1 to 64 vCPUs, not 65
+                    run -c 0                         | 2 | a VM must have 1 to 64 vCPUs, not 0
+                    run -c -1                        | 2 | a VM must have 1 to 64 vCPUs, not -1
+                    run -c 65                        | 2 | a VM must have 1 to 64 vCPUs, not 65
                     run -c 99999999999               | 2 | invalid value for option '--cpus'
                     run -c two                       | 2 | invalid value for option '--cpus'
                     run -m 1K                        | 2 | 1K of memory is too little
                     run -m 0                         | 2 | too little
-                    run -m -1G                       | 2 | is not a size of memory
-                    run -m lots                      | 2 | is not a size of memory
+                    run -m -1G                       | 2 | invalid memory size
+                    run -m lots                      | 2 | invalid memory size
                     run -m 5000001K                  | 2 | is not a multiple of 4K
                     run -m 999T                      | 4 | a guest of 999T does not fit
                     run -m 99999999999999999T        | 4 | does not fit
-                    run --cpu 8086                   | 2 | there is no CPU model '8086'
+                    run --cpu 8086                   | 2 | unknown CPU model '8086'
                     run --exec true --initrd @text   | 2 | leave --initrd out
                     run --kernel @missing            | 3 | does not exist
                     run --kernel @empty              | 3 | is empty
@@ -64,7 +64,7 @@ class BadInputTest {
                     run --kernel @good --initrd @missing | 3 | does not exist
                     run --kernel @good --initrd @big -m 32M | 3 | ''
                     run --kernel @good --append @long | 2 | command line
-                    run --disk @text,format=qcow2    | 4 | text cannot be used: it is no qcow2 image.
+                    run --disk @text,format=qcow2    | 4 | text: it is not a qcow2 image.
                     run --disk @missing,format=raw   | 4 | missing does not exist.
                     image info @missing              | 9 | missing does not exist.
                     image info @text                 | 2 | --format qcow2 or --format raw

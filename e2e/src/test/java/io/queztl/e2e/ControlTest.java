@@ -41,7 +41,7 @@ class ControlTest extends OwnFoldersFixture {
             assertThat(executed()).isGreaterThan(paused);
 
             String kernel = "--kernel=" + TinyKernel.LOOP.write(folder);
-            own.refused(2, "running already", "run", "--name=loop", kernel);
+            own.refused(2, "already running", "run", "--name=loop", kernel);
 
             assertThat(own.run("stop", "--wait", "1", "loop").status()).isEqualTo(12);
             assertThat(own.run("stop", "--force", "loop")).isEqualTo(new Queztl.Result(0, "", ""));

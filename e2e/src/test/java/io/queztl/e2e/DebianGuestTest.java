@@ -140,6 +140,6 @@ class DebianGuestTest {
         assertThat(Queztl.refused(2, "--hostname", "a_b", "debian")).contains("--hostname");
         assertThat(Queztl.refused(2, "--ssh-key", "/none", "debian")).contains("--ssh-key");
         assertThat(Queztl.refused(2, "--hostname", "x")).contains("queztl run debian");
-        assertThat(Queztl.refused(2, "--persist", "../x", "debian")).contains("no name for a disk");
+        assertThat(Queztl.refused(2, "--persist", "../x", "debian")).contains("invalid disk name");
     }
 }

@@ -31,7 +31,7 @@ class DiskFullTest {
         @Override
         public synchronized void write(byte[] bytes, int start, int length) {
             super.write(bytes, start, length);
-            if (!done && text().contains("make room in " + folder)) {
+            if (!done && text().contains("free some space in " + folder)) {
                 done = true;
                 assertThat(mount("-o", "remount,size=64M")).isTrue();
             }
@@ -100,7 +100,7 @@ class DiskFullTest {
         assertThat(run(out, err, "--disk-full", "1")).isEqualTo(4);
         assertThat(out.toString(StandardCharsets.UTF_8)).isEmpty();
         assertThat(err.toString(StandardCharsets.UTF_8).lines().toList().getLast())
-                .startsWith("queztl: the VM has ended because the host has no room")
+                .startsWith("queztl: the VM has ended because the host has no space left")
                 .contains("disk.qcow2");
     }
 }

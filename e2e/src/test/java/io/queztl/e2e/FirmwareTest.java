@@ -72,7 +72,7 @@ class FirmwareTest {
         assertThat(Queztl.refused(2, "--firmware", huge.toString())).contains("too large");
         String variables = folder + "/vars";
         assertThat(Queztl.refused(2, "--firmware", "seabios", "--firmware-vars", variables))
-                .contains("no variables");
+                .contains("no variable store");
     }
 
     /** GRUB from the disk loads Debian's kernel from the disk. */

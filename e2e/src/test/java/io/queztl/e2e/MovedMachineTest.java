@@ -236,7 +236,7 @@ class MovedMachineTest {
                                             vm.start();
                                         }
                                     }))
-                    .hasMessageContaining("cannot be restored");
+                    .hasMessageContaining("cannot restore");
         }
     }
 }

@@ -164,7 +164,7 @@ class NetworkTest extends ProcessesFixture {
         Queztl.Result bridge =
                 Queztl.run("run", "--net", "tap,name=" + "x".repeat(16), "--exec", "true");
         assertThat(bridge.status()).isEqualTo(2);
-        assertThat(bridge.err()).hasLineCount(1).contains("name of an interface");
+        assertThat(bridge.err()).hasLineCount(1).contains("invalid interface name");
         try (Namespace namespace = Namespace.create()) {
             Process run =
                     start("t", namespace.inside(Queztl.command("run", "--net", "tap,bridge=no0")));

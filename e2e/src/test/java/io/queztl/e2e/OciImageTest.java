@@ -594,7 +594,7 @@ class OciImageTest {
             assertThat(process.inputReader().readAllLines())
                     .singleElement()
                     .asString()
-                    .contains("it is not in the cache");
+                    .contains("it is not stored locally");
             assertThat(process.waitFor()).isEqualTo(9);
         } finally {
             Queztl.run("rm", "-f", name);
@@ -617,8 +617,7 @@ class OciImageTest {
         builder.environment().put("XDG_CACHE_HOME", small.toString());
         Process process = builder.start();
         String said = new String(process.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
-        assertThat(said)
-                .contains("cannot be used: the host's disk is full: " + small, "has 30 MiB free");
+        assertThat(said).contains(": the host's disk is full: " + small, "has 30 MiB free");
         assertThat(process.waitFor()).isEqualTo(9);
     }
 

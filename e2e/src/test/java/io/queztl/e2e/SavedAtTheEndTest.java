@@ -117,7 +117,7 @@ class SavedAtTheEndTest {
         }
         Exception why = saved.get();
         if (why != null) {
-            assertThat(why).isInstanceOf(IOException.class).hasMessageContaining("given up");
+            assertThat(why).isInstanceOf(IOException.class).hasMessageContaining("cancelled");
             assertThat(folder.resolve("saved")).doesNotExist();
         }
         System.out.println("stopped while it was being saved: " + why);

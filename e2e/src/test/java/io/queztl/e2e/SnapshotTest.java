@@ -129,7 +129,7 @@ class SnapshotTest extends OwnFoldersFixture {
         for (String file : List.of("state", "memory", "snapshot.json")) {
             byte[] good = Files.readAllBytes(saved.resolve(file));
             Files.write(saved.resolve(file), Arrays.copyOf(good, good.length / 2));
-            own.refused(file.equals("snapshot.json") ? 9 : 4, "cannot be", "restore", "s");
+            own.refused(file.equals("snapshot.json") ? 9 : 4, "cannot ", "restore", "s");
             Files.write(saved.resolve(file), good);
         }
         assertThat(done("restore", "s", "-d", "--name", "again")).isEqualTo("again\n");

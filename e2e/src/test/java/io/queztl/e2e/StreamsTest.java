@@ -73,7 +73,7 @@ class StreamsTest {
     @Test
     void outputThatCannotBeWritten_isSaid() throws Exception {
         assertThat(bash("queztl run --exec 'echo hi' >/dev/full; echo $?"))
-                .startsWith("queztl: standard output could not be written: ")
+                .startsWith("queztl: cannot write to standard output: ")
                 .endsWith(".\n4\n")
                 .hasLineCount(2);
     }

@@ -72,7 +72,7 @@ class VolumeFillTest extends OwnFoldersFixture {
     void subpathThatLinksOutOfTheVolume_isRefused() throws Exception {
         Files.createSymbolicLink(volume("data").resolve("link"), folder);
         Queztl.Result result = own.run("run", "-v", "data:/data:subpath=link", "--exec", "true");
-        assertThat(result.err()).contains("leads out of the volume");
+        assertThat(result.err()).contains("points outside the volume");
         assertThat(result.status()).isNotZero();
     }
 

@@ -48,7 +48,7 @@ public enum ExecutionMode {
             }
         }
         throw new IllegalArgumentException(
-                "no CPU mode '" + name + "': take one of " + Arrays.toString(values()));
+                "unknown CPU mode '" + name + "': expected one of " + Arrays.toString(values()));
     }
 
     @Override

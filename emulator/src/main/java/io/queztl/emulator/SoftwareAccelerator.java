@@ -141,7 +141,7 @@ public final class SoftwareAccelerator implements Accelerator {
     public VmCpus create(VmParameters p) {
         CpuModel model = p.cpuModel();
         if (!CpuidTable.ofAll().features().containsAll(model.features())) {
-            throw new IllegalArgumentException("no CPU has all of " + model);
+            throw new IllegalArgumentException("the software CPU lacks features of " + model);
         }
         int count = p.cpus();
         if (check != Check.NONE && count != 1) {

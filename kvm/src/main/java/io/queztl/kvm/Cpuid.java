@@ -92,9 +92,9 @@ final class Cpuid {
         missing.removeAll(features());
         if (!missing.isEmpty()) {
             throw new IllegalArgumentException(
-                    "its guest has seen a CPU with "
+                    "its guest was started on a CPU with "
                             + missing
-                            + ", which KVM lacks here; the software CPU may have it");
+                            + ", which KVM lacks on this host; the software CPU may support it");
         }
     }
 

@@ -79,8 +79,7 @@ final class Exits {
         Reason reason = Reason.of(page.exitReason());
         if (reason == null) {
             return new VcpuExit.Failure(
-                    "KVM has stopped for reason %d, which Queztl does not know"
-                            .formatted(page.exitReason()));
+                    "KVM exited for an unknown reason (%d)".formatted(page.exitReason()));
         }
         counts[reason.ordinal()]++;
         return switch (reason) {
@@ -106,15 +105,16 @@ final class Exits {
             case SHUTDOWN -> new VcpuExit.Shutdown("triple fault");
             case FAILED_ENTRY ->
                     new VcpuExit.Failure(
-                            "the host's CPU refuses the guest's state (reason 0x%x)"
+                            "the host's CPU rejected the guest's state (reason 0x%x)"
                                     .formatted(page.longAt(0)));
             case SYSTEM_EVENT ->
-                    new VcpuExit.Failure("KVM has ended the guest, event " + page.intAt(0));
+                    new VcpuExit.Failure(
+                            "KVM stopped the guest with system event " + page.intAt(0));
             case INTERNAL_ERROR -> {
                 if (page.intAt(0) != EMULATION) {
                     yield new VcpuExit.Failure(error() + " at " + vcpu.instruction());
                 }
-                VcpuExit exit = vm.fallback().run(vcpu, "KVM does not know " + vcpu.instruction());
+                VcpuExit exit = vm.fallback().run(vcpu, "KVM cannot emulate " + vcpu.instruction());
                 yield exit == null ? debug.stepped(vcpu.rip()) : exit;
             }
         };
@@ -159,7 +159,7 @@ final class Exits {
         int words = Math.clamp(page.intAt(4), 0, 16);
         long[] data = new long[words];
         Arrays.setAll(data, n -> page.longAt(8 + 8L * n));
-        return "KVM has an internal error of kind %d, data %s,"
+        return "KVM internal error %d, data %s,"
                 .formatted(page.intAt(0), Arrays.stream(data).mapToObj(Long::toHexString).toList());
     }
 }

@@ -57,7 +57,8 @@ final class Fallback {
             spare.restore(withoutFault(before));
         } catch (IllegalArgumentException e) {
             return new VcpuExit.Failure(
-                    "%s, and the software CPU cannot help: %s".formatted(trouble, e.getMessage()));
+                    "%s, and the software CPU cannot emulate it either: %s"
+                            .formatted(trouble, e.getMessage()));
         }
         VcpuExit exit = spare.run();
         if (!(exit instanceof VcpuExit.Debug)) {

@@ -66,7 +66,7 @@ final class GuestDebug {
             }
         }
         if (pieces.size() > REGISTERS) {
-            throw new IllegalArgumentException("KVM can watch only four aligned words");
+            throw new IllegalArgumentException("KVM supports at most four aligned watchpoints");
         }
         watches = List.copyOf(pieces);
     }

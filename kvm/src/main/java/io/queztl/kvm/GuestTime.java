@@ -211,8 +211,7 @@ final class GuestTime {
             MemorySegment argument = MemorySegment.ofAddress(kilohertz);
             if (Request.SET_TSC_KHZ.attempt(vcpu, argument) < 0) {
                 throw new IllegalArgumentException(
-                        ("its guest counts time at %d MHz, KVM on this host only at %d; the"
-                                        + " software CPU can do both")
+                        ("its guest's TSC runs at %d MHz, but KVM on this host supports only %d; the software CPU supports both")
                                 .formatted(kilohertz / 1000, hertz / 1_000_000));
             }
         }

@@ -81,7 +81,7 @@ final class KvmAccelerator implements Accelerator {
     @Override
     public VmCpus create(VmParameters parameters) {
         if (!cpuid.features().containsAll(parameters.cpuModel().features())) {
-            throw new IllegalArgumentException("KVM has not all of " + parameters.cpuModel());
+            throw new IllegalArgumentException("KVM lacks features of " + parameters.cpuModel());
         }
         Handles handles = new Handles();
         try (DeviceFile kvm = DeviceFile.open(DEVICE)) {

@@ -25,8 +25,7 @@ public final class KvmProvider implements AcceleratorProvider {
                     new Finding(
                             false,
                             true,
-                            "the KVM of this host cannot run ordinary kernels, as in some virtual"
-                                    + " machines; the software CPU can.");
+                            "KVM on this host cannot run ordinary kernels, as happens inside some virtual machines; use the software CPU.");
         };
     }
 

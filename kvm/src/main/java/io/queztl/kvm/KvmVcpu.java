@@ -348,7 +348,7 @@ final class KvmVcpu implements Vcpu {
             ModelSpecific.write(file, state.msrs());
             restoreEvents(registers, state);
         } catch (LinuxException e) {
-            throw new IllegalArgumentException("KVM refuses the state: " + e.getMessage(), e);
+            throw new IllegalArgumentException("KVM rejected the state: " + e.getMessage(), e);
         }
     }
 

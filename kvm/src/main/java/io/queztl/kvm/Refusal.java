@@ -9,13 +9,11 @@ final class Refusal {
     static final int ENODEV = 19, EMFILE = 24;
 
     static final String MISSING =
-            "this host has no /dev/kvm; load the kernel's module kvm_intel or kvm_amd, or switch"
-                    + " virtualization on in its firmware.";
+            "this host has no /dev/kvm; load the kernel module kvm_intel or kvm_amd, or enable virtualization in the firmware.";
     static final String FORBIDDEN =
-            "this user may not use /dev/kvm; join its group with 'sudo usermod -aG kvm $USER', and"
-                    + " log in anew.";
+            "permission denied for /dev/kvm; join its group with 'sudo usermod -aG kvm $USER', and log in again.";
     static final String BUSY =
-            "another hypervisor, such as VirtualBox, uses the CPU's virtualization; end it first.";
+            "another hypervisor, such as VirtualBox, is using the CPU's virtualization; stop it first.";
 
     private Refusal() {}
 
@@ -27,13 +25,11 @@ final class Refusal {
                     case EACCES, EPERM -> FORBIDDEN;
                     case EBUSY -> BUSY;
                     case ENOMEM ->
-                            "the host's kernel has no memory left for a VM under KVM; end other"
-                                    + " VMs, or give this one less memory.";
+                            "the host's kernel has no memory left for a KVM VM; stop other VMs, or give this one less memory.";
                     case EMFILE ->
-                            "this process may not open as many files as KVM needs for the VM; raise"
-                                    + " 'ulimit -n'.";
+                            "the open file limit is too low for a KVM VM; raise 'ulimit -n'.";
                     default ->
-                            "KVM cannot make the VM: %s; take the software CPU."
+                            "KVM cannot create the VM: %s; use the software CPU."
                                     .formatted(e.getMessage());
                 };
         return new AcceleratorException(words, e);
@@ -42,7 +38,7 @@ final class Refusal {
     /** For more vCPUs than KVM has in a VM. */
     static AcceleratorException tooMany(int wanted, int most) {
         return new AcceleratorException(
-                "KVM on this host runs %d vCPUs in a VM at most, not %d; ask for fewer with -c."
+                "KVM on this host supports at most %d vCPUs per VM, not %d; request fewer with -c."
                         .formatted(most, wanted));
     }
 }

@@ -86,7 +86,7 @@ public final class DescriptorSocket implements AutoCloseable {
 
     private static int open() throws IOException {
         if (!Mmap.available()) {
-            throw new IOException("this host has no such sockets");
+            throw new IOException("this host does not support passing descriptors over sockets");
         }
         return (int) Calls.SOCKET.call(AF_UNIX, STREAM_CLOEXEC, 0);
     }

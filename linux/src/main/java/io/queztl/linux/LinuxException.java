@@ -33,7 +33,7 @@ public final class LinuxException extends RuntimeException {
             case 1 -> "not permitted";
             case 2 -> "no such file or folder";
             case 5 -> "input/output error";
-            case 12 -> "no memory";
+            case 12 -> "out of memory";
             case 13 -> "permission denied";
             case 16 -> "in use";
             case 22 -> "refused by the kernel";
@@ -41,8 +41,8 @@ public final class LinuxException extends RuntimeException {
             case ENOSPC -> "no space left";
             case EFBIG -> "the file would be too large";
             case 30 -> "read-only file system";
-            case 116 -> "the file is gone from its server";
-            case EDQUOT -> "the quota is used up";
+            case 116 -> "stale file handle";
+            case EDQUOT -> "disk quota exceeded";
             default -> "failed";
         };
     }

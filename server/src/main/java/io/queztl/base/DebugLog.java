@@ -1,17 +1,17 @@
 package io.queztl.base;
 
 /**
- * What ends without a word to the user, such as a connection whose other side has gone away: one
- * line at debug level, which {@code java.util.logging} calls {@code FINE}, for whoever wonders.
+ * Logs events that the user need not see, such as a connection closed by its peer: one line at
+ * debug level ({@code FINE} in {@code java.util.logging}).
  */
 public final class DebugLog {
     private DebugLog() {}
 
     /**
-     * Says why a connection or a session has ended. The logger is made here and not before, since
-     * no start should wait for it.
+     * Logs why a connection or a session ended. The logger is created here, so that start-up does
+     * not pay for it.
      *
-     * @param where the class that has let it end, whose name is the logger's
+     * @param where the calling class, which names the logger
      * @param what such as {@code "a control connection"}
      */
     public static void ended(Class<?> where, String what, Exception why) {

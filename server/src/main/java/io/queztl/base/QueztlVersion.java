@@ -1,6 +1,6 @@
 package io.queztl.base;
 
-/** Which Queztl this is. */
+/** The version of Queztl. */
 public final class QueztlVersion {
     /** As {@code queztl --version} prints it. */
     public static final String TEXT = "0.1.0-SNAPSHOT";

@@ -3,11 +3,11 @@ package io.queztl.base;
 import java.io.IOException;
 import java.io.InputStream;
 
-/** Files that lie beside Queztl's classes. */
+/** Reads resources that are packaged with Queztl's classes. */
 public final class Resource {
     private Resource() {}
 
-    /** All of the file of this name that is in the package of a class. */
+    /** Reads a whole resource from the package of a class. */
     public static byte[] read(Class<?> beside, String name) throws IOException {
         try (InputStream in = beside.getResourceAsStream(name)) {
             if (in == null) {

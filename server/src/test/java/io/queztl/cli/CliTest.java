@@ -99,7 +99,7 @@ class CliTest {
                 "run --privileged --cap-add A --cap-add B --security-opt seccomp=unconfined --pull"
                         + " never --platform linux/amd64 --restart=no 127.0.0.1:1/none";
         assertThat(run(typed.split(" "))).isEqualTo(9);
-        assertThat(said()).contains("it is not in the cache").hasLineCount(1);
+        assertThat(said()).contains("it is not stored locally").hasLineCount(1);
     }
 
     @ParameterizedTest

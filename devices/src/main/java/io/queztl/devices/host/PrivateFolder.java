@@ -58,11 +58,10 @@ public final class PrivateFolder {
         Map<String, Object> found =
                 Files.readAttributes(path, "unix:uid,mode,isDirectory", LinkOption.NOFOLLOW_LINKS);
         if (!Boolean.TRUE.equals(found.get("isDirectory")) || !user().equals(found.get("uid"))) {
-            throw new IOException("it is not a folder of this user");
+            throw new IOException("it is not a folder owned by this user");
         }
         if (found.get("mode") instanceof Integer mode && (mode & 077) != 0) {
-            throw new IOException(
-                    "others may use it, and only this user should: its mode must be 0700");
+            throw new IOException("other users have access to it; its mode must be 0700");
         }
         return new PrivateFolder(path, lock);
     }
@@ -134,7 +133,7 @@ public final class PrivateFolder {
             if (channel.connect(UnixDomainSocketAddress.of(socket))) {
                 return channel;
             }
-            throw new IOException("nobody accepts");
+            throw new IOException("the connection was not accepted");
         } catch (ConnectException e) {
             channel.close();
             Files.deleteIfExists(socket); // refused

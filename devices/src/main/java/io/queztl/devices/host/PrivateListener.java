@@ -44,11 +44,11 @@ public final class PrivateListener implements Closeable {
      */
     public static PrivateListener open(Path path) throws IOException {
         if (path.toString().getBytes(StandardCharsets.UTF_8).length > MAX_PATH) {
-            throw new IOException("a socket's path has at most %d bytes".formatted(MAX_PATH));
+            throw new IOException("a socket path is limited to %d bytes".formatted(MAX_PATH));
         }
         Path folder = path.toAbsolutePath().getParent();
         if (folder == null || !Files.isDirectory(folder)) {
-            throw new IOException("there is no folder " + folder);
+            throw new IOException("the folder " + folder + " does not exist");
         }
         if (Files.exists(path, LinkOption.NOFOLLOW_LINKS)) {
             removeDead(path);
@@ -94,7 +94,7 @@ public final class PrivateListener implements Closeable {
                 Files.readAttributes(path, BasicFileAttributes.class, LinkOption.NOFOLLOW_LINKS);
         // A socket is neither of the others.
         if (!attributes.isOther()) {
-            throw new IOException("there is a file already that is not a socket");
+            throw new IOException("the path exists and is not a socket");
         }
         try (SocketChannel probe = SocketChannel.open(StandardProtocolFamily.UNIX)) {
             probe.configureBlocking(false);
@@ -103,7 +103,7 @@ public final class PrivateListener implements Closeable {
             Files.delete(path); // refused: nobody listens
             return;
         }
-        throw new IOException("another process listens there");
+        throw new IOException("another process is listening on it");
     }
 
     /** For {@code accept}, or for a selector. */

@@ -92,9 +92,7 @@ public final class Endpoint implements AutoCloseable {
             return endpoint;
         } catch (IOException | IllegalArgumentException e) {
             throw new IOException(
-                    "the network '%s' cannot be joined: %s"
-                            .formatted(network.name(), e.getMessage()),
-                    e);
+                    "cannot join network '%s': %s".formatted(network.name(), e.getMessage()), e);
         }
     }
 
@@ -106,7 +104,7 @@ public final class Endpoint implements AutoCloseable {
                 return text;
             }
         }
-        throw new IOException("all its addresses are taken");
+        throw new IOException("all its addresses are in use");
     }
 
     private static String given(NamedNetwork network, String wanted, Predicate<String> taken)
@@ -114,10 +112,11 @@ public final class Endpoint implements AutoCloseable {
         int address = Subnet.address(wanted);
         if (!network.subnet().hosts(address) || address == network.gateway()) {
             throw new IOException(
-                    "a VM cannot have the address %s in %s".formatted(wanted, network.subnet()));
+                    "the address %s is not available to VMs in %s"
+                            .formatted(wanted, network.subnet()));
         }
         if (taken.test(wanted)) {
-            throw new IOException("another VM has the address " + wanted);
+            throw new IOException("the address " + wanted + " is in use by another VM");
         }
         return wanted;
     }
@@ -347,7 +346,7 @@ public final class Endpoint implements AutoCloseable {
         if (address == self.address()
                 || address == network.gateway()
                 || !network.subnet().hosts(address)) {
-            throw new IOException("another's address");
+            throw new IOException("the peer claims an address that is not its own");
         }
         // The end of who had it before may not have been noticed yet.
         List<Other> now = new ArrayList<>(others);

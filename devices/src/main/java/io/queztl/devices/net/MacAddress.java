@@ -37,13 +37,13 @@ public record MacAddress(long value) {
     public static MacAddress parse(String text) {
         if (!text.matches("[0-9a-fA-F]{2}(:[0-9a-fA-F]{2}){5}")) {
             throw new IllegalArgumentException(
-                    "an Ethernet address looks like 06:00:5e:12:34:56, not like '%s'"
+                    "an Ethernet address must look like 06:00:5e:12:34:56, not '%s'"
                             .formatted(text));
         }
         MacAddress address = new MacAddress(HexFormat.fromHexDigitsToLong(text.replace(":", "")));
         if (address.group() || address.value == 0) {
             throw new IllegalArgumentException(
-                    "%s is no address of one station: its first number must be even"
+                    "%s is not a unicast address: its first byte must be even, and it must not be all zeroes"
                             .formatted(text));
         }
         return address;

@@ -35,8 +35,7 @@ public record NetworkMember(int address, List<String> names) {
         }
         for (String name : names) {
             if (!NAME.matcher(name).matches()) {
-                throw new IllegalArgumentException(
-                        "'%s' is no name for a VM on a network".formatted(name));
+                throw new IllegalArgumentException("invalid network alias '%s'".formatted(name));
             }
         }
     }
@@ -63,7 +62,7 @@ public record NetworkMember(int address, List<String> names) {
         }
         int bytes = packet.remaining() - AT - Integer.BYTES;
         if (bytes < 0) {
-            throw new IllegalArgumentException("a short introduction");
+            throw new IllegalArgumentException("truncated handshake");
         }
         byte[] text = new byte[bytes];
         packet.get(start + AT + Integer.BYTES, text);

@@ -48,7 +48,7 @@ public final class PasstNetwork implements NetworkBackend {
             return new PasstNetwork(address, open(address));
         } catch (IOException e) {
             throw new IOException(
-                    "nobody answers at the socket %s (%s); start 'passt --socket %s' first"
+                    "cannot connect to the socket %s (%s); start 'passt --socket %s' first"
                             .formatted(socket, e.getMessage(), socket),
                     e);
         }

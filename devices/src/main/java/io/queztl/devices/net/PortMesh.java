@@ -199,7 +199,7 @@ final class PortMesh implements AutoCloseable {
             return;
         }
         if (peer.hello.getLong(0) != hello) {
-            throw new IOException("not a port of this kind");
+            throw new IOException("the peer speaks another protocol");
         }
         peer.greeted = true;
         pending.remove(peer);

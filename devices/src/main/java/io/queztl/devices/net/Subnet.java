@@ -13,7 +13,7 @@ public record Subnet(int base, int bits) {
     /** Clears what is behind the shared bits. */
     public Subnet {
         if (bits < 1 || bits > 32) {
-            throw new IllegalArgumentException("a block shares 1 to 32 bits, not " + bits);
+            throw new IllegalArgumentException("a prefix length must be 1 to 32 bits, not " + bits);
         }
         base &= mask(bits);
     }
@@ -27,7 +27,7 @@ public record Subnet(int base, int bits) {
         int slash = text.indexOf('/');
         if (slash < 0 || !text.substring(slash + 1).matches("[1-9]|[12][0-9]|3[0-2]")) {
             throw new IllegalArgumentException(
-                    "'%s' is no block of IPv4 addresses, such as 10.1.2.0/24".formatted(text));
+                    "'%s' is not an IPv4 subnet, such as 10.1.2.0/24".formatted(text));
         }
         return new Subnet(
                 address(text.substring(0, slash)), Integer.parseInt(text.substring(slash + 1)));
@@ -41,7 +41,7 @@ public record Subnet(int base, int bits) {
     public static int address(String text) {
         if (!text.matches(ADDRESS)) {
             throw new IllegalArgumentException(
-                    "'%s' is no IPv4 address, such as 10.1.2.3".formatted(text));
+                    "'%s' is not an IPv4 address, such as 10.1.2.3".formatted(text));
         }
         int address = 0;
         for (String number : text.split("\\.")) {

@@ -117,7 +117,7 @@ final class SwitchFolder {
                 SocketChannel _ = peers.put(name(other), peer);
                 if (peers.size() >= most) {
                     close(peers.values());
-                    throw new IOException("it has %d ports already".formatted(most));
+                    throw new IOException("it already has the maximum of %d ports".formatted(most));
                 }
             }
         }

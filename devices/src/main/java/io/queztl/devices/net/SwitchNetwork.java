@@ -42,7 +42,7 @@ public final class SwitchNetwork implements NetworkBackend {
             return network;
         } catch (IOException | IllegalArgumentException e) {
             throw new IOException(
-                    "the switch in %s cannot be joined: %s".formatted(path, e.getMessage()), e);
+                    "cannot join the switch in %s: %s".formatted(path, e.getMessage()), e);
         }
     }
 

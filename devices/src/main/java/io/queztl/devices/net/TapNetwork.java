@@ -97,7 +97,7 @@ public final class TapNetwork implements NetworkBackend {
             }
         } catch (LinuxException e) {
             throw new IOException(
-                    "the TAP interface %s cannot be set up (%s); as root, run 'ip link set %s up'%s"
+                    "cannot bring up the TAP interface %s (%s); as root, run 'ip link set %s up'%s"
                             .formatted(
                                     name, e.getMessage(), name, mtu == 0 ? "" : " and set its MTU"),
                     e);
@@ -108,13 +108,13 @@ public final class TapNetwork implements NetworkBackend {
             } catch (LinuxException e) {
                 String why =
                         switch (e.errno()) {
-                            case ENODEV -> "there is no such bridge";
-                            case EPERM -> "this user may not; add it as root";
-                            case EBUSY -> "it is a port of a bridge already";
+                            case ENODEV -> "no such bridge";
+                            case EPERM -> "permission denied; add it as root";
+                            case EBUSY -> "it already belongs to a bridge";
                             default -> e.getMessage();
                         };
                 throw new IOException(
-                        "the TAP interface %s cannot join the bridge %s: %s"
+                        "cannot add the TAP interface %s to the bridge %s: %s"
                                 .formatted(name, bridge, why),
                         e);
             }
@@ -125,16 +125,15 @@ public final class TapNetwork implements NetworkBackend {
         String which = name.isEmpty() ? "a TAP interface" : "the TAP interface " + name;
         return switch (e.errno()) {
             case EPERM, EACCES ->
-                    "this user may not open %s; as root, make one for the user with 'ip tuntap add"
+                    "permission denied for %s; as root, create one for this user with 'ip tuntap add"
                                     .formatted(which)
                             + " dev NAME mode tap user USER'";
             case EBUSY -> which + " is in use by another program";
             case EINVAL ->
                     which
-                            + " is of another kind: it must be a TAP, made with 'multi_queue' for"
-                            + " several queues";
+                            + " has the wrong type: it must be a TAP, created with 'multi_queue' for several queues";
             case ENOENT, ENODEV -> "this host has no /dev/net/tun; load the module tun as root";
-            default -> "%s cannot be opened: %s".formatted(which, e.getMessage());
+            default -> "cannot open %s: %s".formatted(which, e.getMessage());
         };
     }
 

@@ -192,8 +192,7 @@ public final class Share implements AutoCloseable {
     /** Warns that a restored guest does not get the lock on a file back. */
     public void warnOfLostLock(String name) {
         warn(
-                "the guest had locked '%s', which another VM or the host has locked now; its"
-                        + " programs get errors until they open the file again",
+                "the guest lost its lock on '%s' to another VM or the host; its programs get errors until they reopen the file",
                 name);
     }
 

@@ -17,7 +17,7 @@ public record HeldChain(int id, int slots, long request, long reply) {
     public static HeldChain of(DescriptorChain chain) {
         int last = chain.segments() - 1;
         if (chain.segmentBytes(last) != chain.writable()) {
-            throw new MalformedRingException("a scattered reply to a request that waits");
+            throw new MalformedRingException("a scattered reply buffer for a blocking request");
         }
         return new HeldChain(
                 chain.id, chain.slots, chain.segmentAddress(0), chain.segmentAddress(last));

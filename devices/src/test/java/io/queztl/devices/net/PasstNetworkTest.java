@@ -132,7 +132,7 @@ class PasstNetworkTest {
     void nobodyThere_isSaidInOneSentence() {
         assertThatThrownBy(() -> PasstNetwork.connect(folder.resolve("none")))
                 .isInstanceOf(IOException.class)
-                .hasMessageContaining("nobody answers")
+                .hasMessageContaining("cannot connect to the socket")
                 .hasMessageContaining("passt --socket");
     }
 

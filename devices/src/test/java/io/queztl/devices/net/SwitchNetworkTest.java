@@ -137,7 +137,7 @@ class SwitchNetworkTest {
         Files.setPosixFilePermissions(folder(), PosixFilePermissions.fromString("rwxrwxrwx"));
         assertThatThrownBy(() -> SwitchNetwork.join(folder()))
                 .isInstanceOf(IOException.class)
-                .hasMessageContaining("only this user");
+                .hasMessageContaining("other users have access");
     }
 
     @Test

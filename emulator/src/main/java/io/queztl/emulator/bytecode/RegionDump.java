@@ -103,7 +103,7 @@ public final class RegionDump {
             Files.write(folder.resolve(name + ending), bytes);
         } catch (IOException e) {
             count.set(MAX_REGIONS);
-            LOG.log(System.Logger.Level.WARNING, "no more regions are written: " + e);
+            LOG.log(System.Logger.Level.WARNING, "cannot write any more regions: " + e);
         }
     }
 

@@ -42,7 +42,7 @@ final class TranslationEvent extends Event {
     long generateTime;
 
     @Label("Publish Time")
-    @Description("From the begin of the translation until vCPUs could enter it")
+    @Description("From the start of the translation until vCPUs could enter it")
     @Timespan
     long publishTime;
 

@@ -201,7 +201,7 @@ final class HotBytecode {
     private void failed(Request r, RuntimeException e) {
         shared.sight.failed(r.linear, r.block.physical());
         // Whatever the reason, the interpreter can run it. The count never comes by here again.
-        LOG.log(System.Logger.Level.WARNING, "code is not translated: " + e);
+        LOG.log(System.Logger.Level.WARNING, "cannot translate guest code: " + e);
     }
 
     /** Forced translation takes the two forms in turn. */

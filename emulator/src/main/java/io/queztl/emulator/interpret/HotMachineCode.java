@@ -82,7 +82,7 @@ final class HotMachineCode {
         } catch (RuntimeException e) {
             shared.sight.failed(c.rip, b.physical());
             // Whatever the reason, the interpreter can run it. The count never comes by here again.
-            LOG.log(System.Logger.Level.WARNING, "code is not translated: " + e);
+            LOG.log(System.Logger.Level.WARNING, "cannot translate guest code: " + e);
         } finally {
             lock.unlock();
         }

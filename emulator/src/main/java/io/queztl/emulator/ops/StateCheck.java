@@ -60,7 +60,7 @@ public final class StateCheck {
                 }
                 if (lacking != 0 && promises(leaf.leaf(), leaf.subleaf(), register)) {
                     throw new IllegalArgumentException(
-                            "CPUID leaf 0x%x has bits 0x%x, which this CPU does not keep"
+                            "CPUID leaf 0x%x has bits 0x%x, which this CPU does not support"
                                     .formatted(leaf.leaf(), lacking));
                 }
             }

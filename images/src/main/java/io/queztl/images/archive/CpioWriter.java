@@ -72,7 +72,7 @@ public final class CpioWriter implements AutoCloseable {
         while (left > 0) {
             int n = contents.read(chunk, 0, (int) Math.min(chunk.length, left));
             if (n < 0) {
-                throw new IOException(path + " became shorter while it was read");
+                throw new IOException(path + " was truncated while it was being read");
             }
             out.write(chunk, 0, n);
             left -= n;

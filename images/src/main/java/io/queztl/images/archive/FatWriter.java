@@ -54,7 +54,7 @@ public final class FatWriter {
         tableSectors = (sectors / CLUSTER_SECTORS + FIRST_CLUSTER) * 2 / SECTOR + 1;
         table = buffer(tableSectors * SECTOR);
         if (clusters() < MIN_CLUSTERS || clusters() > MAX_CLUSTERS) {
-            throw new IOException("%d bytes are no size for a FAT16".formatted(bytes));
+            throw new IOException("invalid FAT16 size of %d bytes".formatted(bytes));
         }
     }
 
@@ -161,7 +161,7 @@ public final class FatWriter {
 
     private static byte[] shortName(String name) throws IOException {
         if (!name.matches("[A-Z0-9]{1,8}(\\.[A-Z0-9]{1,3})?")) {
-            throw new IOException("'%s' is no name for a file".formatted(name));
+            throw new IOException("invalid file name '%s'".formatted(name));
         }
         String[] parts = name.split("\\.", 2);
         return padded("%-8s%s".formatted(parts[0], parts.length == 1 ? "" : parts[1]), 11);

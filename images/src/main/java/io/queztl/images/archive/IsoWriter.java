@@ -37,19 +37,19 @@ public final class IsoWriter {
 
     private IsoWriter(String volume, Map<String, byte[]> files) throws IOException {
         if (!volume.matches("[A-Za-z0-9_]{1," + MAX_VOLUME + "}")) {
-            throw new IOException("'%s' is no name for a volume".formatted(volume));
+            throw new IOException("invalid volume name '%s'".formatted(volume));
         }
         this.volume = volume;
         this.files = new TreeMap<>(files);
         long count = DIRECTORY + 1;
         for (Map.Entry<String, byte[]> file : files.entrySet()) {
             if (!file.getKey().matches("[a-z0-9_.-]{1," + MAX_NAME + "}")) {
-                throw new IOException("'%s' is no name for a file".formatted(file.getKey()));
+                throw new IOException("invalid file name '%s'".formatted(file.getKey()));
             }
             count += sectors(file.getValue().length);
         }
         if (count * SECTOR > MAX_BYTES) {
-            throw new IOException("the files have more than %d MiB".formatted(MAX_BYTES >> 20));
+            throw new IOException("the files are larger than %d MiB".formatted(MAX_BYTES >> 20));
         }
         sectors = (int) count;
         out = ByteBuffer.allocate(sectors * SECTOR);

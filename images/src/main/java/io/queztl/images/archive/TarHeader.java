@@ -36,7 +36,7 @@ public final class TarHeader {
             return null;
         }
         if (block.length < BLOCK) {
-            throw new IOException("the archive is cut off");
+            throw new IOException("the archive is truncated");
         }
         int sum = 0;
         boolean zero = true;

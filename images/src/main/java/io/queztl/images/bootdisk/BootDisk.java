@@ -64,7 +64,7 @@ public record BootDisk(
         List<InstalledKernel> kernels = List.of();
         for (Volume volume : volumes) {
             if (!volume.trouble().isEmpty()) {
-                notes.add(volume.shown() + " cannot be read: " + volume.trouble());
+                notes.add("cannot read " + volume.shown() + ": " + volume.trouble());
             } else if (kernels.isEmpty()) {
                 kernels = kernels(volume, volumes, notes);
             }
@@ -105,7 +105,7 @@ public record BootDisk(
             }
             return found.isEmpty() ? NewestKernel.find(volume, files, volumes) : found;
         } catch (DiskFormatException e) {
-            notes.add(volume.shown() + " cannot be read: " + e.getMessage());
+            notes.add("cannot read " + volume.shown() + ": " + e.getMessage());
             return List.of();
         }
     }
@@ -134,7 +134,9 @@ public record BootDisk(
             if (missing == null) {
                 there.add(kernel);
             } else {
-                notes.add("%s names %s, which is not there".formatted(kernel.source(), missing));
+                notes.add(
+                        "%s refers to %s, which does not exist"
+                                .formatted(kernel.source(), missing));
             }
         }
         return there;

@@ -76,7 +76,7 @@ final class GrubLexer {
 
     private void add(GrubWord word) throws DiskFormatException {
         if (words.size() >= MAX_WORDS) {
-            throw new DiskFormatException("it has more than %d words", MAX_WORDS);
+            throw new DiskFormatException("it has more than %d tokens", MAX_WORDS);
         }
         words.add(word);
     }
@@ -187,6 +187,6 @@ final class GrubLexer {
     }
 
     private DiskFormatException unfinished() {
-        return new DiskFormatException("something that begins in line %d has no end", line);
+        return new DiskFormatException("unterminated construct in line %d", line);
     }
 }

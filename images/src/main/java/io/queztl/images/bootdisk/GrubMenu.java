@@ -102,7 +102,7 @@ final class GrubMenu {
             return kernels;
         } catch (DiskFormatException e) {
             throw new DiskFormatException(
-                    "%s is not understood: %s", script, String.valueOf(e.getMessage()));
+                    "cannot interpret %s: %s", script, String.valueOf(e.getMessage()));
         }
     }
 
@@ -191,7 +191,7 @@ final class GrubMenu {
 
     private boolean run(GrubStatement statement) throws IOException {
         if (++commands > MAX_COMMANDS) {
-            throw new DiskFormatException("it does not end");
+            throw new DiskFormatException("it runs too many commands");
         }
         return switch (statement) {
             case GrubStatement.Command command -> command(words(command.words()));

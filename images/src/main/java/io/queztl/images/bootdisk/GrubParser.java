@@ -33,9 +33,8 @@ final class GrubParser {
 
     private DiskFormatException unexpected() {
         return at < words.size()
-                ? new DiskFormatException(
-                        "line %d has something that is not understood", words.get(at).line())
-                : new DiskFormatException("it ends before all that it begins");
+                ? new DiskFormatException("syntax error in line %d", words.get(at).line())
+                : new DiskFormatException("unexpected end of file");
     }
 
     private String bare() {

@@ -63,7 +63,7 @@ public final class CopyBeforeWrite extends ForwardingImage {
     void begin(OldContent content) {
         synchronized (resizing) {
             if (old != null) {
-                throw new IllegalStateException("an image is copied once at a time");
+                throw new IllegalStateException("the image is already being copied");
             }
             synchronized (notes) {
                 content.begin((BitSet) changed.clone());
@@ -87,7 +87,7 @@ public final class CopyBeforeWrite extends ForwardingImage {
     void keep(OldContent content) {
         synchronized (notes) {
             if (begun != content) {
-                throw new IllegalStateException("another copy has begun since");
+                throw new IllegalStateException("another copy has started since");
             }
             changed = later;
             later = new BitSet();
@@ -154,7 +154,7 @@ public final class CopyBeforeWrite extends ForwardingImage {
     public void close() throws IOException {
         OldContent content = old;
         if (content != null) {
-            content.stop("the disk was closed before all of it was copied");
+            content.stop("the disk was closed before the copy was complete");
         }
         image.close();
     }

@@ -50,7 +50,7 @@ final class CopyFiles {
                 switch (lowest) {
                     case RawImage raw -> raw.file();
                     case Qcow2Image qcow2 -> qcow2.file();
-                    default -> throw new ImageException("it is not in a file");
+                    default -> throw new ImageException("it is not stored in a file");
                 };
         ImageFormat format = lowest.format();
         Path link = base(file, format);
@@ -111,7 +111,7 @@ final class CopyFiles {
 
     private static void checkFree(Path file) throws ImageException {
         if (Files.exists(file, LinkOption.NOFOLLOW_LINKS)) {
-            throw new ImageException("there is a file %s already".formatted(file));
+            throw new ImageException("the file %s already exists".formatted(file));
         }
     }
 
@@ -168,12 +168,12 @@ final class CopyFiles {
             Path base = copy.resolveSibling(name);
             if (name.contains("/") || !Files.isRegularFile(base, LinkOption.NOFOLLOW_LINKS)) {
                 throw Qcow2Header.bad(
-                        copy, "it is based on '%s', not on a file beside it".formatted(name));
+                        copy, "its backing file '%s' is not in the same folder".formatted(name));
             }
             if (changed(base, copy)
                     && !Integer.valueOf(1).equals(Files.getAttribute(base, "unix:nlink"))) {
                 throw new ImageException(
-                        "the image that %s is based on has been written since".formatted(copy));
+                        "the backing file of %s has been modified".formatted(copy));
             }
             if ("raw".equals(header.backingFormat())) {
                 return;
@@ -185,7 +185,7 @@ final class CopyFiles {
 
     private static Qcow2Header header(Path file) throws IOException {
         if (!Files.isRegularFile(file, LinkOption.NOFOLLOW_LINKS)) {
-            throw new ImageException("the image %s is not there".formatted(file));
+            throw new ImageException("the image %s does not exist".formatted(file));
         }
         try (ImageFile open = ImageFile.open(file, true)) {
             return Qcow2Header.read(open);

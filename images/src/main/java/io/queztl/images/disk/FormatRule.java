@@ -30,7 +30,7 @@ public final class FormatRule {
             case "qcow2" -> ImageFormat.QCOW2;
             case "qcow", "qed", "vdi", "vhd", "vhdx", "vmdk", "vpc" ->
                     throw new ImageException(
-                            "%s is named like an image of the format %s, which is not supported; state raw or qcow2"
+                            "the name of %s suggests the format %s, which is not supported; specify raw or qcow2"
                                     .formatted(name, ending));
             default -> null;
         };
@@ -49,7 +49,7 @@ public final class FormatRule {
         ImageFormat named = ofName(location);
         if (named == ImageFormat.RAW && looksLikeQcow2(Path.of(location))) {
             throw new ImageException(
-                    "the image %s is named like a raw one and looks like qcow2; state its format"
+                    "the image %s is named like a raw image but looks like qcow2; specify its format"
                             .formatted(location));
         }
         return named;
@@ -73,13 +73,13 @@ public final class FormatRule {
         if (stated == ImageFormat.QCOW2) {
             return recorded == null
                     ? null
-                    : "the image %s is recorded as %s and is used as qcow2, as stated"
+                    : "the image %s is recorded as %s but is used as qcow2, as specified"
                             .formatted(path, recorded);
         }
         if (!looksLikeQcow2(path)) {
             return null;
         }
-        return "the image %s looks like qcow2 and is used as raw, as stated%s"
+        return "the image %s looks like qcow2 but is used as raw, as specified%s"
                 .formatted(path, readOnly ? "" : "; if that is wrong, writing to it destroys it");
     }
 
@@ -110,7 +110,7 @@ public final class FormatRule {
         boolean qcow2 = ByteBuffer.wrap(magic).getInt() == Qcow2Header.MAGIC;
         if (qcow2 && recorded == ImageFormat.QCOW2) {
             throw new ImageException(
-                    "the image %s was made as qcow2, which a guest that writes it as raw destroys; use it as qcow2, or a copy of it"
+                    "the image %s was created as qcow2, and a guest that writes to it as raw would destroy it; use it as qcow2, or use a copy"
                             .formatted(path));
         }
         if (!qcow2 && recorded != ImageFormat.RAW) {

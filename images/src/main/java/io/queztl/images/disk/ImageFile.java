@@ -79,7 +79,7 @@ final class ImageFile implements Closeable {
         } catch (NoSuchFileException e) {
             throw new ImageException("the image " + path + " does not exist");
         } catch (AccessDeniedException e) {
-            throw new ImageException("the image " + path + " may not be opened: permission denied");
+            throw new ImageException("cannot open the image " + path + ": permission denied");
         }
     }
 
@@ -144,13 +144,14 @@ final class ImageFile implements Closeable {
         try {
             file = HostFile.open(path.toString(), readOnly);
         } catch (LinuxException e) {
-            throw new ImageException("the image " + path + " cannot be opened: " + e.getMessage());
+            throw new ImageException("cannot open the image " + path + ": " + e.getMessage());
         }
         BasicFileAttributes opened =
                 Files.readAttributes(Path.of(file.procPath()), BasicFileAttributes.class);
         if (opened.fileKey() != null && !key.equals(opened.fileKey())) {
             file.close();
-            throw new ImageException("the image " + path + " was replaced while it was opened");
+            throw new ImageException(
+                    "the image " + path + " was replaced while it was being opened");
         }
         return file;
     }
@@ -161,8 +162,8 @@ final class ImageFile implements Closeable {
                         + path
                         + " is in use: "
                         + (readOnly
-                                ? "somebody else writes to it"
-                                : "only one may write to it, and somebody else has it open"));
+                                ? "it is open for writing elsewhere"
+                                : "writing needs exclusive access, and it is open elsewhere"));
     }
 
     Path path() {
@@ -235,7 +236,7 @@ final class ImageFile implements Closeable {
             high <<= 1;
         }
         if (high <= 0) {
-            throw new ImageException("the image " + path + " has no end");
+            throw new ImageException("cannot determine the size of the image " + path);
         }
         while (high - low > 1) {
             long middle = (low + high) >>> 1;
@@ -315,7 +316,7 @@ final class ImageFile implements Closeable {
                 throw notWritten(e);
             }
             if (n == 0) {
-                throw new EOFException("the image " + path + " takes no more data");
+                throw new EOFException("the image " + path + " accepts no more data");
             }
             at += n;
             written(at);
@@ -355,7 +356,7 @@ final class ImageFile implements Closeable {
 
     private ImageException cut() {
         return new ImageException(
-                "the image %s was made shorter by somebody else while it was in use"
+                "the image %s was truncated by another program while it was in use"
                         .formatted(path));
     }
 
@@ -369,15 +370,15 @@ final class ImageFile implements Closeable {
         return switch (e.errno()) {
             case LinuxException.ENOSPC ->
                     new NoRoomException(
-                            "the host has no room for the disk " + path,
-                            "make room in " + existingFolder());
+                            "the host has no space left for the disk " + path,
+                            "free some space in " + existingFolder());
             case LinuxException.EDQUOT ->
                     new NoRoomException(
-                            "this user's quota has no room for the disk " + path,
-                            "make room in " + existingFolder());
+                            "this user's quota leaves no space for the disk " + path,
+                            "free some space in " + existingFolder());
             case LinuxException.EFBIG ->
                     new NoRoomException(
-                            "the disk %s may get no larger, by 'ulimit -f' or its file system"
+                            "the disk %s has reached the size limit of 'ulimit -f' or of its file system"
                                     .formatted(path),
                             "raise the limit with 'prlimit --fsize=unlimited --pid %d'"
                                     .formatted(ProcessHandle.current().pid()));
@@ -446,7 +447,7 @@ final class ImageFile implements Closeable {
             ByteBuffer buffer = source.asSlice(done, Math.min(CHUNK, n - done)).asByteBuffer();
             while (buffer.hasRemaining()) {
                 if (shared.channel.write(buffer, offset + done + buffer.position()) <= 0) {
-                    throw new EOFException("the image " + path + " takes no more data");
+                    throw new EOFException("the image " + path + " accepts no more data");
                 }
             }
         }
@@ -527,7 +528,7 @@ final class ImageFile implements Closeable {
             String left = host.procPath().replace("self", "" + ProcessHandle.current().pid());
             return !Integer.valueOf(0).equals(links)
                     ? null
-                    : "the image %s was deleted or replaced while it is in use and is lost when it is closed; save it with 'cp %s NEWFILE'"
+                    : "the image %s was deleted or replaced while in use, and will be lost when it is closed; save it with 'cp %s NEWFILE'"
                             .formatted(path, left);
         } catch (IOException | UnsupportedOperationException e) {
             return null;
@@ -544,7 +545,7 @@ final class ImageFile implements Closeable {
         try {
             host.sync();
         } catch (LinuxException e) {
-            throw failed("made durable", e);
+            throw failed("flushed", e);
         }
     }
 

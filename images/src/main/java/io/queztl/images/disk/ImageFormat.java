@@ -19,7 +19,7 @@ public enum ImageFormat {
             }
         }
         throw new IllegalArgumentException(
-                "'" + name + "' is no image format; there are raw, qcow2 and nbd");
+                "unknown image format '" + name + "'; expected raw, qcow2 or nbd");
     }
 
     @Override

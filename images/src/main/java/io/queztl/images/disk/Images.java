@@ -99,10 +99,11 @@ public final class Images {
     public static void createQcow2(Path path, long size, int clusterSize, int version)
             throws IOException {
         if (Integer.bitCount(clusterSize) != 1 || clusterSize < 4096 || clusterSize > 2 << 20) {
-            throw new ImageException("clusters are a power of two from 4096 to 2097152 bytes");
+            throw new ImageException(
+                    "the cluster size must be a power of two from 4096 to 2097152 bytes");
         }
         if (version != 2 && version != 3) {
-            throw new ImageException("qcow2 images have version 2 or 3");
+            throw new ImageException("the qcow2 version must be 2 or 3");
         }
         Qcow2Image.create(path, size, Integer.numberOfTrailingZeros(clusterSize), version);
     }

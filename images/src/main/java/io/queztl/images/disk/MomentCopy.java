@@ -98,7 +98,7 @@ public final class MomentCopy implements AutoCloseable {
     /** Gives a copy up that is not whole; returns when nothing is done for it any more. */
     @Override
     public void close() {
-        content.stop("it was given up");
+        content.stop("it was cancelled");
         boolean interrupted = false;
         while (thread.isAlive()) {
             try {

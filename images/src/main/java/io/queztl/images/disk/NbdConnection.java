@@ -162,7 +162,7 @@ final class NbdConnection {
 
     private void checkAlive() throws IOException {
         if (dead) {
-            throw new EOFException("the NBD connection of " + name + " has ended");
+            throw new EOFException("the NBD connection to " + name + " was closed");
         }
     }
 
@@ -232,7 +232,7 @@ final class NbdConnection {
             request = pending.get(cookie);
         }
         if (magic != NbdProtocol.REPLY_MAGIC || request == null) {
-            throw new IOException(name + " answers what was not asked");
+            throw new IOException(name + " sent an unexpected reply");
         }
         if (error == 0 && request.reads) {
             receiveAll(buffers(null, request.data));
@@ -250,7 +250,7 @@ final class NbdConnection {
         int at = 0;
         while (at < all.length) {
             if (channel.read(all, at, all.length - at) < 0) {
-                throw new EOFException("the NBD connection of " + name + " has ended");
+                throw new EOFException("the NBD connection to " + name + " was closed");
             }
             while (at < all.length && !all[at].hasRemaining()) {
                 at++;

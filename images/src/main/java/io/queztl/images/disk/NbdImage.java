@@ -94,7 +94,7 @@ final class NbdImage implements DiskImage {
         try {
             uri = URI.create(text);
         } catch (IllegalArgumentException e) {
-            throw new ImageException("'" + text + "' is no URI of an NBD export");
+            throw new ImageException("invalid NBD URI '" + text + "'");
         }
         String path = uri.getPath();
         String export = path == null || path.isEmpty() ? "" : path.substring(1);
@@ -108,7 +108,7 @@ final class NbdImage implements DiskImage {
             String host = uri.getHost().replaceAll("[\\[\\]]", "");
             return new NbdImage(text, new InetSocketAddress(host, port), export, readOnly, limits);
         }
-        throw new ImageException("'" + text + "' is no URI of an NBD export");
+        throw new ImageException("invalid NBD URI '" + text + "'");
     }
 
     /** The connection, a new one if there is none. */
@@ -157,9 +157,9 @@ final class NbdImage implements DiskImage {
             done = true;
             return made;
         } catch (UnresolvedAddressException e) {
-            throw new ImageException("the host of " + name + " is unknown");
+            throw new ImageException("cannot resolve the host of " + name);
         } catch (ClosedChannelException e) {
-            throw new IOException("the NBD server of " + name + " does not answer", e);
+            throw new IOException("the NBD server of " + name + " is not responding", e);
         } finally {
             if (!done) {
                 made.end();
@@ -175,7 +175,7 @@ final class NbdImage implements DiskImage {
                         && hello.getLong() == NbdProtocol.OPTION_MAGIC;
         int offered = hello.getShort();
         if (!known || (offered & NbdProtocol.FIXED_NEWSTYLE) == 0) {
-            throw new ImageException(name + " is no NBD server of the newstyle protocol");
+            throw new ImageException(name + " is not an NBD server with the newstyle protocol");
         }
         byte[] wanted = export.getBytes(StandardCharsets.UTF_8);
         ByteBuffer go = ByteBuffer.allocate(4 + 16 + 4 + wanted.length + 2);
@@ -191,17 +191,17 @@ final class NbdImage implements DiskImage {
             int type = reply.getInt();
             int length = reply.getInt();
             if (magic != NbdProtocol.OPTION_REPLY_MAGIC || length < 0 || length > 65536) {
-                throw new ImageException(name + " answers what is no NBD");
+                throw new ImageException(name + " sent an invalid NBD reply");
             }
             ByteBuffer data = NbdProtocol.receive(c, length);
             if (type < 0) {
                 throw new ImageException(
-                        "the NBD server of %s refuses the export '%s' (error 0x%x)"
+                        "the NBD server of %s refused the export '%s' (error 0x%x)"
                                 .formatted(name, export, type));
             }
             if (type == NbdProtocol.REPLY_ACK) {
                 if (!described) {
-                    throw new ImageException(name + " does not say its size");
+                    throw new ImageException(name + " did not report its size");
                 }
                 return;
             }
@@ -210,12 +210,12 @@ final class NbdImage implements DiskImage {
                 described = true;
             }
         }
-        throw new ImageException(name + " answers without end");
+        throw new ImageException(name + " sent too many replies");
     }
 
     private void describe(long newSize, int newFlags) throws IOException {
         if (newSize < 0 || size >= 0 && newSize != size) {
-            throw new ImageException("the size of " + name + " changed while it was not connected");
+            throw new ImageException("the size of " + name + " changed while it was disconnected");
         }
         size = newSize;
         flags = newFlags;
@@ -239,12 +239,12 @@ final class NbdImage implements DiskImage {
             }
             if (error == ENOSPC) {
                 throw new NoRoomException(
-                        "the NBD server of %s has no room for it".formatted(name),
-                        "make room there");
+                        "the NBD server of %s has no space left".formatted(name),
+                        "free some space on the server");
             }
             if (error != 0) {
                 throw new IOException(
-                        "the NBD server of %s answers error %d".formatted(name, error));
+                        "the NBD server of %s returned error %d".formatted(name, error));
             }
             return;
         }
@@ -259,7 +259,7 @@ final class NbdImage implements DiskImage {
                 failingSince = now;
             }
             if (now - failingSince > TimeUnit.SECONDS.toNanos(limits.reconnect())) {
-                throw new IOException("the NBD server of " + name + " is gone", cause);
+                throw new IOException("lost the connection to the NBD server of " + name, cause);
             }
             NbdConnection.await(lock, PAUSE_MILLIS);
         }
@@ -363,7 +363,7 @@ final class NbdImage implements DiskImage {
 
     @Override
     public void resize(long newSize) throws IOException {
-        throw new ImageException("the size of " + name + " is its server's to change");
+        throw new ImageException("only its server can resize " + name);
     }
 
     @Override
@@ -398,7 +398,7 @@ final class NbdImage implements DiskImage {
                 int error = c.exchange(NbdProtocol.FLUSH, 0, 0, 0, null);
                 if (error != 0) {
                     throw new IOException(
-                            "the NBD server of %s answers error %d".formatted(name, error));
+                            "the NBD server of %s returned error %d".formatted(name, error));
                 }
             }
             c.disconnect();

@@ -58,7 +58,7 @@ final class NbdProtocol {
     static void receive(SocketChannel channel, ByteBuffer b) throws IOException {
         while (b.hasRemaining()) {
             if (channel.read(b) < 0) {
-                throw new EOFException("the NBD connection has ended");
+                throw new EOFException("the NBD connection was closed");
             }
         }
     }

@@ -198,7 +198,7 @@ final class OldContent {
                 seen = written;
                 deadline = System.nanoTime() + PATIENCE_NANOS;
             } else if (left <= 0) {
-                stop("its file takes no data");
+                stop("its file accepts no data");
             } else {
                 await(left);
             }

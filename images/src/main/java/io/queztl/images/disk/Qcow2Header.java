@@ -55,7 +55,7 @@ record Qcow2Header(
         file.read(0, MemorySegment.ofArray(bytes));
         ByteBuffer b = ByteBuffer.wrap(bytes);
         if (bytes.length < 72 || b.getInt(0) != MAGIC) {
-            throw bad(path, "it is no qcow2 image");
+            throw bad(path, "it is not a qcow2 image");
         }
         int version = b.getInt(4);
         if (version != 2 && version != 3) {
@@ -64,11 +64,14 @@ record Qcow2Header(
                     "its version is %s, not 2 or 3".formatted(Integer.toUnsignedString(version)));
         }
         if (version == 3 && bytes.length < 104) {
-            throw bad(path, "its header is cut off");
+            throw bad(path, "its header is truncated");
         }
         int clusterBits = b.getInt(20);
         if (clusterBits < 9 || clusterBits > 21) {
-            throw bad(path, "its clusters are of 2^%d bytes".formatted(clusterBits & 0xFFFFFFFFL));
+            throw bad(
+                    path,
+                    "its cluster size of 2^%d bytes is invalid"
+                            .formatted(clusterBits & 0xFFFFFFFFL));
         }
         if (b.getInt(32) != 0) {
             throw bad(path, "it is encrypted, which is not supported");
@@ -205,7 +208,7 @@ record Qcow2Header(
     }
 
     static ImageException bad(Path path, String why) {
-        return new ImageException("the qcow2 image " + path + " cannot be used: " + why);
+        return new ImageException("cannot use the qcow2 image " + path + ": " + why);
     }
 
     /** The first four clusters of an empty image of size 0. */
@@ -234,7 +237,7 @@ record Qcow2Header(
         byte[] name = base.getBytes(StandardCharsets.UTF_8);
         byte[] format = baseFormat.toString().getBytes(StandardCharsets.US_ASCII);
         if (tables > MAX_L1_BYTES / 8 || name.length > 1023) {
-            throw new ImageException("there can be no image over " + base + ": it is too big");
+            throw new ImageException("cannot create an overlay on " + base + ": it is too big");
         }
         byte[] start = empty(3, clusterBits);
         int more = Math.max(0, (int) (tables * 8 + cluster - 1 >> clusterBits) - 1);

@@ -60,9 +60,8 @@ final class Qcow2Image implements DiskImage {
                 throw Qcow2Header.bad(
                         path,
                         header.corrupt()
-                                ? "it is marked corrupt, so it opens only for reading"
-                                : "it was not closed and its refcounts may be wrong; repair it with"
-                                        + " 'qemu-img check -r all', or open it only for reading");
+                                ? "it is marked corrupt, so it can only be opened read-only"
+                                : "it was not closed cleanly and its refcounts may be wrong; repair it with 'qemu-img check -r all', or open it read-only");
             }
             Qcow2Image image = new Qcow2Image(file, header, options.readOnly(), backing);
             if (!options.readOnly() && !image.tables.countsItself()) {
@@ -95,8 +94,7 @@ final class Qcow2Image implements DiskImage {
                     path,
                     "it names the backing file '"
                             + name
-                            + "', which is followed only when asked for: by 'backing' behind --disk, or"
-                            + " --backing");
+                            + "', which is opened only on request: add 'backing' to --disk, or use --backing");
         }
         if (depth >= 16) {
             throw Qcow2Header.bad(path, "its chain of backing files is too long");
@@ -110,7 +108,8 @@ final class Qcow2Image implements DiskImage {
         if ("qcow2".equals(format)) {
             return open(target, readOnly, depth + 1);
         }
-        throw Qcow2Header.bad(path, "it does not say its backing file's format, raw or qcow2");
+        throw Qcow2Header.bad(
+                path, "it does not specify its backing file's format as raw or qcow2");
     }
 
     /** Makes an empty image; the file must not exist. Sizes in bytes. */
@@ -580,7 +579,7 @@ final class Qcow2Image implements DiskImage {
                     || backing != null && newSize < oldSize && header.version() < 3) {
                 throw Qcow2Header.bad(
                         file.path(),
-                        "it cannot change to this size with its snapshots or backing file");
+                        "it cannot be resized to this size because of its snapshots or backing file");
             }
             if (newSize < oldSize) {
                 writeZeroes(newSize, oldSize - newSize, true);
@@ -655,7 +654,9 @@ final class Qcow2Image implements DiskImage {
     private void checkNotFailed() throws IOException {
         if (tables.failed()) {
             throw new ImageException(
-                    "the image " + file.path() + " takes no writes after its tables could not be");
+                    "the image "
+                            + file.path()
+                            + " accepts no more writes, because writing its tables failed");
         }
     }
 

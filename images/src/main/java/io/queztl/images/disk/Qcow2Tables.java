@@ -267,7 +267,7 @@ final class Qcow2Tables {
     /** Keeps a damaged image from overwriting the tables in use by data. */
     void checkNotTable(long offset) throws IOException {
         if (isFixed(offset) || tables.containsKey(offset)) {
-            throw Qcow2Header.bad(file.path(), "an L2 entry names a table as data");
+            throw Qcow2Header.bad(file.path(), "an L2 entry uses a table as data");
         }
     }
 

@@ -129,7 +129,7 @@ public final class RawImage implements DiskImage {
     @Override
     public synchronized void resize(long newSize) throws IOException {
         if (newSize < 0) {
-            throw new ImageException("an image cannot have a size below 0");
+            throw new ImageException("an image size must not be negative");
         }
         checkWrite(0, 0);
         file.setLength(newSize);

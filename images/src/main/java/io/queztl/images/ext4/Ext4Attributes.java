@@ -185,7 +185,7 @@ final class Ext4Attributes {
 
     private static DiskFormatException damaged(long inode) {
         return new DiskFormatException(
-                "its file system is damaged: the attributes of inode %d make no sense", inode);
+                "its file system is damaged: the attributes of inode %d are invalid", inode);
     }
 
     /** An access control list of the disk in the system call's format. */

@@ -44,7 +44,7 @@ final class Ext4Blocks {
     void check(long start, long count) throws DiskFormatException {
         if (start <= 0 || count < 0 || start > blocks - count) {
             throw new DiskFormatException(
-                    "its file system is damaged: it refers to block %s, and has %d",
+                    "its file system is damaged: it refers to block %s, but has only %d",
                     Long.toUnsignedString(start), blocks);
         }
     }

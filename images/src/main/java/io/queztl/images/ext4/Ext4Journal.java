@@ -100,7 +100,7 @@ final class Ext4Journal {
         }
         if ((features & ~KNOWN) != 0) {
             throw new DiskFormatException(
-                    "the journal of its file system has features that are not read: 0x%x",
+                    "the journal of its file system has unsupported features: 0x%x",
                     features & ~KNOWN);
         }
         last = (int) (all - fast);

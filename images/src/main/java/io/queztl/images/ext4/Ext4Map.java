@@ -55,8 +55,7 @@ final class Ext4Map {
 
     private DiskFormatException damaged() {
         return new DiskFormatException(
-                "its file system is damaged: where inode %d has its blocks makes no sense",
-                inode.number());
+                "its file system is damaged: the block map of inode %d is invalid", inode.number());
     }
 
     private ByteBuffer table(long number) throws IOException {

@@ -235,7 +235,7 @@ public final class Ext4Reader implements DiskFiles {
             throws IOException {
         if (inode.size() < 0 || inode.size() > most) {
             throw new DiskFormatException(
-                    "its file %s has %s bytes, of which at most %d are read",
+                    "its file %s has %s bytes, and the limit is %d",
                     shown(path), Long.toUnsignedString(inode.size()), most);
         }
         content(inode, out);
@@ -336,7 +336,7 @@ public final class Ext4Reader implements DiskFiles {
         readable(directory);
         if (directory.has(Ext4Layout.FLAG_CASE_FOLD)) {
             throw new DiskFormatException(
-                    "its file system has directories that ignore case, which are not read");
+                    "its file system has case-insensitive directories, which are not supported");
         }
         int size = superblock.blockSize();
         if (directory.size() <= 0
@@ -391,7 +391,7 @@ public final class Ext4Reader implements DiskFiles {
         long group = (number - 1) / superblock.inodesPerGroup();
         if (number < 1 || number > superblock.inodes() || group >= superblock.groups()) {
             throw new DiskFormatException(
-                    "its file system is damaged: it refers to inode %d, and has %d",
+                    "its file system is damaged: it refers to inode %d, but has only %d",
                     number, superblock.inodes());
         }
         ByteBuffer descriptor =
@@ -414,16 +414,16 @@ public final class Ext4Reader implements DiskFiles {
 
     private DiskFormatException damaged(Ext4Inode inode) {
         return new DiskFormatException(
-                "its file system is damaged: inode %d makes no sense", inode.number());
+                "its file system is damaged: inode %d is invalid", inode.number());
     }
 
     private void readable(Ext4Inode inode) throws DiskFormatException {
         if (inode.has(Ext4Layout.FLAG_ENCRYPTED)) {
-            throw new DiskFormatException("its file system encrypts what is to be read");
+            throw new DiskFormatException("its file system encrypts the requested file");
         }
         if (inode.has(Ext4Layout.FLAG_INLINE_DATA)) {
             throw new DiskFormatException(
-                    "its file system keeps small files in their inodes, which is not read");
+                    "its file system uses inline data, which is not supported");
         }
     }
 

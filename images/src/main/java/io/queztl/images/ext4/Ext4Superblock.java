@@ -73,14 +73,14 @@ record Ext4Superblock(
 
     static Ext4Superblock read(DiskSlice disk) throws IOException {
         if (!matches(disk)) {
-            throw new DiskFormatException("it is no ext4 file system");
+            throw new DiskFormatException("it is not an ext4 file system");
         }
         ByteBuffer b = raw(disk);
         boolean dynamic = b.getInt(Ext4Layout.S_REVISION) >= REVISION_DYNAMIC;
         int incompatible = dynamic ? b.getInt(Ext4Layout.S_INCOMPATIBLE) : 0;
         if ((incompatible & ~KNOWN) != 0) {
             throw new DiskFormatException(
-                    "its file system has features that are not read: 0x%x", incompatible & ~KNOWN);
+                    "its file system has unsupported features: 0x%x", incompatible & ~KNOWN);
         }
         boolean wide = (incompatible & Ext4Layout.INCOMPAT_64BIT) != 0;
         int log = b.getInt(Ext4Layout.S_LOG_BLOCK_SIZE);
@@ -134,8 +134,7 @@ record Ext4Superblock(
     private void check(long bytes) throws DiskFormatException {
         if (blocks <= 0 || blocks > bytes / blockSize) {
             throw new DiskFormatException(
-                    "its file system says it has %s blocks of %d bytes, which is not what the disk"
-                            + " has room for",
+                    "its file system claims %s blocks of %d bytes, which does not fit the disk",
                     Long.toUnsignedString(blocks), blockSize);
         }
         if (firstDataBlock != (blockSize == 1024 ? 1 : 0) && firstDataBlock != 0) {
@@ -157,7 +156,7 @@ record Ext4Superblock(
     }
 
     private static DiskFormatException damaged(String what) {
-        return new DiskFormatException("its file system is damaged: the %s makes no sense", what);
+        return new DiskFormatException("its file system is damaged: the %s is invalid", what);
     }
 
     boolean has(int feature) {

@@ -149,7 +149,7 @@ public final class Ext4Writer {
                 inode.links++;
                 if (inode.links > MAX_LINKS && node.kind() != FileNode.Kind.DIRECTORY) {
                     throw new IOException(
-                            FileTree.shown(inode.path) + " has more names than ext4 allows");
+                            FileTree.shown(inode.path) + " has more hard links than ext4 allows");
                 }
             }
         }
@@ -325,7 +325,7 @@ public final class Ext4Writer {
         }
         int leaves = (runs.size() + LEAF_EXTENTS - 1) / LEAF_EXTENTS;
         if (leaves > INODE_EXTENTS) {
-            throw new IOException("it has a file in too many pieces");
+            throw new IOException("it has a file with too many extents");
         }
         header(inode, at, leaves, INODE_EXTENTS, 1);
         long logical = 0;

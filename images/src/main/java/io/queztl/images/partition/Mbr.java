@@ -106,7 +106,8 @@ final class Mbr {
         long start = (base + entry.first) * PartitionTable.SECTOR;
         long bytes = entry.sectors * PartitionTable.SECTOR;
         if (start > disk.size() - bytes) {
-            throw new DiskFormatException("its partition %d ends behind the disk's end", number);
+            throw new DiskFormatException(
+                    "its partition %d extends past the end of the disk", number);
         }
         return new Partition(
                 number,

@@ -77,7 +77,7 @@ public final class FileTree implements TarReader.Files {
         node.layer(layer);
         if (parts.isEmpty()) {
             if (node.kind() != FileNode.Kind.DIRECTORY) {
-                throw new IOException("its root is no directory");
+                throw new IOException("its root is not a directory");
             }
             root.describeLike(node);
             return;
@@ -108,7 +108,7 @@ public final class FileTree implements TarReader.Files {
         FileNode node = find(existing, false);
         if (node == null || node.kind() == FileNode.Kind.DIRECTORY) {
             throw new IOException(
-                    "%s is a hard link to %s, which is no file in it"
+                    "%s is a hard link to %s, which is missing or a directory"
                             .formatted(shown(path), shown(existing)));
         }
         FileNode parent = folder(parts.subList(0, parts.size() - 1));
@@ -215,7 +215,7 @@ public final class FileTree implements TarReader.Files {
     private FileNode folder(List<String> parts) throws IOException {
         FileNode found = walk(parts, true, true);
         if (found == null || found.kind() != FileNode.Kind.DIRECTORY) {
-            throw new IOException(shown(String.join("/", parts)) + " in it is no folder");
+            throw new IOException(shown(String.join("/", parts)) + " in it is not a folder");
         }
         return found;
     }
@@ -252,7 +252,7 @@ public final class FileTree implements TarReader.Files {
             boolean end = left.isEmpty();
             if (next.kind() == FileNode.Kind.SYMBOLIC_LINK && (!end || follow)) {
                 if (followed++ == MAX_LINKS_FOLLOWED) {
-                    throw new IOException("its symbolic links go round in circles");
+                    throw new IOException("its symbolic links form a loop");
                 }
                 if (next.target().startsWith("/")) {
                     way.clear();
@@ -279,7 +279,7 @@ public final class FileTree implements TarReader.Files {
         List<String> parts = names(path);
         for (String part : parts) {
             if (part.equals("..")) {
-                throw new IOException("the path " + shown(path) + " leads out of it");
+                throw new IOException("the path " + shown(path) + " points outside its root");
             }
             if (part.length() > MAX_NAME || part.indexOf('\0') >= 0) {
                 throw new IOException("a name in it has a NUL or more than 255 bytes");

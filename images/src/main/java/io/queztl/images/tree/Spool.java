@@ -21,7 +21,7 @@ public final class Spool implements AutoCloseable {
         private static final long serialVersionUID = 1L;
 
         FullException(long limit) {
-            super("its files have more than the %d MiB that are allowed".formatted(limit >> 20));
+            super("its files exceed the limit of %d MiB".formatted(limit >> 20));
         }
     }
 
@@ -101,7 +101,7 @@ public final class Spool implements AutoCloseable {
         for (long left = bytes; left > 0; ) {
             int n = in.readNBytes(chunk, 0, (int) Math.min(chunk.length, left));
             if (n == 0) {
-                throw new IOException("it ends within a file");
+                throw new IOException("it ends in the middle of a file");
             }
             write(ByteBuffer.wrap(chunk, 0, n), to + bytes - left);
             left -= n;
@@ -162,7 +162,7 @@ public final class Spool implements AutoCloseable {
         while (target.hasRemaining()) {
             int n = channel.read(target, at);
             if (n < 0) {
-                throw new IOException("the spool is shorter than it was");
+                throw new IOException("the spool file was truncated");
             }
             at += n;
         }

@@ -113,7 +113,7 @@ public final class TarReader {
             case '1' -> files.link(path, link);
             case '2' -> {
                 if (link.isEmpty() || link.length() > 4095 || link.indexOf('\0') >= 0) {
-                    throw new IOException("the archive has a symbolic link to nowhere");
+                    throw new IOException("the archive has a symbolic link with an invalid target");
                 }
                 files.add(
                         path, node(header, FileNode.Kind.SYMBOLIC_LINK, records).pointingTo(link));
@@ -225,7 +225,7 @@ public final class TarReader {
         long major = header.number(329, 8);
         long minor = header.number(337, 8);
         if (major < 0 || major > 0xfff || minor < 0 || minor > 0xfffff) {
-            throw new IOException("the archive has a device with numbers that Linux has not");
+            throw new IOException("the archive has a device with numbers outside Linux's range");
         }
         return node(header, kind, records).device((int) major, (int) minor);
     }
@@ -242,7 +242,7 @@ public final class TarReader {
             }
             node.changed(seconds, nanos);
         } catch (NumberFormatException e) {
-            throw new IOException("the archive has a file with a time that is no number", e);
+            throw new IOException("the archive has a file with an invalid time", e);
         }
     }
 
@@ -255,7 +255,7 @@ public final class TarReader {
         try {
             return Long.parseLong(new String(value, StandardCharsets.US_ASCII));
         } catch (NumberFormatException e) {
-            throw new IOException("the archive has a record '" + key + "' that is no number", e);
+            throw new IOException("the archive has a record '" + key + "' that is not a number", e);
         }
     }
 
@@ -266,7 +266,7 @@ public final class TarReader {
         extraBytes += size + BLOCK;
         byte[] bytes = in.readNBytes((int) size);
         if (bytes.length < size) {
-            throw new IOException("the archive is cut off");
+            throw new IOException("the archive is truncated");
         }
         skip(-size & (BLOCK - 1));
         return bytes;
@@ -329,7 +329,7 @@ public final class TarReader {
     /** Reads what fills a block: whoever counts or sums the stream is to see it. */
     private void skip(long bytes) throws IOException {
         if (in.readNBytes((int) bytes).length < bytes) {
-            throw new IOException("the archive is cut off");
+            throw new IOException("the archive is truncated");
         }
     }
 }

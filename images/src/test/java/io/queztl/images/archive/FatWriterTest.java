@@ -72,8 +72,9 @@ class FatWriterTest {
     void whatCannotBe_isRefused() {
         Map<String, byte[]> large = Map.of("A", bytes(15 << 20));
         assertThatThrownBy(() -> write(0, 15 * MIB, large)).hasMessageContaining("do not fit");
-        assertThatThrownBy(() -> write(0, MIB, Map.of())).hasMessageContaining("no size");
+        assertThatThrownBy(() -> write(0, MIB, Map.of()))
+                .hasMessageContaining("invalid FAT16 size");
         assertThatThrownBy(() -> write(0, 15 * MIB, Map.of("small", bytes(1))))
-                .hasMessageContaining("no name");
+                .hasMessageContaining("invalid file name");
     }
 }

@@ -74,7 +74,7 @@ class BootDiskTest {
         assertThat(disk.table().kind()).isEqualTo(PartitionTable.Kind.MBR);
         assertThat(disk.volumes()).extracting(Volume::fileSystem).containsExactly("", "ext4");
         assertThat(disk.notes())
-                .containsExactly("/boot/grub/grub.cfg names /boot/none, which is not there");
+                .containsExactly("/boot/grub/grub.cfg refers to /boot/none, which does not exist");
         InstalledKernel kernel = disk.kernels().getFirst();
         assertThat(kernel.options()).isEqualTo("a=b");
         assertThat(kernel.volume().shown()).isEqualTo("partition 2");
@@ -99,8 +99,7 @@ class BootDiskTest {
         assertThat(kernel.options()).isEqualTo("root=PARTUUID=0000abcd-02 ro");
         assertThat(disk.notes())
                 .containsExactly(
-                        "partition 1: /grub/grub.cfg is not understood: it ends before all that it"
-                                + " begins");
+                        "partition 1: cannot interpret /grub/grub.cfg: unexpected end of file");
     }
 
     /** As Alpine's cloud images have it. */
@@ -175,7 +174,7 @@ class BootDiskTest {
         assertThat(disk.volumes()).extracting(Volume::fileSystem).containsExactly("xfs", "ext4");
         assertThat(disk.kernels()).isEmpty();
         assertThat(disk.notes()).hasSize(1);
-        assertThat(disk.notes().getFirst()).startsWith("partition 2 cannot be read: its file");
+        assertThat(disk.notes().getFirst()).startsWith("cannot read partition 2: its file");
         assertThat(BootDisk.read(new MemoryImage(new byte[MIB])).volumes())
                 .isEqualTo(List.of(new Volume(null, "", null, "")));
     }

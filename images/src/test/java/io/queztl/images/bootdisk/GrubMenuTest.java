@@ -149,7 +149,7 @@ class GrubMenuTest {
             assertThatThrownBy(() -> find(script(text)))
                     .as(text.substring(0, Math.min(40, text.length())))
                     .isInstanceOf(DiskFormatException.class)
-                    .hasMessageStartingWith("/boot/grub/grub.cfg is not understood: ");
+                    .hasMessageStartingWith("cannot interpret /boot/grub/grub.cfg: ");
         }
     }
 
@@ -170,7 +170,7 @@ class GrubMenuTest {
             try {
                 assertThat(find(script(text.toString()))).hasSizeLessThan(600);
             } catch (DiskFormatException e) {
-                assertThat(e).hasMessageContaining("is not understood");
+                assertThat(e).hasMessageContaining("cannot interpret");
             }
         }
     }

@@ -86,7 +86,7 @@ class FullDiskTest {
 
         @Override
         public boolean awaitRoom(NoRoomException e) {
-            assertThat(e).hasMessageContaining("no room").hasMessageContaining("disk");
+            assertThat(e).hasMessageContaining("no space").hasMessageContaining("disk");
             if (++asked == 2) {
                 try {
                     Files.delete(filler);
@@ -156,8 +156,8 @@ class FullDiskTest {
                 copy.begin();
                 assertThat(work(image, model, new Random(5), 2000)).isZero();
                 assertThatThrownBy(copy::await)
-                        .hasMessageContaining("no room")
-                        .hasMessageContaining("make room in " + folder);
+                        .hasMessageContaining("no space")
+                        .hasMessageContaining("free some space in " + folder);
             }
             assertThat(folder).isEmptyDirectory();
             compare(image, model);

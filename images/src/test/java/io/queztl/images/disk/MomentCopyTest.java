@@ -251,7 +251,7 @@ class MomentCopyTest {
         }
     }
 
-    /** What was not written since an earlier copy takes nothing in the next. */
+    /** What was not has been modified an earlier copy takes nothing in the next. */
     @Test
     void copyOfLittleThatHasChanged_isSmall() throws Exception {
         Path first = folder.resolve("disk0.qcow2");
@@ -439,7 +439,7 @@ class MomentCopyTest {
         Thread.sleep(20);
         Files.write(folder.resolve("base"), new byte[SIZE]);
         assertThatThrownBy(() -> Images.createOverlay(folder.resolve("second"), copied))
-                .hasMessageContaining("written since");
+                .hasMessageContaining("has been modified");
     }
 
     /** Whoever changes the image waits for the copy as long as that can be at work. */

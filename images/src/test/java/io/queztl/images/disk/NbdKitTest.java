@@ -121,7 +121,7 @@ class NbdKitTest {
         try (DiskImage image = Images.openNbd(uri(), false)) {
             assertThatThrownBy(() -> image.write(0, MemorySegment.ofArray(block(1))))
                     .isInstanceOf(NoRoomException.class)
-                    .hasMessageContaining("has no room for it");
+                    .hasMessageContaining("has no space left");
             byte[] data = block(1);
             image.read(0, MemorySegment.ofArray(data));
             assertThat(data).containsOnly(0);
@@ -209,7 +209,7 @@ class NbdKitTest {
         Files.deleteIfExists(socket());
         assertThatThrownBy(() -> image.read(0, MemorySegment.ofArray(block(0))))
                 .isInstanceOf(IOException.class)
-                .hasMessageContaining("is gone");
+                .hasMessageContaining("lost the connection");
         image.close();
     }
 

@@ -79,7 +79,7 @@ class NbdTest {
                 work(client, model, seed);
             }
             assertThatThrownBy(() -> Images.openNbd(uri.replace("/disk", "/other"), false))
-                    .hasMessageContaining("refuses the export");
+                    .hasMessageContaining("refused the export");
             if (Files.isExecutable(Path.of("/usr/bin/qemu-img"))) {
                 Path raw = Files.write(folder.resolve("model.raw"), model);
                 Process process =

@@ -238,7 +238,7 @@ class Qcow2ImageTest {
                 "-b",
                 "base.raw",
                 path.toString());
-        assertThatThrownBy(() -> open(path)).hasMessageContaining("only when asked for");
+        assertThatThrownBy(() -> open(path)).hasMessageContaining("only on request");
         try (DiskImage image =
                 Images.open(path, ImageFormat.QCOW2, new ImageOptions(false, true))) {
             image.write(70_000, MemorySegment.ofArray(new byte[] {7}));

@@ -260,12 +260,12 @@ class Qcow2MalformedTest {
 
         private void named() throws Exception {
             Map<String, Change> cases = new LinkedHashMap<>();
-            cases.put("it is no qcow2 image", b -> b.putInt(0, 1));
+            cases.put("it is not a qcow2 image", b -> b.putInt(0, 1));
             cases.put("its version is 4", b -> b.putInt(4, 4));
             cases.put("its version is 4294967295", b -> b.putInt(4, -1));
-            cases.put("clusters are of 2^8", b -> b.putInt(20, 8));
-            cases.put("clusters are of 2^22", b -> b.putInt(20, 22));
-            cases.put("clusters are of 2^2147483648", b -> b.putInt(20, 1 << 31));
+            cases.put("cluster size of 2^8", b -> b.putInt(20, 8));
+            cases.put("cluster size of 2^22", b -> b.putInt(20, 22));
+            cases.put("cluster size of 2^2147483648", b -> b.putInt(20, 1 << 31));
             cases.put("it is encrypted", b -> b.putInt(32, 1));
             cases.put("L1 table is too big", b -> b.putInt(L1, Integer.MAX_VALUE));
             cases.put("L1 table is too small for its size", b -> b.putLong(24, 1L << 50));
@@ -305,8 +305,8 @@ class Qcow2MalformedTest {
                 change.apply(ByteBuffer.wrap(bad));
                 expect(file, bad, expected);
             });
-            expect(file, new byte[0], "it is no qcow2 image");
-            expect(file, Arrays.copyOf(good, 80), "its header is cut off");
+            expect(file, new byte[0], "it is not a qcow2 image");
+            expect(file, Arrays.copyOf(good, 80), "its header is truncated");
             expect(file, Arrays.copyOf(good, VERSION_3_HEADER), "not inside the file");
             cycles(file, good);
             bombs(file, good);

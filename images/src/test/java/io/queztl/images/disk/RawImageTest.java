@@ -89,12 +89,12 @@ class RawImageTest {
             }
             MemorySegment last = MemorySegment.ofArray(new byte[4096]);
             assertThatThrownBy(() -> image.write(data.length - 4096, last))
-                    .hasMessageContaining("made shorter");
+                    .hasMessageContaining("was truncated");
             assertThatThrownBy(() -> image.read(data.length - 4096, last))
-                    .hasMessageContaining("made shorter");
-            assertThatThrownBy(image::flush).hasMessageContaining("made shorter");
+                    .hasMessageContaining("was truncated");
+            assertThatThrownBy(image::flush).hasMessageContaining("was truncated");
         } catch (ImageException e) {
-            assertThat(e).as("closing").hasMessageContaining("made shorter");
+            assertThat(e).as("closing").hasMessageContaining("was truncated");
         }
         assertThat(Files.size(file)).as("no hole is put behind it").isEqualTo(64 << 10);
     }
@@ -123,7 +123,7 @@ class RawImageTest {
         Images.createQcow2(file, 1 << 20, 4096, 3);
         assumeTrue(Images.record(file, ImageFormat.QCOW2), "attributes of files are needed");
         assertThatThrownBy(() -> Images.open(file, ImageFormat.RAW, ImageOptions.WRITABLE))
-                .hasMessageContaining("was made as qcow2");
+                .hasMessageContaining("was created as qcow2");
         Images.open(file, ImageFormat.RAW, ImageOptions.READ_ONLY).close();
         assertThat(FormatRule.doubt(file.toString(), ImageFormat.RAW, true))
                 .contains("looks like qcow2");
@@ -156,7 +156,8 @@ class RawImageTest {
         assertThat(FormatRule.ofName("NEW.QCOW2")).isEqualTo(ImageFormat.QCOW2);
         assertThat(FormatRule.ofName("/a.raw/disk")).isNull();
         assertThat(FormatRule.ofName("disk.img")).isNull();
-        assertThatThrownBy(() -> FormatRule.ofName("disk.vmdk")).hasMessageContaining("state raw");
+        assertThatThrownBy(() -> FormatRule.ofName("disk.vmdk"))
+                .hasMessageContaining("specify raw");
     }
 
     @Test

@@ -101,6 +101,6 @@ class Ext4AttributesTest {
         }
         assertThat(refused).isPositive();
         assertThatThrownBy(() -> read(ByteBuffer.allocate(1024)))
-                .hasMessage("its file system is damaged: the attributes of inode 7 make no sense");
+                .hasMessage("its file system is damaged: the attributes of inode 7 are invalid");
     }
 }

@@ -191,7 +191,7 @@ class Ext4ReaderTest {
         Path image = make("-t ext4 -O inline_data");
         assertThatThrownBy(() -> open(image).read("many/name1", MOST))
                 .isInstanceOf(DiskFormatException.class)
-                .hasMessageContaining("in their inodes");
+                .hasMessageContaining("inline data");
         byte[] bytes = Files.readAllBytes(image);
         bytes[Ext4Layout.SUPERBLOCK_AT + Ext4Layout.S_INCOMPATIBLE + 1] |= 0x10;
         assertThatThrownBy(() -> Ext4Reader.open(DiskSlice.of(new MemoryImage(bytes))))
@@ -199,11 +199,11 @@ class Ext4ReaderTest {
                 .hasMessageContaining("0x1000");
         assertThatThrownBy(() -> Ext4Reader.open(DiskSlice.of(new MemoryImage(new byte[MIB]))))
                 .isInstanceOf(DiskFormatException.class)
-                .hasMessageContaining("no ext4");
+                .hasMessageContaining("not an ext4");
         byte[] half = Arrays.copyOf(Files.readAllBytes(image), 12 * MIB);
         assertThatThrownBy(() -> Ext4Reader.open(DiskSlice.of(new MemoryImage(half))))
                 .isInstanceOf(DiskFormatException.class)
-                .hasMessageContaining("room for");
+                .hasMessageContaining("does not fit the disk");
     }
 
     /** Bytes are flipped where tables are; whatever comes of it ends, soon, and as documented. */

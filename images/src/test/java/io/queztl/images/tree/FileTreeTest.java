@@ -209,7 +209,7 @@ class FileTreeTest {
     @ValueSource(strings = {"../x", "a/../../x", "/../etc/passwd", "..", "a/.."})
     void pathsThatLeadOut_areRefused(String path) {
         assertThatThrownBy(() -> apply(new Layer().file(path, "x")))
-                .hasMessageContaining("leads out");
+                .hasMessageContaining("points outside");
     }
 
     @Test
@@ -221,7 +221,7 @@ class FileTreeTest {
         assertThatThrownBy(() -> apply(new Layer().folder("d").add("x", TarConstants.LF_LINK, "d")))
                 .hasMessageContaining("hard link");
         assertThatThrownBy(() -> apply(new Layer().file("f", "").file("f/x", "")))
-                .hasMessageContaining("no folder");
+                .hasMessageContaining("not a folder");
         assertThatThrownBy(() -> apply(new Layer().file("f", "x".repeat(2 << 20))))
                 .hasMessageContaining("allowed");
         assertThatThrownBy(() -> apply(new Layer().file("x".repeat(256), "")))

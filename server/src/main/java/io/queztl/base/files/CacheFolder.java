@@ -22,10 +22,11 @@ import org.jspecify.annotations.Nullable;
 
 /** The user's cache folder: {@code $XDG_CACHE_HOME/queztl}, or {@code ~/.cache/queztl}. */
 public final class CacheFolder {
-    /** A file's lock is a whole process's: its threads keep each other out by these. */
+    /** File locks are per process, so its threads exclude each other with these. */
     private static final Map<Path, ReentrantLock> THREADS = new ConcurrentHashMap<>();
 
-    private static final String WAITING = "waiting for another queztl, which is making the same";
+    private static final String WAITING =
+            "waiting for another queztl process that is preparing the same files";
 
     private final Path root;
     private final Home home;
@@ -67,8 +68,7 @@ public final class CacheFolder {
         }
         throw new CommandException(
                 ErrorCode.HOST_FAILURE,
-                "there is no home folder to keep files in; set HOME, or XDG_CACHE_HOME and"
-                        + " XDG_DATA_HOME.");
+                "cannot find a home folder to store files in; set HOME, or XDG_CACHE_HOME and XDG_DATA_HOME.");
     }
 
     /** Returns the node that owns this cache; the programs that fill it run in its environment. */
@@ -76,15 +76,15 @@ public final class CacheFolder {
         return home;
     }
 
-    /** Where it is. */
+    /** Returns the folder's path. */
     public Path root() {
         return root;
     }
 
     /**
-     * A folder in the cache, made if need be.
+     * Returns a folder in the cache, and creates it if needed.
      *
-     * @throws CommandException if it cannot be made
+     * @throws CommandException if it cannot be created
      */
     public Path folder(String name) {
         Path folder = root.resolve(name);
@@ -93,28 +93,30 @@ public final class CacheFolder {
         } catch (IOException e) {
             throw new CommandException(
                     ErrorCode.HOST_FAILURE,
-                    "the cache folder %s cannot be made (%s); set XDG_CACHE_HOME to one that can."
+                    "cannot create the cache folder %s (%s); set XDG_CACHE_HOME to a writable folder."
                             .formatted(folder, reason(e)),
                     e);
         }
     }
 
-    /** Work with files. */
+    /** An action that runs under a lock. */
     @FunctionalInterface
     public interface Work<T> {
-        /** What {@link #locked} returns. */
+        /** Returns the result of {@link #locked}. */
         T run() throws IOException;
     }
 
-    /** Does {@code work} while other processes of the same user are kept out by the same name. */
+    /**
+     * Runs {@code work} under a named lock, which excludes this user's other threads and processes.
+     */
     public <T> T locked(String name, Work<T> work) throws IOException {
         return locked(name, line -> {}, work);
     }
 
     /**
-     * The same.
+     * Runs {@code work} under a named lock.
      *
-     * @param progress told if it has to wait
+     * @param progress notified if the lock is busy
      */
     public <T> T locked(String name, Consumer<String> progress, Work<T> work) throws IOException {
         Path file = folder("").resolve(name + ".lock");
@@ -125,7 +127,7 @@ public final class CacheFolder {
         }
         try (FileChannel channel =
                 FileChannel.open(file, StandardOpenOption.CREATE, StandardOpenOption.WRITE)) {
-            // Given back when the channel closes.
+            // Released when the channel closes.
             FileLock lock = channel.tryLock();
             if (lock == null) {
                 progress.accept(WAITING);
@@ -141,7 +143,7 @@ public final class CacheFolder {
         }
     }
 
-    /** Deletes a folder and all that is in it; what cannot be deleted stays. */
+    /** Deletes a folder recursively, and ignores failures. */
     public static void delete(Path folder) {
         try {
             Files.walkFileTree(
@@ -167,7 +169,7 @@ public final class CacheFolder {
         WorkFolder.ended(folder);
     }
 
-    /** The system's own words, without the file name that Java puts before them. */
+    /** Returns the operating system's error text, without the file name that Java prepends. */
     public static String reason(IOException e) {
         if (e instanceof FileSystemException f && f.getReason() != null) {
             return f.getReason();

@@ -8,7 +8,7 @@ import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
 
 /**
- * The folder of what the user wants to keep: {@code $XDG_DATA_HOME/queztl}, or {@code
+ * The folder for the user's persistent data: {@code $XDG_DATA_HOME/queztl}, or {@code
  * ~/.local/share/queztl}.
  */
 public final class DataFolder {
@@ -36,11 +36,11 @@ public final class DataFolder {
                 PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rwx------")));
     }
 
-    /** What is said if a folder in it cannot be used. */
+    /** Returns the error for a data folder that cannot be used. */
     public static CommandException refused(Path folder, String what, IOException e) {
         return new CommandException(
                 ErrorCode.HOST_FAILURE,
-                "%s: %s (%s); set XDG_DATA_HOME to a folder that can have it."
+                "%s: %s (%s); set XDG_DATA_HOME to a writable folder."
                         .formatted(what, folder, CacheFolder.reason(e)),
                 e);
     }

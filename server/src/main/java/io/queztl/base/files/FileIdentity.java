@@ -10,11 +10,11 @@ import java.nio.file.attribute.BasicFileAttributes;
 import java.util.Set;
 import java.util.TreeSet;
 
-/** Texts that differ when files do, found without reading them: names, sizes and times. */
+/** Cheap fingerprints of files, made of names, sizes and modification times. */
 public final class FileIdentity {
     private FileIdentity() {}
 
-    /** That of a file, a line. */
+    /** Returns the fingerprint of one file, as a line. */
     public static String of(Path file) throws IOException {
         return line(file, Files.readAttributes(file, BasicFileAttributes.class));
     }
@@ -23,7 +23,7 @@ public final class FileIdentity {
         return file.getFileName() + " " + a.size() + " " + a.lastModifiedTime() + "\n";
     }
 
-    /** That of the classes that this JVM has been told of, Queztl's among them. */
+    /** Returns the fingerprint of this JVM's module path and class path, which include Queztl. */
     public static String ofProgram() throws IOException {
         Set<String> lines = new TreeSet<>();
         for (String property : new String[] {"jdk.module.path", "java.class.path"}) {

@@ -16,11 +16,11 @@ import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The folder with the control sockets of this user's running VMs, {@code NAME.sock} each: {@code
- * $XDG_RUNTIME_DIR/queztl}, or {@code /tmp/queztl-UID}.
+ * The folder that holds a control socket, {@code NAME.sock}, for each of this user's running VMs:
+ * {@code $XDG_RUNTIME_DIR/queztl}, or {@code /tmp/queztl-UID}.
  */
 public final class RuntimeFolder {
-    /** What a VM may be called. */
+    /** Valid VM names. */
     public static final Pattern NAME = Pattern.compile("[A-Za-z0-9][A-Za-z0-9_.-]{0,62}");
 
     private static final String SUFFIX = ".sock";
@@ -31,7 +31,7 @@ public final class RuntimeFolder {
 
     private static final int MAX_DEFAULT_NAMES = 10_000;
 
-    /** Who asks is answered at once, but many may ask. */
+    /** Connections are accepted at once, but many clients may connect together. */
     private static final int BACKLOG = 50;
 
     private final PrivateFolder folder;
@@ -59,19 +59,18 @@ public final class RuntimeFolder {
         } catch (IOException | UnsupportedOperationException e) {
             throw new CommandException(
                     ErrorCode.HOST_FAILURE,
-                    ("the folder %s for control sockets cannot be used (%s); set XDG_RUNTIME_DIR"
-                                    + " to one that can.")
+                    ("cannot use the control socket folder %s (%s); set XDG_RUNTIME_DIR to a usable folder.")
                             .formatted(path == null ? "" : path, e.getMessage()),
                     e);
         }
     }
 
-    /** Where it is. */
+    /** Returns the folder's path. */
     public Path path() {
         return folder.path();
     }
 
-    /** The socket of a VM. */
+    /** Returns the path of a VM's control socket. */
     public Path socket(String name) {
         return path().resolve(name + SUFFIX);
     }
@@ -86,31 +85,31 @@ public final class RuntimeFolder {
             this.channel = channel;
         }
 
-        /** What the VM is called. */
+        /** Returns the VM's name. */
         public String name() {
             return name;
         }
 
-        /** Listens. */
+        /** Returns the listening channel. */
         public ServerSocketChannel channel() {
             return channel;
         }
     }
 
     /**
-     * Listens under a name.
+     * Opens the control socket of a VM.
      *
-     * @param name null for one that nobody has: {@code vm1}, {@code vm2} and so on
-     * @throws CommandException if the name is taken or makes no name
+     * @param name null for the first free one of {@code vm1}, {@code vm2} and so on
+     * @throws CommandException if the name is in use or invalid
      */
     public Endpoint listen(@Nullable String name) {
         return listen(name, any -> false);
     }
 
     /**
-     * The same.
+     * Like {@link #listen(String)}, but skips reserved names when it chooses one.
      *
-     * @param taken whether somebody else is to have a name, if any will do
+     * @param taken whether a name is reserved for another VM
      */
     public Endpoint listen(@Nullable String name, Predicate<String> taken) {
         if (name != null) {
@@ -123,8 +122,7 @@ public final class RuntimeFolder {
                     if (endpoint == null) {
                         throw new CommandException(
                                 ErrorCode.INVALID_ARGUMENT,
-                                ("a VM called '%s' is running already; choose another name or"
-                                                + " end it with 'queztl stop %s'.")
+                                ("VM '%s' is already running; choose another name or stop it with 'queztl stop %s'.")
                                         .formatted(name, name));
                     }
                     return endpoint;
@@ -140,7 +138,7 @@ public final class RuntimeFolder {
         } catch (IOException e) {
             throw new CommandException(
                     ErrorCode.HOST_FAILURE,
-                    "the control socket in %s cannot be made (%s); set XDG_RUNTIME_DIR to a folder that can have it."
+                    "cannot create a control socket in %s (%s); set XDG_RUNTIME_DIR to a folder that supports sockets."
                             .formatted(path(), e.getMessage()),
                     e);
         }
@@ -150,14 +148,13 @@ public final class RuntimeFolder {
         if (!NAME.matcher(name).matches()) {
             throw new CommandException(
                     ErrorCode.INVALID_ARGUMENT,
-                    ("'%s' is no name for a VM: letters, digits, '.', '_' and '-', at most 63,"
-                                    + " a letter or digit first.")
+                    ("invalid VM name '%s': use at most 63 letters, digits, '.', '_' and '-', starting with a letter or digit.")
                             .formatted(name));
         }
         if (socket(name).toString().length() > MAX_PATH) {
             throw new CommandException(
                     ErrorCode.INVALID_ARGUMENT,
-                    "the socket %s has too long a path; give the VM a shorter name."
+                    "the socket path %s is too long; give the VM a shorter name."
                             .formatted(socket(name)));
         }
     }
@@ -167,15 +164,15 @@ public final class RuntimeFolder {
         return isTaken(path) ? null : new Endpoint(name, PrivateFolder.listen(path, BACKLOG));
     }
 
-    /** Whether somebody listens there, and has not only left a socket behind. */
+    /** Whether a process listens on the socket, as opposed to a stale file. */
     private static boolean isTaken(Path path) {
         return Files.exists(path, LinkOption.NOFOLLOW_LINKS) && PrivateFolder.answers(path);
     }
 
     /**
-     * Gives a socket another name; who is connected stays so.
+     * Renames a socket; existing connections stay open.
      *
-     * @throws CommandException if the name is taken or makes no name
+     * @throws CommandException if the name is in use or invalid
      */
     public void rename(Endpoint endpoint, String name) {
         checkName(name);
@@ -185,8 +182,7 @@ public final class RuntimeFolder {
                 if (isTaken(path)) {
                     throw new CommandException(
                             ErrorCode.CONFLICT,
-                            "a VM called '%s' is running already; choose another name."
-                                    .formatted(name));
+                            "VM '%s' is already running; choose another name.".formatted(name));
                 }
                 Files.move(socket(endpoint.name), path, StandardCopyOption.REPLACE_EXISTING);
                 endpoint.name = name;
@@ -195,7 +191,7 @@ public final class RuntimeFolder {
         } catch (IOException e) {
             throw new CommandException(
                     ErrorCode.HOST_FAILURE,
-                    "the control socket %s cannot be renamed (%s)."
+                    "cannot rename the control socket %s (%s)."
                             .formatted(socket(endpoint.name), e.getMessage()),
                     e);
         }
@@ -206,18 +202,18 @@ public final class RuntimeFolder {
         try {
             folder.locked(() -> {
                 if (endpoint.channel().isOpen()) {
-                    // First the name: later it might be another's.
+                    // Unlink first: once the socket is closed, another VM may take the name.
                     Files.deleteIfExists(socket(endpoint.name()));
                     endpoint.channel().close();
                 }
                 return endpoint;
             });
         } catch (IOException e) {
-            // It is recognized as left behind.
+            // The file is later detected as stale.
         }
     }
 
-    /** The names of the VMs that run, sorted; what killed ones have left is removed. */
+    /** Returns the sorted names of the running VMs, and removes the sockets of killed ones. */
     public List<String> names() throws IOException {
         return folder.locked(() -> {
             List<String> names = new ArrayList<>();

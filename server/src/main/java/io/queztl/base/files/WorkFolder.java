@@ -19,25 +19,25 @@ import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Folders for work in progress. Beside each is a file, locked as long as the process that made it
- * lives; whoever makes the next one deletes those whose lock is free. {@link CacheFolder#delete}
- * ends one.
+ * Temporary folders for work in progress. Each has a lock file next to it, held as long as the
+ * creating process lives. Creating a folder deletes those whose lock is free. {@link
+ * CacheFolder#delete} removes a folder and releases its lock.
  */
 public final class WorkFolder {
     private static final String LOCK = ".lock";
 
-    /** Folders without a lock are of earlier versions, which used them for minutes at most. */
+    /** Folders without a lock come from earlier versions, which used them for minutes at most. */
     private static final Duration OLD = Duration.ofDays(1);
 
     /**
-     * The locks of this process. A record lock ends when its process closes any descriptor of the
-     * file, so nobody here opens these again.
+     * The locks of this process. A record lock is released when its process closes any descriptor
+     * of the file, so these files are never opened a second time.
      */
     private static final Map<Path, FileChannel> HELD = new HashMap<>();
 
     private WorkFolder() {}
 
-    /** An empty folder for this process, {@code prefix} and something random. */
+    /** Creates an empty folder, named {@code prefix} plus a random suffix, for this process. */
     public static synchronized Path make(Path where, String prefix) throws IOException {
         Path parent = where.toAbsolutePath().normalize();
         try (FileChannel guard = guard(parent)) {
@@ -52,15 +52,15 @@ public final class WorkFolder {
     }
 
     /**
-     * Deletes a folder that others may look for. It loses its name at once: half of it must not be
-     * found. That works without any room on the disk, too.
+     * Deletes a folder that other processes may look up. It is renamed first, so that they never
+     * find it half deleted. This works on a full disk, too.
      *
-     * @param prefix of its name until all of it is gone
+     * @param prefix the prefix of its temporary name
      */
     public static void discard(Path folder, String prefix) throws IOException {
         Path parent = folder.toAbsolutePath().resolveSibling(".").normalize();
         Path gone = parent.resolve(prefix + UUID.randomUUID());
-        // For the others it is not old, and so they leave it to this process.
+        // A fresh time keeps other processes from sweeping it.
         if (!Files.isSymbolicLink(folder)) {
             Files.setLastModifiedTime(folder, FileTime.from(Instant.now()));
         }
@@ -69,11 +69,11 @@ public final class WorkFolder {
         try {
             clean(parent, prefix);
         } catch (IOException e) {
-            // What others have left takes room, but is in nobody's way.
+            // Leftovers of other processes waste space, but are harmless.
         }
     }
 
-    /** Deletes what processes that are gone have left. */
+    /** Deletes the folders of processes that have exited. */
     public static synchronized void clean(Path where, String prefix) throws IOException {
         Path parent = where.toAbsolutePath().normalize();
         if (!Files.isDirectory(parent)) {
@@ -84,7 +84,10 @@ public final class WorkFolder {
         }
     }
 
-    /** Keeps other processes from making or deleting folders there, until it is closed. */
+    /**
+     * Returns a lock that keeps other processes from creating or deleting folders in {@code
+     * parent}.
+     */
     private static FileChannel guard(Path parent) throws IOException {
         FileChannel channel =
                 FileChannel.open(
@@ -105,7 +108,7 @@ public final class WorkFolder {
         return folder.resolveSibling(folder.getFileName() + LOCK);
     }
 
-    /** The locked file, or null if another process has it, or nobody can lock there. */
+    /** Locks a file; returns null if another process holds it or the file system has no locks. */
     private static @Nullable FileChannel lock(Path file) throws IOException {
         FileChannel channel =
                 FileChannel.open(file, StandardOpenOption.CREATE, StandardOpenOption.WRITE);
@@ -114,7 +117,7 @@ public final class WorkFolder {
                 return channel;
             }
         } catch (IOException e) {
-            // A file system without locks: what is left there stays.
+            // On a file system without locks, leftovers are never deleted.
         }
         channel.close();
         return null;
@@ -122,7 +125,7 @@ public final class WorkFolder {
 
     private static void sweep(FileChannel guard, Path parent, String prefix) throws IOException {
         if (!guard.isOpen()) {
-            throw new IllegalStateException("others may be at work there");
+            throw new IllegalStateException("the folder is not locked");
         }
         List<Path> all;
         try (var files = Files.list(parent)) {
@@ -155,7 +158,7 @@ public final class WorkFolder {
         return changed.to(TimeUnit.SECONDS) < limit.getEpochSecond();
     }
 
-    /** The folder is deleted, or somewhere else now. */
+    /** Releases the lock of a folder that was deleted or moved. */
     static synchronized void ended(Path folder) {
         FileChannel channel = HELD.remove(folder);
         if (channel == null) {
@@ -164,7 +167,7 @@ public final class WorkFolder {
         try (channel) {
             Files.deleteIfExists(lockOf(folder));
         } catch (IOException e) {
-            // The next one deletes it.
+            // The next sweep deletes it.
         }
     }
 }

@@ -21,11 +21,11 @@ import tools.jackson.core.json.JsonFactory;
 import tools.jackson.core.util.DefaultPrettyPrinter;
 
 /**
- * JSON (RFC 8259) as plain Java: maps, lists, strings, longs, doubles, booleans, null. What it
- * reads may come from anybody.
+ * JSON (RFC 8259) as plain Java: maps, lists, strings, longs, doubles, booleans, null. Input is
+ * untrusted.
  *
- * <p>By Jackson's tokens, without its binding to objects: that would be a quarter of the classes
- * which a restored VM loads, and keeps.
+ * <p>Uses Jackson's streaming parser only: its data binding would be a quarter of the classes that
+ * a restored VM loads and keeps in memory.
  */
 public final class Json {
     /** How deep arrays and objects may be nested. */
@@ -38,7 +38,7 @@ public final class Json {
 
     private Json() {}
 
-    /** A text that is no JSON. */
+    /** The text is not valid JSON. */
     public static final class SyntaxException extends Exception {
         private static final long serialVersionUID = 1L;
 
@@ -48,9 +48,10 @@ public final class Json {
     }
 
     /**
-     * Reads one value. Whole numbers beyond 64 bits are {@code BigInteger}s.
+     * Parses one value. Integers beyond 64 bits are {@code BigInteger}s.
      *
-     * @throws SyntaxException if the text is anything else, or nested deeper than 32
+     * @throws SyntaxException if the text is not exactly one value, or is nested deeper than 32
+     *     levels
      */
     public static @Nullable Object parse(String text) throws SyntaxException {
         return parse(text, Integer.MAX_VALUE);
@@ -143,17 +144,17 @@ public final class Json {
                 case VALUE_TRUE -> true;
                 case VALUE_FALSE -> false;
                 case VALUE_NULL -> null;
-                default -> throw new IllegalStateException("no value begins with " + token);
+                default -> throw new IllegalStateException("unexpected token " + token);
             };
         }
     }
 
-    /** The text of a value, on one line. */
+    /** Serializes a value on one line. */
     public static String write(@Nullable Object value) {
         return write(value, ObjectWriteContext.empty());
     }
 
-    /** The text of a value, for people. */
+    /** Serializes a value with indentation. */
     public static String pretty(@Nullable Object value) {
         return write(
                 value,
@@ -195,7 +196,9 @@ public final class Json {
             case Double number -> out.writeNumber(number);
             case Float number -> out.writeNumber(number);
             case Number number -> out.writeNumber(number.longValue());
-            default -> throw new IllegalArgumentException("JSON has no " + value.getClass());
+            default ->
+                    throw new IllegalArgumentException(
+                            "cannot write " + value.getClass() + " as JSON");
         }
     }
 }

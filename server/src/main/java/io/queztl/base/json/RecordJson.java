@@ -17,25 +17,25 @@ import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Records as JSON objects whose members are their components, and back. What is read may come from
- * anybody: every value is checked, and a record checks itself when it is made.
+ * Converts records to JSON objects, one field per component, and back. Input is untrusted: every
+ * value is checked, and each record's constructor validates the result.
  *
  * <table>
- * <caption>What a component is in JSON</caption>
- * <tr><td>{@code boolean}, {@code int}, {@code long}, {@code String}</td><td>the same</td></tr>
- * <tr><td>an enum</td><td>its name in small letters</td></tr>
- * <tr><td>{@code List}, {@code Map} by strings</td><td>an array, an object</td></tr>
- * <tr><td>a record</td><td>an object; one of a single map is that map</td></tr>
- * <tr><td>a sealed interface of records</td><td>an object with the record's name as {@code kind},
- *     without the {@code Config} or {@code Link} at its end</td></tr>
- * <tr><td>any other type</td><td>a string, if the constructor is told how it is written</td></tr>
+ *   <caption>How components are represented</caption>
+ *   <tr><td>{@code boolean}, {@code int}, {@code long}, {@code String}</td><td>unchanged</td></tr>
+ *   <tr><td>an enum</td><td>its name in lower case</td></tr>
+ *   <tr><td>{@code List}, {@code Map} with string keys</td><td>an array, an object</td></tr>
+ *   <tr><td>a record</td><td>an object; a record of a single map is that map</td></tr>
+ *   <tr><td>a sealed interface of records</td><td>an object whose {@code kind} is the record's name
+ *       without a trailing {@code Config} or {@code Link}</td></tr>
+ *   <tr><td>any other type</td><td>a string, if a {@link Text} is registered for it</td></tr>
  * </table>
  *
- * <p>What may be null may be left out, as may be {@code false}, an empty list or map, and what has
- * a default.
+ * <p>A field may be omitted if it is nullable, {@code false}, an empty list or map, or has a
+ * default.
  */
 public final class RecordJson {
-    /** For records of plain values only; members that are no components are left aside. */
+    /** For records of plain values only; ignores unknown fields. */
     public static final RecordJson PLAIN = new RecordJson(Map.of(), Map.of(), false);
 
     private static final String KIND = "kind";
@@ -45,14 +45,14 @@ public final class RecordJson {
     private final boolean strict;
 
     /**
-     * How values of a type are strings.
+     * Converts values of one type to and from strings.
      *
-     * @param write makes the string
-     * @param read makes the value; throws {@link IllegalArgumentException} if there is none
+     * @param write formats a value
+     * @param read parses a value; throws {@link IllegalArgumentException} if the string is invalid
      */
     public record Text<T>(Function<T, String> write, Function<String, T> read) {}
 
-    /** A value is not what it should be; the message is the start of a sentence. */
+    /** A field is unknown, missing or of the wrong type. Callers add context to the message. */
     public static final class ShapeException extends Exception {
         private static final long serialVersionUID = 1L;
 
@@ -62,9 +62,9 @@ public final class RecordJson {
     }
 
     /**
-     * @param texts types that are strings in JSON
-     * @param defaults what is left out, by {@code Type.component}
-     * @param strict whether members that are no components are refused
+     * @param texts types that are represented as strings
+     * @param defaults values of omitted fields, keyed by {@code Type.component}
+     * @param strict whether unknown fields are rejected
      */
     public RecordJson(Map<Class<?>, Text<?>> texts, Map<String, ?> defaults, boolean strict) {
         this.texts = texts;
@@ -74,7 +74,7 @@ public final class RecordJson {
 
     // ---- writing
 
-    /** The members of an object, in order; without those that are null. */
+    /** Returns the record's fields in order, omitting null values. */
     public Map<String, @Nullable Object> write(Record record) {
         Map<String, @Nullable Object> members = new LinkedHashMap<>();
         RecordComponent[] components = record.getClass().getRecordComponents();
@@ -132,11 +132,11 @@ public final class RecordJson {
             case Number number -> number;
             case Boolean flag -> flag;
             case String text -> text;
-            default -> throw new IllegalStateException("nobody knows how to write a " + type);
+            default -> throw new IllegalStateException("no JSON format is registered for " + type);
         };
     }
 
-    @SuppressWarnings("unchecked") // the map has it by its type
+    @SuppressWarnings("unchecked") // the map is keyed by the value's type
     private static <T> String written(Text<T> text, Object value) {
         return text.write().apply((T) value);
     }
@@ -149,10 +149,10 @@ public final class RecordJson {
     // ---- reading
 
     /**
-     * Makes a record of what a JSON parser has made of an object.
+     * Builds a record from a parsed JSON object.
      *
-     * @throws ShapeException if a member is missing or something else
-     * @throws RuntimeException what the record's constructor throws if it does not like a value
+     * @throws ShapeException if a field is missing or has the wrong type
+     * @throws RuntimeException whatever the record's constructor throws for an invalid value
      */
     public <T> T read(Class<T> type, Map<?, ?> members) throws ShapeException {
         return type.cast(record(type, members, ""));
@@ -171,12 +171,12 @@ public final class RecordJson {
             for (Object name : members.keySet()) {
                 if (!names.contains(name)) {
                     throw new ShapeException(
-                            "'%s' means nothing here, where there may be %s"
+                            "unknown field '%s'; expected %s"
                                     .formatted(
                                             at + name,
                                             names.isEmpty()
-                                                    ? "nothing"
-                                                    : String.join(", ", names)));
+                                                    ? "no fields"
+                                                    : "one of " + String.join(", ", names)));
                 }
             }
         }
@@ -188,7 +188,7 @@ public final class RecordJson {
             Object member = members.get(name);
             values[i] =
                     member == null
-                            ? leftOut(type, components[i], at)
+                            ? defaultValue(type, components[i], at)
                             : value(member, components[i].getGenericType(), at + name);
         }
         return make(type, types, values);
@@ -207,7 +207,7 @@ public final class RecordJson {
         }
     }
 
-    private @Nullable Object leftOut(Class<?> owner, RecordComponent component, String at)
+    private @Nullable Object defaultValue(Class<?> owner, RecordComponent component, String at)
             throws ShapeException {
         Object usual = defaults.get(owner.getSimpleName() + "." + component.getName());
         AnnotatedType type = component.getAnnotatedType();
@@ -234,7 +234,7 @@ public final class RecordJson {
             if (raw == Optional.class) {
                 return json == null
                         ? Optional.empty()
-                        : Optional.of(wanted(json, argument(type, 0), at));
+                        : Optional.of(required(json, argument(type, 0), at));
             }
             if (raw == List.class) {
                 return list(json, argument(type, 0), at);
@@ -276,7 +276,7 @@ public final class RecordJson {
         return plain == String.class ? text : text(String.valueOf(text), plain, at);
     }
 
-    private Object wanted(@Nullable Object json, Type type, String at) throws ShapeException {
+    private Object required(@Nullable Object json, Type type, String at) throws ShapeException {
         Object value = value(json, type, at);
         if (value == null) {
             throw new ShapeException("'%s' is null".formatted(at));
@@ -301,7 +301,7 @@ public final class RecordJson {
         }
         List<Object> values = new ArrayList<>();
         for (Object each : list) {
-            values.add(wanted(each, type, "%s[%d]".formatted(at, values.size())));
+            values.add(required(each, type, "%s[%d]".formatted(at, values.size())));
         }
         return values;
     }
@@ -314,7 +314,7 @@ public final class RecordJson {
         Map<String, Object> values = new LinkedHashMap<>();
         for (Map.Entry<?, ?> each : members.entrySet()) {
             String name = String.valueOf(each.getKey());
-            values.put(name, wanted(each.getValue(), type, at + "." + name));
+            values.put(name, required(each.getValue(), type, at + "." + name));
         }
         return values;
     }
@@ -353,7 +353,7 @@ public final class RecordJson {
     private Object text(String text, Class<?> type, String at) throws ShapeException {
         Text<?> known = texts.get(type);
         if (known == null) {
-            throw new IllegalStateException("nobody knows how to read a " + type);
+            throw new IllegalStateException("no JSON format is registered for " + type);
         }
         try {
             return known.read().apply(text);

@@ -3,35 +3,35 @@ package io.queztl.base.process;
 import java.io.InputStream;
 
 /**
- * Input of a command in the background, which others give it: nothing comes, and no end, until
- * somebody does. One thread reads.
+ * Standard input of a background command, fed by clients that attach to it. A read blocks until a
+ * client sends data or closes the input. Only one thread reads.
  */
 public final class AttachedInput extends InputStream {
-    private static final int ROOM = 64 << 10;
+    private static final int CAPACITY = 64 << 10;
 
-    private final byte[] bytes = new byte[ROOM];
+    private final byte[] bytes = new byte[CAPACITY];
     // guarded by this
     private int start;
     private int length;
     private boolean ended;
 
-    /** Still without anything. */
+    /** Creates an empty input. */
     public AttachedInput() {}
 
     /**
-     * Gives it bytes; waits while there is no room for them.
+     * Appends bytes, blocking while the buffer is full.
      *
-     * @return false if it has ended, so that nobody will read them
+     * @return false if the input has ended, so that the bytes will not be read
      */
     public synchronized boolean give(byte[] from) throws InterruptedException {
         int done = 0;
         while (done < from.length && !ended) {
-            if (length == ROOM) {
+            if (length == CAPACITY) {
                 wait();
                 continue;
             }
-            int at = (start + length) % ROOM;
-            int n = Math.min(from.length - done, Math.min(ROOM - length, ROOM - at));
+            int at = (start + length) % CAPACITY;
+            int n = Math.min(from.length - done, Math.min(CAPACITY - length, CAPACITY - at));
             System.arraycopy(from, done, bytes, at, n);
             done += n;
             length += n;
@@ -40,7 +40,7 @@ public final class AttachedInput extends InputStream {
         return !ended;
     }
 
-    /** There is no more; what is there can still be read. */
+    /** Signals end of input; buffered bytes can still be read. */
     public synchronized void end() {
         ended = true;
         notifyAll();
@@ -65,9 +65,9 @@ public final class AttachedInput extends InputStream {
         if (length == 0) {
             return -1;
         }
-        int n = Math.min(most, Math.min(length, ROOM - start));
+        int n = Math.min(most, Math.min(length, CAPACITY - start));
         System.arraycopy(bytes, start, target, at, n);
-        start = (start + n) % ROOM;
+        start = (start + n) % CAPACITY;
         length -= n;
         notifyAll();
         return n;

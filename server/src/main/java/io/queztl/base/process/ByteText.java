@@ -8,15 +8,15 @@ import java.nio.charset.CoderResult;
 import java.nio.charset.StandardCharsets;
 
 /**
- * Text of the host that comes back as the very bytes it was: UTF-8, and where it is none, each byte
- * is a low surrogate on its own, U+DC80 to U+DCFF, which no UTF-8 text has.
+ * Converts host bytes to strings and back without loss. Valid UTF-8 is decoded; every other byte
+ * becomes a lone low surrogate, U+DC80 to U+DCFF, which valid UTF-8 never produces.
  */
 public final class ByteText {
     private static final char ESCAPE = '\udc00';
 
     private ByteText() {}
 
-    /** The text of some bytes. */
+    /** Decodes bytes. */
     public static String of(byte[] bytes) {
         CharsetDecoder decoder = StandardCharsets.UTF_8.newDecoder();
         ByteBuffer in = ByteBuffer.wrap(bytes);
@@ -32,7 +32,7 @@ public final class ByteText {
         }
     }
 
-    /** The bytes of a text. */
+    /** Encodes text back to its original bytes. */
     public static byte[] bytes(String text) {
         ByteArrayOutputStream bytes = new ByteArrayOutputStream(text.length() + 16);
         int start = 0;
@@ -47,7 +47,7 @@ public final class ByteText {
         return bytes.toByteArray();
     }
 
-    /** Whether it has bytes that are no UTF-8. */
+    /** Whether the text contains bytes that are not valid UTF-8. */
     public static boolean hasBytes(String text) {
         for (int i = 0; i < text.length(); i++) {
             if (isEscape(text, i)) {

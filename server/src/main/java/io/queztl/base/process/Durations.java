@@ -7,7 +7,7 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
-/** Times as Docker's users write them, which is how Go does: {@code 1m30s}. */
+/** Parses durations in Go's syntax, as Docker does: {@code 1m30s}. */
 public final class Durations {
     private static final Pattern PART =
             Pattern.compile("([0-9]+\\.?[0-9]*|\\.[0-9]+)([mn]s|[hms])");
@@ -20,11 +20,11 @@ public final class Durations {
                     "m", 60_000_000_000L,
                     "h", 3_600_000_000_000L);
 
-    private static final long MOST_NANOS = Duration.ofDays(36_500).toNanos();
+    private static final long MAX_NANOS = Duration.ofDays(36_500).toNanos();
 
     private Durations() {}
 
-    /** Reads one of at most 100 years; null if it is none. */
+    /** Parses a duration of at most 100 years; returns null if the text is invalid. */
     public static @Nullable Duration parse(String text) {
         Matcher part = PART.matcher(text);
         BigDecimal all = BigDecimal.ZERO;
@@ -34,7 +34,7 @@ public final class Durations {
             all = all.add(new BigDecimal(part.group(1)).multiply(unit));
             end = part.end();
         }
-        return end == 0 || end < text.length() || all.compareTo(BigDecimal.valueOf(MOST_NANOS)) > 0
+        return end == 0 || end < text.length() || all.compareTo(BigDecimal.valueOf(MAX_NANOS)) > 0
                 ? null
                 : Duration.ofNanos(all.longValue());
     }

@@ -1,8 +1,8 @@
 package io.queztl.base.process;
 
 /**
- * Finds the escape key Ctrl-A in what is typed: Ctrl-A x ends the VM, Ctrl-A twice sends one
- * Ctrl-A, Ctrl-A and any other key is dropped.
+ * Handles the escape key Ctrl-A in keyboard input: Ctrl-A x stops the VM, Ctrl-A twice sends one
+ * Ctrl-A, and Ctrl-A followed by any other key is dropped.
  */
 public final class EscapeFilter {
     private static final byte ESCAPE = 1;

@@ -19,10 +19,10 @@ import org.jspecify.annotations.Nullable;
  * @param in unbuffered
  * @param out unbuffered
  * @param err flushed at each line
- * @param terminal what {@code in} reads from, null if that is no terminal
- * @param standard whether they are those of this process
- * @param errors what a guest's program prints to standard error; usually {@code err}, which also
- *     has what Queztl says
+ * @param terminal the terminal behind {@code in}, or null if there is none
+ * @param standard whether these are the streams of this process
+ * @param errors receives a guest program's standard error; usually {@code err}, which also carries
+ *     Queztl's own messages
  */
 public record HostIo(
         InputStream in,
@@ -31,10 +31,10 @@ public record HostIo(
         @Nullable Terminal terminal,
         boolean standard,
         OutputStream errors) {
-    /** Of a terminal that nobody has made larger. */
+    /** Used for a terminal that reports no size. */
     public static final Terminal.Size USUAL_SIZE = new Terminal.Size(24, 80);
 
-    /** Nothing to read, and nobody reads. */
+    /** Empty input and discarded output. */
     public static final HostIo NONE =
             new HostIo(
                     InputStream.nullInputStream(),
@@ -42,12 +42,12 @@ public record HostIo(
                     new PrintStream(OutputStream.nullOutputStream()),
                     null);
 
-    /** Streams of somebody who calls the command in his own process. */
+    /** Streams of a caller that runs the command inside its own process. */
     public HostIo(InputStream in, OutputStream out, PrintStream err, @Nullable Terminal terminal) {
         this(in, out, err, terminal, false);
     }
 
-    /** Streams with one for all errors. */
+    /** Streams where the guest's standard error goes to {@code err}. */
     public HostIo(
             InputStream in,
             OutputStream out,
@@ -62,13 +62,16 @@ public record HostIo(
         return new PrintStream(out, true, StandardCharsets.UTF_8);
     }
 
-    /** Those of the process. Its terminal is none while another job has it, as after {@code &}. */
+    /**
+     * Returns the streams of this process. They have no terminal while the process is a background
+     * job, as after {@code &}.
+     */
     public static HostIo ofProcess() {
         Terminal terminal = new Terminal(0);
         boolean there = terminal.isTerminal();
         boolean ours = there && terminal.isForeground();
         return new HostIo(
-                // To read a terminal from the background stops a process.
+                // Reading a terminal from the background stops the process.
                 there && !ours
                         ? InputStream.nullInputStream()
                         : new FileInputStream(FileDescriptor.in),
@@ -79,12 +82,12 @@ public record HostIo(
                 true);
     }
 
-    /** Whether somebody types into the terminal and reads on it. */
+    /** Whether both input and output are on a terminal. */
     public boolean onTerminal() {
         return terminal != null && (!standard || new Terminal(1).isTerminal());
     }
 
-    /** The terminal's size, or the usual one if it knows none; null without a terminal. */
+    /** Returns the terminal's size, 80x24 if it reports none, or null without a terminal. */
     public Terminal.@Nullable Size size() {
         if (terminal == null) {
             return null;
@@ -93,17 +96,17 @@ public record HostIo(
         return size.rows() == 0 || size.columns() == 0 ? USUAL_SIZE : size;
     }
 
-    /** The same without a terminal. */
+    /** Returns these streams without their terminal. */
     public HostIo withoutTerminal() {
         return new HostIo(in, out, err, null, standard, errors);
     }
 
-    /** Whether others read and write what the guest's command does, whenever they come. */
+    /** Whether clients attach to the streams of the guest's command later. */
     public boolean attached() {
         return in instanceof AttachedInput;
     }
 
-    /** What a program of a guest reads. */
+    /** Returns the standard input for a guest program. */
     public InputSource input() {
         return standard && in instanceof FileInputStream
                 ? InputSource.ofProcess()
@@ -111,7 +114,7 @@ public record HostIo(
     }
 
     /**
-     * Says why something has failed, in a line of its own.
+     * Prints an error message on its own line.
      *
      * @return {@code status}
      */
@@ -126,8 +129,8 @@ public record HostIo(
     }
 
     /**
-     * The status of a command that has ended with {@code status}: another one, and a sentence, if
-     * what it has printed could not be written. That nobody reads any more is no error.
+     * Returns {@code status}, unless standard output could not be written: then prints an error and
+     * returns a failure status. A pipe closed by its reader is not an error.
      */
     public int checked(int status) {
         IOException failure = out instanceof CheckedOutput checked ? checked.failure : null;
@@ -136,10 +139,10 @@ public record HostIo(
         }
         return fail(
                 ErrorCode.HOST_FAILURE,
-                "standard output could not be written: %s.".formatted(failure.getMessage()));
+                "cannot write to standard output: %s.".formatted(failure.getMessage()));
     }
 
-    /** Remembers the first failure, which who prints may not look at. */
+    /** Records the first write failure, which the printing code may ignore. */
     private static final class CheckedOutput extends OutputStream {
         private final OutputStream target;
         private volatile @Nullable IOException failure;

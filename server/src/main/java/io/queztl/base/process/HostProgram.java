@@ -8,11 +8,11 @@ import java.util.ArrayList;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/** Programs of this host. */
+/** Finds programs on the host. */
 public final class HostProgram {
     private HostProgram() {}
 
-    /** Where one is by the {@code PATH} of an environment; null if there is none. */
+    /** Searches the {@code PATH} of an environment; returns null if the program is not found. */
     public static @Nullable Path find(String name, Home home) {
         String folders = home.environment().getOrDefault("PATH", "/usr/bin:/bin");
         for (String folder : folders.split(File.pathSeparator)) {

@@ -4,23 +4,26 @@ import io.queztl.base.DebugLog;
 import java.io.IOException;
 import org.jspecify.annotations.Nullable;
 
-/** Carries an {@link InputSource} to a program, on a thread of its own. */
+/** Copies an {@link InputSource} to a guest program, on its own thread. */
 public final class InputPump {
     private static final int READ_BYTES = 256 << 10;
     private static final long LONGEST_PAUSE = 100;
 
-    /** The program's end. */
+    /** The receiving program. */
     public interface Reader {
-        /** Gives it bytes; may wait. */
+        /** Sends bytes to the program; may block. */
         void input(byte[] bytes, int length) throws IOException, InterruptedException;
 
-        /** There are no more. */
+        /** Signals end of input. */
         void endInput() throws IOException, InterruptedException;
 
-        /** How many it has read. */
+        /** Returns how many bytes the program has read. */
         long consumed();
 
-        /** Waits until it has read more than so many, or has ended; false once it has. */
+        /**
+         * Waits until the program has read more than {@code bytes}; returns false once it has
+         * exited.
+         */
         boolean awaitConsumed(long bytes, long millis) throws InterruptedException;
     }
 
@@ -34,7 +37,7 @@ public final class InputPump {
         this.reader = reader;
     }
 
-    /** Starts it. */
+    /** Starts the copying thread. */
     public static InputPump start(InputSource source, Reader reader) {
         InputPump pump = new InputPump(source, reader);
         Thread.ofPlatform().daemon().name("queztl-stdin").start(pump::run);
@@ -48,7 +51,8 @@ public final class InputPump {
         try {
             for (; ; ) {
                 long skip = sent - take();
-                // Not guarded: it may wait for ever, and then there is nothing to take.
+                // Outside the lock: this may block forever, but only when there is nothing to
+                // consume.
                 int n = source.peek(buffer, skip);
                 if (n < 0) {
                     reader.endInput();
@@ -65,7 +69,7 @@ public final class InputPump {
                 }
             }
         } catch (IOException e) {
-            // The program has ended, or there is nothing to read any more.
+            // The program has exited, or the input failed.
             DebugLog.ended(InputPump.class, "a program's input", e);
             end();
         } catch (InterruptedException e) {
@@ -77,13 +81,13 @@ public final class InputPump {
         try {
             reader.endInput();
         } catch (IOException e) {
-            // It has ended.
+            // The program has exited.
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
         }
     }
 
-    /** Takes what the program has read since the last time; returns the whole. */
+    /** Consumes what the program has read since the last call, and returns the total. */
     private synchronized long take() throws IOException {
         long now = reader.consumed();
         if (!finished && now > taken) {
@@ -93,7 +97,7 @@ public final class InputPump {
         return taken;
     }
 
-    /** The program has ended: what it has read is taken, and nothing more. */
+    /** Called when the program has exited: consumes exactly what it has read. */
     public static void finish(@Nullable InputPump pump) {
         if (pump != null) {
             try {
@@ -102,7 +106,7 @@ public final class InputPump {
                     pump.finished = true;
                 }
             } catch (IOException e) {
-                // Whoever reads next sees it.
+                // The next reader of the input sees those bytes again.
             }
         }
     }

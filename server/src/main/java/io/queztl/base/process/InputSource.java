@@ -11,23 +11,23 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 
 /**
- * Standard input that a guest's program reads. Of a pipe and of a file only what the program has
- * read is taken, so that the rest is there for whoever reads next, as if the program ran here: a
- * shell's {@code while read} loop goes on with its next line. One thread at a time uses it.
+ * Standard input for a guest program. From a pipe or a file, only the bytes that the program has
+ * read are consumed. The rest remains for the next reader, as if the program ran on the host: a
+ * shell's {@code while read} loop continues with its next line. Not thread-safe.
  */
 public interface InputSource {
     /**
-     * Copies what comes behind the first {@code skip} bytes that are not taken yet; waits for it if
-     * {@code skip} is 0, or if there is no way to look without taking.
+     * Copies the unconsumed bytes that follow the first {@code skip}. Blocks if {@code skip} is 0,
+     * or if the source cannot be read without consuming it.
      *
-     * @return how many bytes; 0 if there is nothing yet, -1 at the end
+     * @return the number of bytes; 0 if none is available yet, -1 at the end
      */
     int peek(byte[] target, long skip) throws IOException;
 
-    /** Takes bytes that the program has read. */
+    /** Consumes bytes that the program has read. */
     void take(long bytes) throws IOException;
 
-    /** A stream that cannot be looked into: all that comes is taken. */
+    /** A stream that does not support peeking: everything is consumed as it is read. */
     static InputSource of(InputStream in) {
         return new InputSource() {
             @Override
@@ -68,7 +68,7 @@ public interface InputSource {
         };
     }
 
-    /** A file, whose position is shared with whoever has started this process. */
+    /** A file, whose position is shared with the parent process. */
     static InputSource of(FileChannel file) {
         return new InputSource() {
             @Override
@@ -96,7 +96,7 @@ public interface InputSource {
         }
     }
 
-    /** What there is behind a descriptor. */
+    /** The type of file behind a descriptor. */
     enum Kind {
         PIPE,
         FILE,

@@ -5,17 +5,16 @@ import java.io.InputStream;
 import java.util.concurrent.TimeUnit;
 
 /**
- * Has this process keep its jars open. The JVM opens one when it first needs a class of it, which
- * may be days after the start: if a build has replaced the files meanwhile, there is none, or
- * another one.
+ * Keeps this process's jars open. The JVM opens a jar when it first needs one of its classes, which
+ * may be days after start-up; by then a build may have deleted or replaced the file.
  */
 public final class OpenJars {
-    /** A short run has better things to do. */
+    /** The delay spares short runs the work. */
     private static final long LATER_SECONDS = 3;
 
     private OpenJars() {}
 
-    /** Opens those that are not open by then, in a moment. */
+    /** Opens all jars in the background after a short delay. */
     public static void holdSoon() {
         Thread.ofPlatform()
                 .daemon()
@@ -34,11 +33,11 @@ public final class OpenJars {
         ClassLoader ours = OpenJars.class.getClassLoader();
         for (Module module : ModuleLayer.boot().modules()) {
             if (ours.equals(module.getClassLoader())) {
-                // To look for anything is enough, and the loader never closes what it has opened.
+                // Any lookup opens the jar, and the loader never closes it.
                 try (InputStream _ = module.getResourceAsStream("META-INF/none")) {
                     continue;
                 } catch (IOException e) {
-                    // As it was before.
+                    // The jar is opened on demand instead.
                 }
             }
         }

@@ -5,9 +5,9 @@ import io.queztl.linux.LinuxException;
 import io.queztl.linux.SystemCallFilter;
 
 /**
- * What the process of a VM may still do once its guest runs: files, sockets and memory, but start
- * no program and change nothing about the system. A process that does other things beside, such as
- * a user's own, keeps all it has.
+ * Restricts the process of a VM once its guest runs: it may use files, sockets and memory, but
+ * cannot start programs or change the system. A process that also does other work, such as a
+ * library user's JVM, is not restricted.
  */
 public final class Privileges {
     private static final String SWITCH = "QUEZTL_SECCOMP";
@@ -15,7 +15,7 @@ public final class Privileges {
 
     private Privileges() {}
 
-    /** This process is there for one command. */
+    /** Marks this process as dedicated to one command. */
     public static void ofCommand(Home home) {
         ofVm = !"off".equals(home.environment().get(SWITCH));
     }
@@ -25,13 +25,15 @@ public final class Privileges {
         ofCommand(Home.current());
     }
 
-    /** From now on there is a guest, and all that it needs has been prepared. */
+    /**
+     * Installs the system call filter. Call it once everything that the guest needs is prepared.
+     */
     public static void drop() {
         if (ofVm) {
             try {
                 boolean _ = SystemCallFilter.begin();
             } catch (LinuxException e) {
-                // Some kernels, and what imitates them, cannot do that.
+                // Some kernels and Linux emulations do not support seccomp filters.
             }
         }
     }

@@ -6,8 +6,8 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 
 /**
- * Ends a program of the host's with whoever has started it, also if that is this JVM's end, and
- * when it has no room to write: apt waits for ever then.
+ * Terminates a host program when its owner closes the guard, when the JVM exits, or when its file
+ * system is full, in which case apt would hang forever.
  */
 public final class ProcessGuard implements AutoCloseable {
     private static final int PROBE_MILLIS = 5000;
@@ -20,10 +20,10 @@ public final class ProcessGuard implements AutoCloseable {
     private volatile boolean full;
 
     /**
-     * From now on.
+     * Starts guarding a process.
      *
-     * @param name of the program, for the thread that ends it
-     * @param folder where it writes
+     * @param name the program's name, used to name the shutdown thread
+     * @param folder where the program writes
      */
     public ProcessGuard(Process process, String name, Path folder) {
         this.process = process;
@@ -33,14 +33,14 @@ public final class ProcessGuard implements AutoCloseable {
         watch = Thread.ofVirtual().start(this::watch);
     }
 
-    /** Whether the program was ended because there is no room where it writes. */
+    /** Whether the program was terminated because its file system is full. */
     public boolean full() {
         return full;
     }
 
     private void watch() {
         try {
-            for (int failures = 0; failures < 2; failures = hasRoom() ? 0 : failures + 1) {
+            for (int failures = 0; failures < 2; failures = hasSpace() ? 0 : failures + 1) {
                 Thread.sleep(PROBE_MILLIS);
             }
             full = true;
@@ -50,12 +50,14 @@ public final class ProcessGuard implements AutoCloseable {
                     });
             process.destroy();
         } catch (InterruptedException e) {
-            // The program has ended.
+            // The program has exited.
         }
     }
 
-    /** Tries it: what a file system says of its room leaves out quotas and what root may use. */
-    private boolean hasRoom() {
+    /**
+     * Tries a write: the free space that a file system reports ignores quotas and root's reserve.
+     */
+    private boolean hasSpace() {
         Path probe = null;
         boolean opened = false;
         try {
@@ -74,7 +76,7 @@ public final class ProcessGuard implements AutoCloseable {
         }
     }
 
-    /** Ends the program if it still runs. */
+    /** Terminates the program if it is still running. */
     @Override
     public void close() {
         watch.interrupt();
@@ -82,7 +84,7 @@ public final class ProcessGuard implements AutoCloseable {
         try {
             Runtime.getRuntime().removeShutdownHook(stopper);
         } catch (IllegalStateException e) {
-            // The JVM is on its way down already and has run it.
+            // The JVM is already shutting down and has run the hook.
         }
     }
 }

@@ -11,13 +11,16 @@ import java.util.Map;
 import java.util.TreeMap;
 
 /**
- * Arguments and environment of this process as its caller gave them. The JVM decodes both by the
- * locale and replaces what it cannot read; Linux still has the bytes (proc(5)).
+ * The arguments and environment of this process, byte for byte. The JVM decodes both with the
+ * locale's charset and replaces invalid bytes; Linux still has the originals (proc(5)).
  */
 public final class ProcessText {
     private static final char REPLACED = '\ufffd';
 
-    /** What the script {@code queztl} says of a variable that it had to change for the JVM. */
+    /**
+     * Prefix of the properties in which the launcher passes the original value of a variable that
+     * it changed for the JVM.
+     */
     private static final String CHANGED = "queztl.was.";
 
     private ProcessText() {}
@@ -32,7 +35,7 @@ public final class ProcessText {
         return ours < 0 ? decoded : all.subList(ours, all.size()).toArray(String[]::new);
     }
 
-    /** Java, its options and all arguments, as {@link ByteText}; empty without Linux. */
+    /** The whole command line, JVM options included, as {@link ByteText}; empty except on Linux. */
     public static List<String> commandLine() {
         return read("/proc/self/cmdline");
     }
@@ -68,19 +71,19 @@ public final class ProcessText {
 
     private static List<String> read(String file) {
         try {
-            // One character per byte, until the words are apart.
+            // One character per byte until the entries are split.
             String text =
                     new String(Files.readAllBytes(Path.of(file)), StandardCharsets.ISO_8859_1);
-            List<String> words = new ArrayList<>();
+            List<String> entries = new ArrayList<>();
             int start = 0;
             for (int end; (end = text.indexOf('\0', start)) >= 0; start = end + 1) {
-                words.add(
+                entries.add(
                         ByteText.of(
                                 text.substring(start, end).getBytes(StandardCharsets.ISO_8859_1)));
             }
-            return words;
+            return entries;
         } catch (IOException e) {
-            return List.of(); // no Linux
+            return List.of(); // not Linux
         }
     }
 }

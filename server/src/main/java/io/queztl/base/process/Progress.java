@@ -6,15 +6,15 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What takes long, a line each on standard error. On a terminal the last line counts the seconds
- * until the next one, or until {@link #end}; anywhere else lines are just lines.
+ * Reports slow steps on standard error, one line each. On a terminal, the current line shows the
+ * elapsed seconds until the next step or {@link #end}.
  */
 public final class Progress implements Consumer<String> {
     private static final int STANDARD_ERROR = 2;
     private static final long FIRST_MILLIS = 2000;
     private static final int ROOM_FOR_SECONDS = 10;
 
-    /** The one whose line has no end yet; a process has one standard error. */
+    /** The instance whose line is unfinished. Static, because a process has one standard error. */
     private static @Nullable Progress open;
 
     private final PrintStream err;
@@ -27,7 +27,7 @@ public final class Progress implements Consumer<String> {
         columns = io.terminal() == null ? 0 : new Terminal(STANDARD_ERROR).size().columns();
     }
 
-    /** Says what is done from now on. */
+    /** Reports the next step. */
     @Override
     public void accept(String what) {
         synchronized (Progress.class) {
@@ -65,7 +65,9 @@ public final class Progress implements Consumer<String> {
         }
     }
 
-    /** Ends the line that there may be, before anybody else writes. */
+    /**
+     * Finishes the current line, if any. Call it before writing anything else to standard error.
+     */
     public static void end() {
         synchronized (Progress.class) {
             Progress last = open;

@@ -24,7 +24,7 @@ public final class ServiceLoop {
      * Repeats a step in this thread, until it returns false or the thread is interrupted.
      *
      * @param what the subject of a message, such as "restarting VMs"
-     * @param log receives a sentence for each failure, unless it repeats the previous one
+     * @param log receives a message for each failure, unless it repeats the previous one
      */
     public static void run(String what, Consumer<String> log, Step step) {
         String reported = "";
@@ -49,7 +49,7 @@ public final class ServiceLoop {
         }
     }
 
-    /** The same with failures in the log of {@link System#getLogger}. */
+    /** Repeats a step, and reports failures to {@link System#getLogger}. */
     public static void run(String what, Step step) {
         run(
                 what,

@@ -1,6 +1,6 @@
 package io.queztl.base.process;
 
-/** What is to be done if this process is ended before {@link #close}. */
+/** A task that runs if the JVM exits before {@link #close} is called. */
 public final class ShutdownHook implements AutoCloseable {
     private final Thread thread;
 
@@ -8,7 +8,7 @@ public final class ShutdownHook implements AutoCloseable {
         this.thread = thread;
     }
 
-    /** Has {@code task} run by a thread of this name when the JVM goes down. */
+    /** Registers {@code task} to run at JVM shutdown, on a thread of the given name. */
     public static ShutdownHook add(String name, Runnable task) {
         Thread thread = new Thread(task, name);
         Runtime.getRuntime().addShutdownHook(thread);
@@ -20,7 +20,7 @@ public final class ShutdownHook implements AutoCloseable {
         try {
             Runtime.getRuntime().removeShutdownHook(thread);
         } catch (IllegalStateException e) {
-            // The JVM is on its way down, and the hook runs or has run.
+            // The JVM is shutting down, and the hook is running or has run.
         }
     }
 }

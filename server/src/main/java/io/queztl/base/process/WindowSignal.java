@@ -4,15 +4,15 @@ import java.lang.reflect.InvocationTargetException;
 import java.lang.reflect.Proxy;
 
 /**
- * SIGWINCH: the terminal has another size. The JDK lets programs handle it by {@code
- * sun.misc.Signal}, of which {@code javac} warns each time it is named; hence the reflection.
+ * Handles SIGWINCH (terminal resized). The JDK offers only {@code sun.misc.Signal}, and {@code
+ * javac} warns at each mention of it; hence the reflection.
  */
 public final class WindowSignal {
     private WindowSignal() {}
 
     /**
-     * Has {@code task} run now, and after each signal from now on, in place of the task before. It
-     * never runs twice at a time, so that the last to run is the last to look at the size.
+     * Runs {@code task} now and after each signal, replacing any earlier task. Runs never overlap,
+     * so the last one sees the final size.
      */
     public static void onChange(Runnable task) {
         Object order = new Object();
@@ -38,7 +38,7 @@ public final class WindowSignal {
             signal.getMethod("handle", signal, handler)
                     .invoke(null, signal.getConstructor(String.class).newInstance("WINCH"), proxy);
         } catch (InvocationTargetException e) {
-            // A system without the signal.
+            // This system does not have the signal.
         } catch (ReflectiveOperationException e) {
             throw new IllegalStateException(e);
         }

@@ -2,7 +2,7 @@ package io.queztl.base.tar;
 
 import java.io.IOException;
 
-/** An archive that is not to be unpacked; the message is part of a sentence for the user. */
+/** An archive is rejected. The message is a clause that callers complete. */
 public final class TarException extends IOException {
     private static final long serialVersionUID = 1L;
 

@@ -13,10 +13,10 @@ import java.util.Deque;
 import java.util.UUID;
 
 /**
- * Unpacks what a guest sends. All of it must be beneath one name, which gets another here; whatever
- * the archive says, nothing outside of that is touched: {@link HostFolder} follows no symbolic
- * link, those of the archive included. Devices, FIFOs and sockets are refused, setuid and setgid
- * bits dropped. What is there already is replaced, folders merged.
+ * Extracts an archive from a guest. All entries must be beneath one top-level name, which is
+ * renamed on extraction. Nothing outside it can be touched: {@link HostFolder} follows no symbolic
+ * links, not even the archive's own. Devices, FIFOs and sockets are rejected, and setuid and setgid
+ * bits are dropped. Existing files are replaced, and folders are merged.
  */
 public final class TarExtractor {
     private static final int BUFFER = 1 << 16;
@@ -30,9 +30,9 @@ public final class TarExtractor {
     private final byte[] buffer = new byte[BUFFER];
 
     /**
-     * @param folder where to unpack
-     * @param from the first name of all paths in the archive
-     * @param to what it becomes; both a byte in each character
+     * @param folder where to extract
+     * @param from the first component of all paths in the archive
+     * @param to its new name; both have one character per byte
      */
     public TarExtractor(HostFolder folder, String from, String to) {
         this.folder = folder;
@@ -40,15 +40,14 @@ public final class TarExtractor {
         this.to = to;
     }
 
-    /** A folder whose mode and time come last: it may be one that cannot be written to. */
+    /** A folder whose mode and time are set last, because the mode may make it read-only. */
     private record Later(String path, int mode, long modified) {}
 
     /**
-     * Unpacks an archive.
+     * Extracts an archive.
      *
-     * @return how many entries it had
-     * @throws IOException if the host cannot, or the archive wants what it may not; what was
-     *     unpacked before stays
+     * @return the number of entries
+     * @throws IOException if writing fails or an entry is rejected; earlier entries stay extracted
      */
     public long unpack(InputStream in) throws IOException {
         TarReader reader = new TarReader(in);
@@ -63,7 +62,7 @@ public final class TarExtractor {
                     unpack(entry, path, reader, memory, folders);
                 } catch (LinuxException e) {
                     throw new TarException(
-                            "'%s' cannot be written (%s)".formatted(path, e.getMessage()));
+                            "cannot write '%s' (%s)".formatted(path, e.getMessage()));
                 }
                 count++;
             }
@@ -74,7 +73,7 @@ public final class TarExtractor {
         return count;
     }
 
-    /** A path of the archive as it is here. */
+    /** Validates a path in the archive, and maps it to its destination. */
     private String path(String name) throws TarException {
         StringBuilder path = new StringBuilder();
         for (String part : name.split("/")) {
@@ -82,10 +81,10 @@ public final class TarExtractor {
                 continue;
             }
             if (part.isEmpty() || part.equals("..") || part.indexOf('\0') >= 0) {
-                throw new TarException("'%s' leads out of it".formatted(name));
+                throw new TarException("'%s' points outside the destination".formatted(name));
             }
             if (path.isEmpty() && !part.equals(from)) {
-                throw new TarException("'%s' was not asked for".formatted(name));
+                throw new TarException("'%s' was not requested".formatted(name));
             }
             path.append(path.isEmpty() ? to : "/" + part);
         }
@@ -123,7 +122,7 @@ public final class TarExtractor {
                 }
                 case TarReader.SYMBOLIC_LINK -> {
                     if (entry.link().isEmpty() || entry.link().indexOf('\0') >= 0) {
-                        throw new TarException("a link leads nowhere");
+                        throw new TarException("a link has an invalid target");
                     }
                     remove(parent, name);
                     parent.symlink(name, entry.link());
@@ -139,12 +138,12 @@ public final class TarExtractor {
                 }
                 default ->
                         throw new TarException(
-                                "'%s' is a device, a FIFO or something unknown".formatted(path));
+                                "'%s' is a device, a FIFO or of an unknown type".formatted(path));
             }
         }
     }
 
-    /** A file that is there is replaced when the new one is whole. */
+    /** An existing file is replaced only when the new one is complete. */
     private void file(
             TarReader.Entry entry,
             HostFolder.Entry parent,
@@ -154,7 +153,7 @@ public final class TarExtractor {
             throws IOException {
         String part = ".queztl-" + UUID.randomUUID();
         boolean done = false;
-        // Nobody else reads it before it has its own mode.
+        // Private until it has its final mode.
         try (HostFolder.OpenFile file = parent.create(part, WRITE_ONLY, 0600)) {
             copy(reader, file, memory);
             file.mode(entry.mode() & PERMISSIONS);
@@ -218,7 +217,7 @@ public final class TarExtractor {
                 entry.times(times(later.modified()));
             }
         } catch (LinuxException e) {
-            // It has replaced that folder itself.
+            // The archive has replaced that folder.
         }
     }
 

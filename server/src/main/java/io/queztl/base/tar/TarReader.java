@@ -8,9 +8,9 @@ import java.nio.charset.StandardCharsets;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Reads a tar archive as busybox and GNU tar make it: ustar headers (POSIX.1-1988), long names by
- * GNU's types L and K. Archives come from guests: names have at most 4,095 bytes, and nothing else
- * is kept in memory.
+ * Reads a tar archive as busybox and GNU tar write it: ustar headers (POSIX.1-1988), and long names
+ * in GNU's types L and K. Archives come from guests, so names are limited to 4,095 bytes and
+ * nothing else is held in memory.
  */
 final class TarReader {
     /** Types of entries. */
@@ -29,8 +29,8 @@ final class TarReader {
     /**
      * An entry.
      *
-     * @param type one of the constants, or another that is not known here
-     * @param name a byte in each character; so {@code link}, where a link leads
+     * @param type one of the constants, or an unknown type
+     * @param name one character per byte, like {@code link}, the target of a link
      * @param mode permissions
      * @param size of the data, in bytes
      * @param modified seconds since 1970
@@ -46,10 +46,10 @@ final class TarReader {
     }
 
     /**
-     * Goes to the next entry.
+     * Advances to the next entry.
      *
      * @return null at the end of the archive
-     * @throws TarException if it is no archive
+     * @throws TarException if the archive is invalid
      */
     @Nullable Entry next() throws IOException {
         String longName = null;
@@ -71,7 +71,8 @@ final class TarReader {
             switch (type) {
                 case LONG_NAME -> longName = longText();
                 case LONG_LINK -> longLink = longText();
-                case GLOBAL, EXTENDED -> throw new TarException("it has headers of the pax format");
+                case GLOBAL, EXTENDED ->
+                        throw new TarException("it has pax headers, which are not supported");
                 default -> {
                     return new Entry(
                             type,

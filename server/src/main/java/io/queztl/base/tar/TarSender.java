@@ -13,15 +13,15 @@ import org.apache.commons.compress.archivers.tar.TarArchiveEntry;
 import org.apache.commons.compress.archivers.tar.TarArchiveOutputStream;
 import org.apache.commons.compress.archivers.tar.TarConstants;
 
-/** Packs files of the host for a guest; symbolic links as they are. */
+/** Archives host files for a guest, without following symbolic links. */
 public final class TarSender {
     private TarSender() {}
 
     /**
-     * Packs a file, or a folder with all that is beneath it.
+     * Archives a file, or a folder recursively.
      *
-     * @param name what it is called in the archive
-     * @param skipped told of what is neither file nor folder nor link
+     * @param name its name in the archive
+     * @param skipped receives each path that is not a file, folder or link
      */
     public static void pack(Path source, String name, OutputStream out, Consumer<Path> skipped)
             throws IOException {
@@ -77,7 +77,7 @@ public final class TarSender {
         if (a.isRegularFile()) {
             long copied = Files.copy(path, tar);
             if (copied != a.size()) {
-                throw new IOException("%s has changed meanwhile".formatted(path));
+                throw new IOException("%s changed while it was being read".formatted(path));
             }
         }
         tar.closeArchiveEntry();

@@ -11,56 +11,51 @@ public final class CommandList {
     private static final String TABLE =
             """
             VMs:
-              run       runs one: a kernel, an image, a disk
-              ps        lists them; -a also those that have ended
-              stop      presses the power button, or pulls the plug
-              exec      runs a command in one
-              cp        copies files in and out
-              logs      shows what one in the background has printed
-              console   is the terminal of one in the background
-
-            VMs that stay (run -d):
-              start     runs one again
-              restart   stops one, and runs it again
-              rm        deletes one with its disk
-              prune     deletes all that have ended
-              rename    gives one another name
-              wait      waits for the end of one, and prints its status
-
-            Snapshots and copies:
-              snapshot  saves a VM while it runs; lists, moves and deletes snapshots
-              restore   goes on from one
-              fork      starts copies of a running VM
-              pool      has VMs of an image wait for 'run'
-
-            While they run:
-              pause     stops one until 'resume'
-              resume    lets it go on
-              shutdown  has the guest's agent switch it off
-              update    changes what one takes of the host at most
-              disk      makes a disk larger
-              balloon   takes memory back
-
-            What they do:
-              top       what they take of the host
-              stats     what a CPU has done
-              inspect   all that is known of one
-              events    what happens to them
-
+              run       start a VM from a kernel, an image or a disk
+              ps        list running VMs; -a includes stopped ones
+              stop      stop a VM gracefully, or by force
+              exec      run a command in a VM
+              cp        copy files to or from a VM
+              logs      show the output of a background VM
+              console   attach to the console of a background VM
+            Persistent VMs (run -d):
+              start     start a stopped VM
+              restart   stop a VM and start it again
+              rm        delete a VM and its disk
+              prune     delete all stopped VMs
+              rename    rename a VM
+              wait      wait for a VM to exit, and print its exit status
+            Snapshots and clones:
+              snapshot  save a running VM; list, export and delete snapshots
+              restore   start a VM from a snapshot
+              fork      start clones of a running VM
+              pool      keep pre-booted VMs of an image ready for 'run'
+            Control:
+              pause     pause a VM
+              resume    resume a paused VM
+              shutdown  power off a VM through its guest agent
+              update    change the resource limits of a VM
+              disk      grow a disk of a running VM
+              balloon   reclaim memory from a VM
+            Monitoring:
+              top       show the host resources that VMs use
+              stats     show the CPU statistics of a VM
+              inspect   show the details of a VM
+              events    show VM events as they happen
             Images, kernels, networks, volumes, the daemon:
-              image     pulls and lists OCI images; makes, converts and checks disks
-              kernel    builds a kernel for VMs
-              network   makes networks between VMs
-              volume    makes folders that outlive their VMs
-              web       tells where the web console is
-              docker    tells where Docker's clients find an engine
-              daemon    serves the HTTP API and the web console
-              doctor    looks at what VMs need of this host
+              image     pull and list OCI images; create, convert and check disks
+              kernel    build and manage guest kernels
+              network   manage networks between VMs
+              volume    manage volumes: folders that outlive their VMs
+              web       print the address of the web console
+              docker    print the address of the Docker engine for Docker clients
+              daemon    serve the HTTP API and the web console
+              doctor    check that this host can run VMs
             """;
 
     private CommandList() {}
 
-    /** Has the help show them so. */
+    /** Installs this list in a command's help. */
     public static void install(CommandLine line) {
         Map<String, CommandLine> all = line.getSubcommands();
         line.getHelpSectionMap().put(UsageMessageSpec.SECTION_KEY_COMMAND_LIST_HEADING, help -> "");
@@ -68,16 +63,16 @@ public final class CommandList {
                 .put(UsageMessageSpec.SECTION_KEY_COMMAND_LIST, help -> text(all.keySet()));
     }
 
-    private static String text(Set<String> there) {
+    private static String text(Set<String> commands) {
         StringBuilder text = new StringBuilder("\n");
-        Set<String> left = new HashSet<>(there);
+        Set<String> left = new HashSet<>(commands);
         for (String line : TABLE.lines().toList()) {
             String name = line.startsWith("  ") ? line.strip().split(" ", 2)[0] : "";
             if (name.isEmpty() || left.remove(name)) {
                 text.append(line).append('\n');
             }
         }
-        // Whoever adds a command and forgets this list finds it at its end.
+        // Commands that are missing from the table are listed at the end.
         left.stream().sorted().forEach(name -> text.append("  ").append(name).append('\n'));
         return text.toString();
     }

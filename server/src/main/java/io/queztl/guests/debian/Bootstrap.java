@@ -26,9 +26,9 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * mmdebstrap, which builds a Debian system with this host's apt, as root or in a user namespace,
- * and gives it as a tar archive. If it is not installed, its package is fetched and it runs from
- * there.
+ * Runs mmdebstrap, which builds a Debian system with the host's apt, as root or in a user
+ * namespace, and outputs a tar archive. If it is not installed, it is run from its downloaded
+ * package.
  */
 final class Bootstrap {
     private static final String PROGRAM = "mmdebstrap";
@@ -36,8 +36,8 @@ final class Bootstrap {
             "systemd-sysv,dbus,libpam-systemd,openssh-server,ca-certificates,"
                     + "linux-image-cloud-amd64,linux-image-amd64,busybox-static";
 
-    /** Drivers of the kernel with all of them for what no VM has; dpkg leaves them out. */
-    private static final List<String> NEEDLESS =
+    /** Drivers of the generic kernel for hardware that no VM has; dpkg skips them. */
+    private static final List<String> EXCLUDED =
             List.of(
                     "drivers/gpu",
                     "drivers/iio",
@@ -54,12 +54,12 @@ final class Bootstrap {
     private final DebianSources sources;
     private final Consumer<String> progress;
 
-    /** Written by the thread that reads messages, read when it has ended. */
-    private String trouble = "";
+    /** Written by the thread that reads messages, and read after that thread has ended. */
+    private String error = "";
 
     /**
-     * @param folder for files of this run
-     * @param progress told what it does, a line each
+     * @param folder for temporary files
+     * @param progress receives a line for each step
      */
     Bootstrap(Path folder, Home home, DebianSources sources, Consumer<String> progress) {
         this.folder = folder;
@@ -71,11 +71,11 @@ final class Bootstrap {
     /**
      * Builds the system.
      *
-     * @throws CommandException if the host cannot
+     * @throws CommandException if the build fails
      */
     void into(FileTree tree) throws IOException {
         Process process = start();
-        // Where mmdebstrap puts the system together.
+        // Where mmdebstrap assembles the system.
         Path work = Path.of(home.environment().getOrDefault("TMPDIR", "/tmp"));
         try (ProcessGuard guard = new ProcessGuard(process, "bootstrap", work)) {
             Thread messages =
@@ -87,7 +87,7 @@ final class Bootstrap {
                 String text = String.join("\n", sources.lines()) + "\n";
                 input.write(text.getBytes(StandardCharsets.US_ASCII));
             } catch (IOException e) {
-                // It has ended already, and its messages say why.
+                // It has already exited, and its messages say why.
             }
             IOException damage = null;
             try (InputStream in = new BufferedInputStream(process.getInputStream(), 1 << 16)) {
@@ -102,7 +102,7 @@ final class Bootstrap {
             if (guard.full()) {
                 throw new CommandException(
                         ErrorCode.HOST_FAILURE,
-                        "Debian cannot be built: there is no room left in %s; make some, or set TMPDIR to a folder that has it."
+                        "cannot build Debian: no space left in %s; free some, or set TMPDIR to a folder with more space."
                                 .formatted(work));
             }
             if (!ended || process.exitValue() != 0) {
@@ -124,7 +124,7 @@ final class Bootstrap {
         line.add("--architectures=amd64");
         line.add("--include=" + PACKAGES);
         line.add("--dpkgopt=force-unsafe-io");
-        for (String drivers : NEEDLESS) {
+        for (String drivers : EXCLUDED) {
             line.add("--dpkgopt=path-exclude=/lib/modules/*[0-9]-amd64/kernel/" + drivers + "/*");
         }
         sources.proxies().forEach(proxy -> line.add("--aptopt=" + proxy));
@@ -146,7 +146,7 @@ final class Bootstrap {
         return builder.start();
     }
 
-    /** In a user namespace it is run by another user than this one. */
+    /** World-readable, because in a user namespace the hook runs as another user. */
     private static Path hook(String name) throws IOException {
         Path hook = Files.createTempFile("queztl-", ".hook");
         hook.toFile().deleteOnExit();
@@ -166,8 +166,8 @@ final class Bootstrap {
         } catch (IOException e) {
             throw new CommandException(
                     ErrorCode.HOST_FAILURE,
-                    "mmdebstrap, which builds Debian, is not installed and cannot be fetched: %s, or"
-                                    .formatted(AptException.sentence(e))
+                    "cannot build Debian: mmdebstrap is not installed and cannot be fetched: %s, or"
+                                    .formatted(AptException.describe(e))
                             + " install the package mmdebstrap.",
                     e);
         }
@@ -183,29 +183,28 @@ final class Bootstrap {
                         "I: (running apt-get|downloading|extracting|installing|creating).*")) {
                     progress.accept(
                             "mmdebstrap: " + text.substring("I: ".length()).replace("...", ""));
-                } else if (text.startsWith("E: ") || trouble.isEmpty() && text.startsWith("W: ")) {
-                    // The first is the cause of the others.
-                    trouble = trouble.startsWith("E: ") ? trouble : text;
+                } else if (text.startsWith("E: ") || error.isEmpty() && text.startsWith("W: ")) {
+                    // The first error causes the others.
+                    error = error.startsWith("E: ") ? error : text;
                 } else if (text.startsWith("Can't locate ")) {
-                    // Perl's: the script was fetched alone, and this host has only perl-base.
-                    trouble = "E: perl is not whole here, install the package perl";
+                    // From Perl: the script was fetched without its dependencies, and the host has
+                    // only perl-base.
+                    error = "E: Perl modules are missing, install the package perl";
                 }
             }
         } catch (IOException e) {
-            // It has been stopped.
+            // The process was terminated.
         }
     }
 
     private CommandException failed(@Nullable IOException damage) {
-        String words =
-                trouble.isEmpty() ? "it ends without a word" : trouble.substring("E: ".length());
+        String cause = error.isEmpty() ? "no error message" : error.substring("E: ".length());
         boolean root = "root".equals(System.getProperty("user.name"));
         String advice =
                 root
                         ? "check the network and the host's apt sources."
-                        : "run it as root once, or install the package uidmap and give this user"
-                                + " lines in /etc/subuid and /etc/subgid.";
-        String message = "Debian cannot be built, mmdebstrap says: %s; %s".formatted(words, advice);
+                        : "run it as root once, or install the package uidmap and add this user to /etc/subuid and /etc/subgid.";
+        String message = "cannot build Debian: mmdebstrap failed: %s; %s".formatted(cause, advice);
         return damage == null
                 ? new CommandException(ErrorCode.HOST_FAILURE, message)
                 : new CommandException(ErrorCode.HOST_FAILURE, message, damage);

@@ -15,14 +15,14 @@ import java.util.Map;
 import java.util.UUID;
 
 /**
- * Debian's disk, which GRUB boots by BIOS and by UEFI wherever it is used; {@code queztl run
- * debian} does without both. GRUB's parts are in the tree, where {@code loader-hook} has left them.
+ * Writes Debian's disk, which GRUB boots under BIOS or UEFI on any hypervisor; {@code queztl run
+ * debian} needs neither. {@code loader-hook} has put GRUB's files into the tree.
  *
  * <pre>
- * sector 0      GRUB's boot sector, partition table
- * sector 1      GRUB's core for a BIOS, which finds itself there
- * 1 MiB         partition 1, FAT16: GRUB for UEFI
- * 16 MiB        partition 2, ext4: the root file system, with GRUB's menu
+ * sector 0    GRUB's boot sector, partition table
+ * sector 1    GRUB's core image for a BIOS, which expects to be here
+ * 1 MiB       partition 1, FAT16: GRUB for UEFI
+ * 16 MiB      partition 2, ext4: the root file system, with GRUB's menu
  * </pre>
  */
 final class DebianDisk {
@@ -43,10 +43,10 @@ final class DebianDisk {
     private DebianDisk() {}
 
     /**
-     * Writes it.
+     * Writes the disk.
      *
      * @param target a new file
-     * @param uuid what the root file system is known by
+     * @param uuid the UUID of the root file system
      * @param now seconds since 1970
      */
     static void write(FileTree tree, Path target, UUID uuid, long now) throws IOException {
@@ -71,7 +71,7 @@ final class DebianDisk {
         }
     }
 
-    /** Removes a file of GRUB's from the tree. */
+    /** Removes one of GRUB's files from the tree, and returns its contents. */
     private static byte[] take(FileTree tree, String name) throws IOException {
         byte[] bytes = tree.contents(GRUB + name, EFI_AT - SECTOR);
         FileNode folder = tree.find(GRUB, true);
@@ -88,7 +88,7 @@ final class DebianDisk {
         table.putInt(entry + 8, (int) (at / SECTOR)).putInt(entry + 12, (int) (bytes / SECTOR));
     }
 
-    /** The links in the root folder lead to the newest kernel that is installed. */
+    /** The links in the root folder point to the newest installed kernel. */
     private static String menu(UUID uuid) {
         return """
         serial --unit=0 --speed=115200

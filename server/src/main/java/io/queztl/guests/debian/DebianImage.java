@@ -22,24 +22,24 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Debian 12 as a disk, in the folder {@code debian-12} of the user's cache. {@code
- * image.properties} is written last: where it is, everything is.
+ * Debian 12 as a disk image, in the cache folder {@code debian-12}. {@code image.properties} is
+ * written last and marks the image as complete.
  *
  * @param disk a raw image
- * @param release what {@code uname -r} says in the guest
- * @param bytes what its files have
+ * @param release the guest's {@code uname -r}
+ * @param bytes the total size of its files
  */
 public record DebianImage(Path disk, String release, long bytes) {
-    /** What {@code queztl run} calls it; every other name is one of an OCI image. */
+    /** Its name for {@code queztl run}; every other name refers to an OCI image. */
     public static final String NAME = "debian";
 
     private static final String FOLDER = "debian-12";
     private static final String PROPERTIES = "image.properties";
 
-    /** Of the recipe: an image of another one is made again. */
+    /** The version of the recipe; an image of another version is rebuilt. */
     private static final String VERSION = "3";
 
-    /** Without a kernel that has 9P, and as good else. */
+    /** An older version that is still usable, but has no kernel with 9P. */
     private static final String WITHOUT_SHARES = "2";
 
     private static final long MAX_CONTENT_BYTES = 4L << 30;
@@ -50,9 +50,9 @@ public record DebianImage(Path disk, String release, long bytes) {
     }
 
     /**
-     * The image from the cache, or built.
+     * Returns the cached image, or builds it.
      *
-     * @param progress told what takes long, a line each
+     * @param progress receives a line for each slow step
      * @throws CommandException if it cannot be built
      */
     public static DebianImage obtain(CacheFolder cache, Consumer<String> progress) {
@@ -60,18 +60,18 @@ public record DebianImage(Path disk, String release, long bytes) {
         return image != null ? image : locked(cache, progress, false);
     }
 
-    /** The same with a kernel that has 9P, which images of earlier versions have not got. */
+    /** Like {@link #obtain}, but rebuilds an older image that has no kernel with 9P. */
     public static DebianImage obtainForShares(CacheFolder cache, Consumer<String> progress) {
         boolean old = WITHOUT_SHARES.equals(facts(cache.folder(FOLDER)).getProperty("version"));
         return old ? build(cache, progress) : obtain(cache, progress);
     }
 
-    /** The image, built of the packages that there are now. */
+    /** Builds the image from the current packages. */
     public static DebianImage build(CacheFolder cache, Consumer<String> progress) {
         return locked(cache, progress, true);
     }
 
-    /** Removes it from the cache; false if it is not there. */
+    /** Removes the image from the cache; returns false if it is not cached. */
     public static boolean remove(CacheFolder cache) {
         boolean there = cached(cache) != null;
         CacheFolder.delete(cache.folder(FOLDER));
@@ -91,7 +91,7 @@ public record DebianImage(Path disk, String release, long bytes) {
         } catch (IOException e) {
             throw new CommandException(
                     ErrorCode.HOST_FAILURE,
-                    "Debian cannot be built: %s.".formatted(CacheFolder.reason(e)),
+                    "cannot build Debian: %s.".formatted(CacheFolder.reason(e)),
                     e);
         }
     }
@@ -156,7 +156,7 @@ public record DebianImage(Path disk, String release, long bytes) {
         }
         DebianImage image = read(folder);
         if (image == null) {
-            throw new IOException("it is gone from the cache already");
+            throw new IOException("the image disappeared from the cache");
         }
         return image;
     }

@@ -12,11 +12,11 @@ import java.util.Set;
 import java.util.concurrent.TimeUnit;
 
 /**
- * Where Debian 12's packages come from: those of the host's own apt sources that are Debian's, or
- * else Debian's servers. The guest is built from them and asks them later.
+ * The sources of Debian 12's packages: those of the host's apt sources that are Debian's, or else
+ * Debian's servers. The guest is built from them and keeps using them.
  *
- * @param lines of a {@code sources.list}
- * @param proxies by which the host's apt reaches them: lines of an {@code apt.conf}
+ * @param lines lines of a {@code sources.list}
+ * @param proxies the proxies of the host's apt, as lines of an {@code apt.conf}
  */
 record DebianSources(List<String> lines, List<String> proxies) {
     /** The name of Debian 12. */
@@ -31,7 +31,7 @@ record DebianSources(List<String> lines, List<String> proxies) {
                     "deb http://deb.debian.org/debian-security bookworm-security main");
     private static final int SECONDS = 60;
 
-    /** Asks the host's apt. */
+    /** Queries the host's apt. */
     static DebianSources ofHost(Home home) throws IOException {
         String targets =
                 output(
@@ -45,11 +45,11 @@ record DebianSources(List<String> lines, List<String> proxies) {
     }
 
     /**
-     * Chooses.
+     * Selects the sources.
      *
-     * @param targets suite, component, origin (perhaps empty) and address of each list of the
-     *     host's, a line each
-     * @param configuration what {@code apt-config dump} prints
+     * @param targets one line per package list of the host: suite, component, origin (may be empty)
+     *     and URI
+     * @param configuration the output of {@code apt-config dump}
      */
     static DebianSources of(String targets, String configuration) {
         Set<String> lines = new LinkedHashSet<>();
@@ -83,7 +83,7 @@ record DebianSources(List<String> lines, List<String> proxies) {
                 .toList();
     }
 
-    /** What a program prints; nothing if it is not there. */
+    /** Returns a program's output, or an empty string if it is not installed. */
     private static String output(Home home, String... command) throws IOException {
         Process process;
         try {

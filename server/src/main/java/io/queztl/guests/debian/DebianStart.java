@@ -18,14 +18,14 @@ import java.util.Objects;
 import java.util.function.Predicate;
 
 /**
- * What starts Debian from a disk of ours without the initramfs that is on it, which has a udev of
- * its own and takes as long as the kernel: the newest kernel, busybox, and the drivers of the disk.
+ * The files that boot Queztl's Debian disk without the disk's own initramfs, which runs a separate
+ * udev and takes as long as the kernel: the newest kernel, busybox and the disk drivers.
  *
- * @param kernel its file
- * @param partition the number of the partition that it is on, 0 if the disk has none
+ * @param kernel the kernel file
+ * @param partition the number of its partition, or 0 if the disk has none
  * @param busybox a statically linked busybox
- * @param first modules of the agent's port, by name and in their order
- * @param later the same for the disk
+ * @param first modules for the agent's port, by name, in load order
+ * @param later modules for the disk, by name, in load order
  */
 public record DebianStart(
         Path kernel,
@@ -34,28 +34,27 @@ public record DebianStart(
         Map<String, byte[]> first,
         Map<String, byte[]> later) {
     private static final String KERNEL = "vmlinuz-";
-    private static final int MOST_BYTES = 16 << 20;
+    private static final int MAX_BYTES = 16 << 20;
 
     /**
-     * Copies it.
+     * Copies the files from a disk.
      *
-     * @param folder where the kernel's file goes
-     * @param wanted asked with the path of each kernel
+     * @param folder receives the kernel file
+     * @param filter selects a kernel by its path
      */
-    public static DebianStart copy(DiskConfig disk, Path folder, Predicate<String> wanted) {
-        return DiskKernel.read(disk, found -> copy(found, folder, wanted));
+    public static DebianStart copy(DiskConfig disk, Path folder, Predicate<String> filter) {
+        return DiskKernel.read(disk, found -> copy(found, folder, filter));
     }
 
-    private static DebianStart copy(BootDisk disk, Path folder, Predicate<String> wanted)
+    private static DebianStart copy(BootDisk disk, Path folder, Predicate<String> filter)
             throws IOException {
         InstalledKernel newest =
                 disk.installed().stream()
-                        .filter(kernel -> wanted.test(kernel.kernel()))
+                        .filter(kernel -> filter.test(kernel.kernel()))
                         .findFirst()
-                        .orElseThrow(
-                                () -> new DiskFormatException("it has no kernel of that kind"));
+                        .orElseThrow(() -> new DiskFormatException("it has no matching kernel"));
         DiskFiles files = Objects.requireNonNull(newest.volume().files());
-        byte[] busybox = files.read("/bin/busybox", MOST_BYTES);
+        byte[] busybox = files.read("/bin/busybox", MAX_BYTES);
         if (busybox == null) {
             throw new DiskFormatException("it has no /bin/busybox");
         }

@@ -9,19 +9,19 @@ import java.util.List;
 import java.util.UUID;
 
 /**
- * Makes the files of a fresh Debian those of a VM: what is the building host's goes, the console
- * and the network are set up, and what would only cost time at each start is switched off. Nothing
- * in it is of one VM: keys and names come at the first start.
+ * Adapts a fresh Debian system to a VM: removes traces of the build host, sets up the console and
+ * network, and disables services that would only slow down each boot. Nothing is specific to one
+ * VM: keys and names are set at first boot.
  */
 final class DebianTree {
-    /** Its name unless the user gives it another one. */
+    /** The default host name. */
     private static final String HOST_NAME = "debian";
 
     private static final String LOGIN = "etc/login.defs";
-    private static final int MOST_SETTINGS = 1 << 20;
+    private static final int MAX_SETTINGS_BYTES = 1 << 20;
     private static final String UNITS = "etc/systemd/system/";
 
-    /** Of the building host, or of its way of building. */
+    /** Files that are specific to the build host or the build process. */
     private static final List<String> FOREIGN =
             List.of(
                     "etc/apt/apt.conf.d/99mmdebstrap",
@@ -36,8 +36,8 @@ final class DebianTree {
                     "etc/apt/sources.list.d/0000main.sources",
                     "var/lib/dbus/machine-id");
 
-    /** Units that are enabled and do nothing for a guest that is used and thrown away. */
-    private static final List<String> NEEDLESS =
+    /** Enabled units that are useless in a disposable guest. */
+    private static final List<String> EXCLUDED =
             List.of(
                     "timers.target.wants/apt-daily.timer",
                     "timers.target.wants/apt-daily-upgrade.timer",
@@ -54,11 +54,11 @@ final class DebianTree {
     }
 
     /**
-     * Does it.
+     * Adapts the tree.
      *
-     * @param root what the file system of the tree will be known by
+     * @param root the UUID of the root file system
      * @param now seconds since 1970
-     * @param agent the program of Queztl's agent
+     * @param agent the agent's binary
      */
     static void adapt(FileTree tree, DebianSources sources, UUID root, long now, byte[] agent)
             throws IOException {
@@ -68,7 +68,7 @@ final class DebianTree {
     private void adapt(DebianSources sources, UUID root, long now, byte[] agent)
             throws IOException {
         FOREIGN.forEach(this::remove);
-        for (String unit : NEEDLESS) {
+        for (String unit : EXCLUDED) {
             remove(UNITS + unit);
         }
         text("etc/hostname", HOST_NAME + "\n");
@@ -83,15 +83,15 @@ final class DebianTree {
                 """
                         .formatted(HOST_NAME));
         text("etc/fstab", "UUID=%s / ext4 errors=remount-ro 0 1\n".formatted(root));
-        // Empty, not missing: there is a number of its own from the first start on, no questions.
+        // Empty, not missing: systemd then generates an id at first boot without prompting.
         text("etc/machine-id", "");
         text("etc/resolv.conf", "");
         text("etc/apt/sources.list", String.join("\n", sources.lines()) + "\n");
         if (!sources.guestProxies().isEmpty()) {
             text("etc/apt/apt.conf.d/90proxy", String.join("\n", sources.guestProxies()) + "\n");
         }
-        // Says that the files below /etc and /var are as new as those below /usr, or systemd would
-        // go through them at the first start.
+        // Marks /etc and /var as up to date with /usr; otherwise systemd updates them at first
+        // boot.
         for (String folder : new String[] {"etc", "var"}) {
             text(folder + "/.updated", "TIMESTAMP_NSEC=%d000000000\n".formatted(now));
             FileNode node = tree.find(folder + "/.updated", false);
@@ -115,9 +115,12 @@ final class DebianTree {
                         .pointingTo("/" + UNITS + "queztl-ssh-host-key.service"));
     }
 
-    /** On a busy host a software CPU may take more than login's minute to come to its shell. */
+    /**
+     * On a busy host, the software CPU may need more than login's default minute to reach the
+     * shell.
+     */
     private void setLoginTimeout() throws IOException {
-        byte[] settings = tree.contents(LOGIN, MOST_SETTINGS);
+        byte[] settings = tree.contents(LOGIN, MAX_SETTINGS_BYTES);
         if (settings != null) {
             String text = new String(settings, StandardCharsets.UTF_8);
             text(LOGIN, text.replaceAll("(?m)^LOGIN_TIMEOUT\\b.*", "LOGIN_TIMEOUT 600"));

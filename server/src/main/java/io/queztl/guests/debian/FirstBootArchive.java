@@ -18,10 +18,10 @@ import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What goes into the guest's initramfs in front of what else is there: a script that runs when the
- * root file system is mounted, and what it is to bring there. Debian's own initramfs calls it
- * (initramfs-tools(7), local-bottom), and so does the init that takes its place ({@link
- * #appendInit}). The kernel unpacks archives that follow each other into one file system.
+ * The archive that precedes the rest of the guest's initramfs: a script that runs once the root
+ * file system is mounted, and the files that it installs there. Both Debian's own initramfs
+ * (initramfs-tools(7), local-bottom) and its replacement ({@link #appendInit}) call the script. The
+ * kernel unpacks concatenated archives into one file system.
  */
 public final class FirstBootArchive {
     private static final String HOME = "queztl/";
@@ -31,8 +31,8 @@ public final class FirstBootArchive {
     /**
      * Writes the archive.
      *
-     * @param shares folders to mount, as calls of the function in the script {@code shares}
-     * @param terminal the size of the terminal that the guest's console is on; null if it is none
+     * @param shares folders to mount, as calls of the function in the {@code shares} script
+     * @param terminal the size of the console's terminal, or null if there is none
      */
     public static void write(
             Path target, FirstBoot first, String shares, Terminal.@Nullable Size terminal)
@@ -44,7 +44,8 @@ public final class FirstBootArchive {
     }
 
     /**
-     * The same for a guest that hears from its agent what is this run's own: {@link #particulars}.
+     * Writes the archive for a pre-booted guest, which receives this run's settings from its agent:
+     * see {@link #particulars}.
      */
     public static void write(Path target) throws IOException {
         try (CpioWriter cpio = writer(target, StandardOpenOption.CREATE)) {
@@ -53,9 +54,9 @@ public final class FirstBootArchive {
     }
 
     /**
-     * What such a guest is to be told: an archive with the rest.
+     * Returns the settings for a pre-booted guest, as an archive.
      *
-     * @param agent whether the guest's agent is there for more than that
+     * @param agent whether the agent keeps running after it has delivered them
      */
     public static byte[] particulars(
             FirstBoot first, String shares, Terminal.@Nullable Size terminal, boolean agent)
@@ -104,7 +105,7 @@ public final class FirstBootArchive {
         cpio.file(HOME + "keys", 0644, bytes(keys.toString()));
     }
 
-    /** Adds another archive, compressed or not, behind one that {@link #write} has written. */
+    /** Appends another archive, compressed or not, to one that {@link #write} wrote. */
     public static void append(Path target, Path archive) throws IOException {
         try (OutputStream out = Files.newOutputStream(target, StandardOpenOption.APPEND)) {
             Files.copy(archive, out);
@@ -112,11 +113,11 @@ public final class FirstBootArchive {
     }
 
     /**
-     * Adds what takes the place of Debian's own initramfs: it starts in a fraction of the time.
+     * Appends a replacement for Debian's own initramfs, which boots in a fraction of the time.
      *
      * @param busybox a statically linked busybox
-     * @param first modules to load before the guest hears anything, by name and in their order
-     * @param later modules to load then
+     * @param first modules to load before the guest receives its settings, by name, in load order
+     * @param later modules to load afterwards
      */
     public static void appendInit(
             Path target, byte[] busybox, Map<String, byte[]> first, Map<String, byte[]> later)

@@ -1,2 +1,2 @@
-/** Debian 12 as a guest: built on this host, kept in the cache, booted with its own kernel. */
+/** Debian 12 as a guest: built on this host, cached, and booted with its own kernel. */
 package io.queztl.guests.debian;

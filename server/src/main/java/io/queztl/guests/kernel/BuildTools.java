@@ -10,9 +10,12 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.function.Consumer;
 
-/** The programs that build a kernel, and Debian's packages for those that are not here. */
+/**
+ * Checks for the programs that a kernel build needs, and names Debian's packages for the missing
+ * ones.
+ */
 final class BuildTools {
-    /** Program and package, where they have the same name. */
+    /** Programs whose package has the same name. */
     private static final List<String> PROGRAMS = List.of("gcc", "make", "flex", "bison", "bc");
 
     private static final String LIBRARY = "libelf-dev";
@@ -20,18 +23,18 @@ final class BuildTools {
     private final Home home;
 
     /**
-     * @param home with the {@code PATH} that make will have
+     * @param environment provides the {@code PATH} that make will use
      */
     BuildTools(Home home) {
         this.home = home;
     }
 
     /**
-     * Makes sure that all are here.
+     * Ensures that all tools are installed.
      *
-     * @param install install what is missing with the host's apt, which only root can
-     * @param progress told what takes long, a line each
-     * @throws CommandException if something is missing
+     * @param install install missing tools with the host's apt, which needs root
+     * @param progress receives a line for each slow step
+     * @throws CommandException if a tool is missing
      */
     void require(boolean install, Consumer<String> progress) throws IOException {
         List<String> missing = missing();
@@ -49,14 +52,18 @@ final class BuildTools {
             }
             throw new CommandException(
                     ErrorCode.HOST_FAILURE,
-                    "apt-get has not installed what builds a kernel; as root, see what 'apt-get"
-                            + " install %s' says.".formatted(packages));
+                    "apt-get could not install the kernel build tools; as root, check the output of 'apt-get install "
+                            + packages
+                            + "'.");
         }
         throw new CommandException(
                 ErrorCode.HOST_FAILURE,
-                "no kernel can be built here without %s; install what is missing with 'apt-get install"
-                                .formatted(missing.size() == 1 ? missing.getFirst() : "some tools")
-                        + " %s', or have --install-tools do it as root.".formatted(packages));
+                "cannot build a kernel without %s; run 'apt-get install"
+                                .formatted(
+                                        missing.size() == 1
+                                                ? missing.getFirst()
+                                                : "the build tools")
+                        + " %s', or use --install-tools as root.".formatted(packages));
     }
 
     private List<String> missing() throws IOException {
@@ -66,7 +73,7 @@ final class BuildTools {
                 missing.add(program);
             }
         }
-        // A program of the kernel's own is compiled with it. Without gcc it is not known.
+        // The kernel's objtool needs libelf. Without gcc, its presence cannot be checked.
         if (missing.contains("gcc")
                 || !succeeds(
                         List.of("gcc", "-E", "-include", "libelf.h", "-x", "c", "/dev/null"))) {
@@ -75,7 +82,7 @@ final class BuildTools {
         return missing;
     }
 
-    /** A program with an environment of its own, and nothing to read. */
+    /** Prepares a process with the given environment and empty standard input. */
     static ProcessBuilder process(List<String> command, Home home) {
         ProcessBuilder builder = HostProgram.builder(command, home);
         builder.redirectErrorStream(true);

@@ -17,17 +17,19 @@ import org.jspecify.annotations.Nullable;
 import org.tukaani.xz.XZInputStream;
 
 /**
- * What Debian's package {@code linux-source} has: fetched with the host's apt, and unpacked in the
- * cache until a kernel is made of it.
+ * Debian's {@code linux-source} package, fetched with the host's apt and unpacked in the cache
+ * until the kernel is built.
  */
 final class DebianSource implements AutoCloseable {
     private static final String PACKAGE = "linux-source";
 
-    /** Below the source: then paths are relative, and what is compiled is the same anywhere. */
+    /**
+     * Inside the source tree, so that paths are relative and the build is reproducible anywhere.
+     */
     private static final String OBJECTS = "build-queztl";
 
-    /** Of these, and of other processors, nothing is ever compiled for a VM: a third of all. */
-    private static final List<String> NEEDLESS =
+    /** Never compiled for a VM, like the other architectures: together a third of the source. */
+    private static final List<String> EXCLUDED =
             List.of("Documentation/", "drivers/gpu/drm/amd/", "samples/", "tools/testing/");
 
     private static final String PROCESSORS = "arch/", OURS = "arch/x86/";
@@ -35,7 +37,7 @@ final class DebianSource implements AutoCloseable {
     private final Consumer<String> progress;
     private final Path top;
 
-    /** Written last: where it is, the source is whole. */
+    /** Written last; marks the source as complete. */
     private final Path mark;
 
     private final @Nullable Path work;
@@ -43,9 +45,9 @@ final class DebianSource implements AutoCloseable {
     private final String version;
 
     /**
-     * What an earlier build has left, else the newest.
+     * Selects the source left by an earlier build, or else the newest package.
      *
-     * @param progress told what takes long, a line each
+     * @param progress receives a line for each slow step
      */
     DebianSource(CacheFolder cache, AptSources sources, Consumer<String> progress)
             throws IOException {
@@ -63,7 +65,7 @@ final class DebianSource implements AutoCloseable {
         String found = "";
         Apt lists = new Apt(folder, sources, cache.home());
         try {
-            progress.accept("fetching the package lists of this host's apt sources");
+            progress.accept("updating apt's package lists");
             found = lists.version(lists.update(List.of(PACKAGE)));
         } finally {
             if (found.isEmpty()) {
@@ -75,12 +77,12 @@ final class DebianSource implements AutoCloseable {
         version = found;
     }
 
-    /** That of Debian's package. */
+    /** Returns the version of Debian's package. */
     String version() {
         return version;
     }
 
-    /** The source, which is fetched if need be. */
+    /** Returns the source, and fetches it if needed. */
     KernelSource fetch() throws IOException {
         if (apt != null && work != null) {
             String name = PACKAGE;
@@ -97,7 +99,7 @@ final class DebianSource implements AutoCloseable {
         return new KernelSource(top, top.resolve(OBJECTS));
     }
 
-    /** Unpacks what is needed of an archive that has one folder. */
+    /** Unpacks the needed files from an archive with a single top-level folder. */
     private static void unpack(Path archive, Path top) throws IOException {
         CacheFolder.delete(top);
         try (InputStream in = new BufferedInputStream(Files.newInputStream(archive), 1 << 16);
@@ -107,7 +109,8 @@ final class DebianSource implements AutoCloseable {
                 String name = entry.getName().replaceFirst("^(\\./)?[^/]+/", "");
                 Path path = top.resolve(name).normalize();
                 if (!path.startsWith(top)) {
-                    throw new IOException("the source has a file outside of its folder: " + name);
+                    throw new IOException(
+                            "the source archive has a path outside its folder: " + name);
                 }
                 if (entry.isDirectory()) {
                     Files.createDirectories(path);
@@ -125,7 +128,7 @@ final class DebianSource implements AutoCloseable {
         } else if (entry.isFile()) {
             Files.copy(content, path);
             if ((entry.getMode() & 0100) != 0 && !path.toFile().setExecutable(true)) {
-                throw new IOException(path + " cannot be made executable");
+                throw new IOException("cannot make " + path + " executable");
             }
         }
     }
@@ -133,17 +136,17 @@ final class DebianSource implements AutoCloseable {
     private static boolean isNeeded(String name) {
         String file = name.substring(name.lastIndexOf('/') + 1);
         return file.startsWith("Kconfig")
-                || NEEDLESS.stream().noneMatch(name::startsWith)
+                || EXCLUDED.stream().noneMatch(name::startsWith)
                         && (!name.startsWith(PROCESSORS) || name.startsWith(OURS));
     }
 
-    /** Deletes the source and all that was compiled of it. */
+    /** Deletes the source and its build output. */
     void delete() throws IOException {
         Files.deleteIfExists(mark);
         CacheFolder.delete(top);
     }
 
-    /** Deletes what apt has left. */
+    /** Deletes apt's working folder. */
     @Override
     public void close() {
         if (work != null) {

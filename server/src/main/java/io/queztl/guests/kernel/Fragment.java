@@ -10,11 +10,11 @@ import java.util.Locale;
 import java.util.Set;
 
 /**
- * A part of a kernel's configuration, in a file of its own beside this class. What none of them
- * switches on is off, and where two disagree the later one counts.
+ * A kernel configuration fragment, stored as a resource next to this class. Options that no
+ * fragment enables are off; if two fragments conflict, the later one wins.
  */
 public enum Fragment {
-    /** What every program relies on. */
+    /** Options that every program relies on. */
     BASE,
     /** The devices of a VM. */
     VIRTIO,
@@ -24,26 +24,26 @@ public enum Fragment {
     GRAPHICS,
     /** For nodes of a cluster. */
     CLUSTER,
-    /** To look into the kernel. */
+    /** For debugging the kernel. */
     DEBUG,
-    /** In place of {@link #CONTAINERS}: what one program can do without goes, too. */
+    /** Replaces {@link #CONTAINERS}, and also drops what a single program does not need. */
     TINY;
 
     /**
-     * What a kernel is made of.
+     * Returns the fragments of a kernel.
      *
-     * @param wanted beyond the usual ones
+     * @param requested requested in addition to the default ones
      */
-    public static Set<Fragment> with(Collection<Fragment> wanted) {
+    public static Set<Fragment> with(Collection<Fragment> requested) {
         Set<Fragment> all = EnumSet.of(BASE, VIRTIO);
-        if (!wanted.contains(TINY)) {
+        if (!requested.contains(TINY)) {
             all.add(CONTAINERS);
         }
-        all.addAll(wanted);
+        all.addAll(requested);
         return all;
     }
 
-    /** Adds what it says to a configuration. */
+    /** Adds this fragment's options to a configuration. */
     void addTo(KernelConfig config) {
         config.add(text(), this + ".config");
     }
@@ -58,7 +58,7 @@ public enum Fragment {
         }
     }
 
-    /** Its name, as users type it. */
+    /** The name that users type. */
     @Override
     public String toString() {
         return name().toLowerCase(Locale.ROOT);

@@ -21,19 +21,21 @@ import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Builds a kernel for guests: fetches the source, sets its options, has make compile it, and puts
- * what comes out into the {@link KernelStore}. One that is ended goes on when it is asked for
- * again, since make compiles only what is not there yet.
+ * Builds a guest kernel: fetches the source, configures it, runs make, and stores the result in the
+ * {@link KernelStore}. An interrupted build resumes when it is run again, because make compiles
+ * only what is missing.
  */
 public final class KernelBuild {
     private static final String LOCK = "kernel-build";
 
-    /** Differs from version to version if the same source and options make another kernel. */
+    /** Change this when the same source and options would produce a different kernel. */
     private static final String RECIPE = "1";
 
     private static final String BZ_IMAGE = "arch/x86/boot/bzImage";
 
-    /** Without one of these no guest of ours says a word: better to know before an hour's work. */
+    /**
+     * Without any one of these, Queztl's guests print nothing. Checked before an hour of compiling.
+     */
     private static final List<String> ESSENTIAL =
             List.of(
                     "CONFIG_PRINTK",
@@ -54,15 +56,16 @@ public final class KernelBuild {
     private final Consumer<String> progress;
 
     /**
-     * What is to be built.
+     * What to build.
      *
-     * @param name in the store; null for the version and the fragments
-     * @param fragments beyond the usual ones
-     * @param config a file of further options, or of all if no fragments are named; null for none
-     * @param source a folder with Linux's source, null for Debian's
-     * @param jobs how many compilers run at the same time
-     * @param installTools have apt install what is missing
-     * @param keep leave source and object files for another build
+     * @param name the name in the store; null to derive it from the version and fragments
+     * @param fragments in addition to the default ones
+     * @param config a file of extra options, or of all options if no fragments are named; null for
+     *     none
+     * @param source a folder with the Linux source, or null for Debian's
+     * @param jobs how many compilers run in parallel
+     * @param installTools install missing tools with apt
+     * @param keep keep the source and object files for the next build
      */
     public record Order(
             @Nullable String name,
@@ -72,7 +75,7 @@ public final class KernelBuild {
             int jobs,
             boolean installTools,
             boolean keep) {
-        /** Its configuration, as far as it is known without the source. */
+        /** Returns the requested options, before the source's defaults are applied. */
         public KernelConfig options() {
             boolean whole = config != null && fragments.isEmpty();
             KernelConfig options =
@@ -85,8 +88,7 @@ public final class KernelBuild {
     }
 
     /**
-     * @param home of the node: where tools and apt's sources are
-     * @param progress told what takes long, a line each
+     * @param progress receives a line for each slow step
      */
     public KernelBuild(
             Order order,
@@ -102,9 +104,9 @@ public final class KernelBuild {
     }
 
     /**
-     * Does it, unless a kernel of the same source and options is there.
+     * Builds the kernel, unless the store has one from the same source and options.
      *
-     * @throws CommandException if the host lacks something, or the options make no kernel
+     * @throws CommandException if the host lacks something, or the options are invalid
      */
     public OwnKernel run() throws IOException {
         if (order.name() != null) {
@@ -137,13 +139,13 @@ public final class KernelBuild {
         } catch (AptException e) {
             throw new CommandException(
                     ErrorCode.HOST_FAILURE,
-                    "Linux's source cannot be fetched: %s, or name a folder with it by --source."
-                            .formatted(AptException.sentence(e)),
+                    "cannot fetch the Linux source: %s, or name a source folder with --source."
+                            .formatted(AptException.describe(e)),
                     e);
         }
     }
 
-    /** Differs if the source or the options do. */
+    /** Returns a hash of the source version and the options. */
     private static String made(String version, KernelConfig options) {
         try {
             String all = RECIPE + "\n" + version + "\n" + options;
@@ -185,7 +187,7 @@ public final class KernelBuild {
                 });
     }
 
-    /** The source's version and what is unusual about it. */
+    /** Derives a name from the source version and the non-default fragments. */
     private String name(String release) {
         StringBuilder name = new StringBuilder(release.replace("-queztl", ""));
         order.fragments().stream()
@@ -194,21 +196,23 @@ public final class KernelBuild {
         return name.append(order.config() == null ? "" : "-custom").toString();
     }
 
-    /** Has the source's own tools complete the options: what is not named is off. */
+    /**
+     * Completes the configuration with the source's own tools; options that are not named are off.
+     */
     private KernelConfig configure(Make make, Path objects, KernelConfig options)
             throws IOException {
-        Path wanted = Files.createDirectories(objects).resolve("queztl.options");
-        Files.writeString(wanted, options.toString());
-        make.run("KCONFIG_ALLCONFIG=" + wanted, "allnoconfig");
+        Path requested = Files.createDirectories(objects).resolve("queztl.options");
+        Files.writeString(requested, options.toString());
+        make.run("KCONFIG_ALLCONFIG=" + requested, "allnoconfig");
         KernelConfig found = new KernelConfig();
         found.add(objects.resolve(".config"));
         for (String option : ESSENTIAL) {
             if (found.value(option).equals(KernelConfig.NO)) {
                 throw new CommandException(
                         ErrorCode.INVALID_ARGUMENT,
-                        "the configuration is without %s, which every guest needs; add it, or let"
+                        "the configuration lacks %s, which every guest needs; add it, or use"
                                         .formatted(option)
-                                + " --fragment base add all such.");
+                                + " --fragment base to add all required options.");
             }
         }
         List<String> missing = options.missingIn(found);
@@ -218,12 +222,11 @@ public final class KernelBuild {
                             + (missing.size() > SOME
                                     ? " and %d more".formatted(missing.size() - SOME)
                                     : "");
-            progress.accept("going on without what this source does not have: " + names);
+            progress.accept("ignoring options that this source does not have: " + names);
         }
         if (found.modules() > 0) {
             progress.accept(
-                    "going on without %d modules, which guests do not load"
-                            .formatted(found.modules()));
+                    "ignoring %d modules, which guests do not load".formatted(found.modules()));
         }
         return found;
     }

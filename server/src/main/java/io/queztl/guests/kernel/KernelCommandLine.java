@@ -11,8 +11,8 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The kernel command line of a run: what every Linux should hear, then what the user appends. Test
- * kernels (multiboot) get the user's part only, because they read it as their arguments.
+ * Builds the kernel command line: Queztl's defaults for Linux, then the user's additions. Test
+ * kernels (multiboot) get only the user's part, because they read it as their arguments.
  */
 public final class KernelCommandLine {
     /** A panic reboots at once, which ends the VM with a failure. */
@@ -32,10 +32,10 @@ public final class KernelCommandLine {
     private KernelCommandLine() {}
 
     /**
-     * Makes the line.
+     * Builds the command line.
      *
      * @param kernel null for the stock kernel, whose messages are hidden
-     * @param append what the user adds
+     * @param append the user's additions
      * @param verbose show the stock kernel's messages
      */
     public static String of(@Nullable Path kernel, @Nullable String append, boolean verbose) {
@@ -51,29 +51,29 @@ public final class KernelCommandLine {
     }
 
     /**
-     * The line of a disk's own kernel: what its boot loader says; the console that we have comes
-     * last, where a kernel takes it for {@code /dev/console}.
+     * Builds the command line for a kernel taken from a disk: the boot loader's options, then the
+     * serial console, last so that the kernel uses it as {@code /dev/console}.
      *
-     * @param append what the user adds, or null
+     * @param append the user's additions, or null
      */
     public static String ofDisk(String options, @Nullable String append) {
-        List<String> words = new ArrayList<>(List.of(options.strip().split("\\s+")));
+        List<String> arguments = new ArrayList<>(List.of(options.strip().split("\\s+")));
         String last = "";
         boolean panic = false;
-        for (String word : words) {
-            last = word.startsWith("console=") ? word : last;
-            panic |= word.startsWith("panic=");
+        for (String argument : arguments) {
+            last = argument.startsWith("console=") ? argument : last;
+            panic |= argument.startsWith("panic=");
         }
         if (!last.startsWith("console=ttyS0")) {
-            words.add("console=ttyS0");
+            arguments.add("console=ttyS0");
         }
         if (!panic) {
-            words.add("panic=-1");
+            arguments.add("panic=-1");
         }
         if (append != null && !append.isEmpty()) {
-            words.add(append);
+            arguments.add(append);
         }
-        return String.join(" ", words).strip();
+        return String.join(" ", arguments).strip();
     }
 
     /** Looks for a multiboot header (specification 0.6.96, 3.1.1); an unreadable file has none. */
@@ -97,7 +97,7 @@ public final class KernelCommandLine {
             }
             return false;
         } catch (IOException e) {
-            // The boot loader says what is wrong with it.
+            // The boot loader reports the error.
             return false;
         }
     }

@@ -15,8 +15,8 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
 /**
- * Options of a Linux kernel and their values, as its files {@code .config} have them (Linux
- * documentation, kbuild/kconfig.rst). Of an option that is set twice the last value counts.
+ * Linux kernel options and their values, in the format of {@code .config} (Linux documentation,
+ * kbuild/kconfig.rst). If an option is set twice, the last value wins.
  */
 public final class KernelConfig {
     static final String YES = "y";
@@ -32,10 +32,10 @@ public final class KernelConfig {
 
     private final Map<String, String> values = new LinkedHashMap<>();
 
-    /** One without options. */
+    /** Creates an empty configuration. */
     public KernelConfig() {}
 
-    /** That of some fragments. */
+    /** Combines some fragments. */
     public static KernelConfig of(Collection<Fragment> fragments) {
         KernelConfig config = new KernelConfig();
         fragments.forEach(fragment -> fragment.addTo(config));
@@ -43,16 +43,16 @@ public final class KernelConfig {
     }
 
     /**
-     * Adds what a file says.
+     * Adds the options in a file.
      *
-     * @throws CommandException if it cannot be read, or is no configuration
+     * @throws CommandException if it cannot be read or is not a kernel configuration
      */
     public void add(Path file) {
         try {
             if (Files.size(file) > MAX_BYTES) {
                 throw new CommandException(
                         ErrorCode.INVALID_ARGUMENT,
-                        "%s has more than 4 MiB, and is no kernel's configuration."
+                        "%s is not a kernel configuration: it is larger than 4 MiB."
                                 .formatted(file));
             }
             // Comments may be in any encoding.
@@ -60,7 +60,7 @@ public final class KernelConfig {
         } catch (IOException e) {
             throw new CommandException(
                     ErrorCode.INVALID_ARGUMENT,
-                    "the configuration %s cannot be read; name a file like that of 'queztl kernel"
+                    "cannot read the configuration %s; name a file in the format of 'queztl kernel"
                                     .formatted(file)
                             + " config'.",
                     e);
@@ -70,8 +70,8 @@ public final class KernelConfig {
     /**
      * Adds options.
      *
-     * @param source what the text is called in messages
-     * @throws CommandException if a line is none of a configuration
+     * @param source the name of the text in error messages
+     * @throws CommandException if a line is invalid
      */
     void add(String text, String source) {
         int number = 0;
@@ -87,7 +87,7 @@ public final class KernelConfig {
             } else if (!plain.isEmpty() && !plain.startsWith("#")) {
                 throw new CommandException(
                         ErrorCode.INVALID_ARGUMENT,
-                        "line %d of %s sets no option: '%s'; it takes CONFIG_NAME=VALUE, where VALUE is"
+                        "invalid line %d of %s: '%s'; expected CONFIG_NAME=VALUE, where VALUE is"
                                         .formatted(number, source, shown(plain))
                                 + " y, n, a number or \"text\".");
             }
@@ -110,8 +110,8 @@ public final class KernelConfig {
     }
 
     /**
-     * Options that are on here and are not as wanted in a configuration that was made of this one:
-     * it does not know them, or something that they depend on is off.
+     * Returns the options that are enabled here but differ in the configuration generated from this
+     * one, because the source does not know them or one of their dependencies is off.
      */
     List<String> missingIn(KernelConfig made) {
         List<String> missing = new ArrayList<>();
@@ -128,7 +128,7 @@ public final class KernelConfig {
         return values.values().stream().filter(MODULE::equals).count();
     }
 
-    /** The text of a file {@code .config}. */
+    /** Formats the options as a {@code .config} file. */
     @Override
     public String toString() {
         StringBuilder text = new StringBuilder();

@@ -10,26 +10,26 @@ import java.nio.file.Path;
 import java.util.zip.CRC32;
 
 /**
- * Linux's source.
+ * A Linux source tree.
  *
  * @param top the folder with Linux's {@code Makefile}
  * @param objects the folder that make writes to
  */
 record KernelSource(Path top, Path objects) {
-    /** In the cache. */
+    /** The folder for builds in the cache. */
     static final String HOME = "kernel-build";
 
     /**
-     * A folder of the user's, to which nothing is written.
+     * Uses a source folder supplied by the user, which is never written to.
      *
-     * @throws CommandException if Linux is not there
+     * @throws CommandException if it is not a Linux source tree
      */
     static KernelSource of(Path folder, CacheFolder cache) throws IOException {
         if (!Files.isRegularFile(folder.resolve("Makefile"))
                 || !Files.isRegularFile(folder.resolve("Kconfig"))) {
             throw new CommandException(
                     ErrorCode.INVALID_ARGUMENT,
-                    "%s is no source of Linux, which has a Makefile and a Kconfig; name its top folder."
+                    "%s is not a Linux source tree; name the top folder, which has a Makefile and a Kconfig."
                             .formatted(folder));
         }
         Path top = folder.toRealPath();

@@ -22,17 +22,17 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The user's kernels, each a folder with its name: {@code $XDG_DATA_HOME/queztl/kernels/NAME}; and
- * which of them guests boot that bring none.
+ * The user's kernels, one folder each in {@code $XDG_DATA_HOME/queztl/kernels}, and the default
+ * kernel for guests that do not have their own.
  */
 public final class KernelStore {
-    /** Debian's own kernel, which is no kernel of the store. */
+    /** The name of Debian's stock kernel, which is not in the store. */
     public static final String STOCK = "stock";
 
     private static final String NAME = "[A-Za-z0-9][A-Za-z0-9_.-]{0,63}";
     private static final String WORK = ".new-";
 
-    /** A file with the name of the chosen one. */
+    /** The file that names the default kernel. */
     private static final String CHOSEN = ".chosen";
 
     private final Path root;
@@ -41,26 +41,26 @@ public final class KernelStore {
         this.root = root;
     }
 
-    /** The one of the user of this environment. */
+    /** Opens the store in the user's data folder. */
     public static KernelStore of(Home home) {
         return new KernelStore(DataFolder.of(home).resolve("kernels"));
     }
 
     /**
-     * Checks a name.
+     * Validates a kernel name.
      *
-     * @throws CommandException if it is none that a kernel can have
+     * @throws CommandException if it is invalid
      */
     static void checkName(String name) {
         if (!name.matches(NAME) || name.equals(STOCK)) {
             throw new CommandException(
                     ErrorCode.INVALID_ARGUMENT,
-                    "'%s' is no name for a kernel; letters, digits, and . _ - inside make one."
+                    "invalid kernel name '%s': use at most 64 letters, digits, '.', '_' and '-', starting with a letter or digit; 'stock' is reserved."
                             .formatted(name));
         }
     }
 
-    /** Whether there is a kernel of this name, or it is that of Debian's own. */
+    /** Whether the name is that of a stored kernel or of the stock kernel. */
     public boolean knows(String name) {
         return name.equals(STOCK)
                 || name.matches(NAME) && OwnKernel.read(root.resolve(name)) != null;
@@ -78,7 +78,7 @@ public final class KernelStore {
                     .filter(Objects::nonNull)
                     .toList();
         } catch (IOException e) {
-            throw failed("the folder of kernels %s cannot be read".formatted(root), e);
+            throw failed("cannot read the kernel folder %s".formatted(root), e);
         }
     }
 
@@ -97,28 +97,28 @@ public final class KernelStore {
     }
 
     /**
-     * A kernel.
+     * Returns a kernel.
      *
-     * @throws CommandException if there is none of that name
+     * @throws CommandException if it does not exist or is damaged
      */
     public OwnKernel get(String name) {
         OwnKernel found = name.matches(NAME) ? OwnKernel.read(root.resolve(name)) : null;
         if (found == null && damaged().contains(name)) {
             throw new CommandException(
                     ErrorCode.BAD_KERNEL,
-                    "the kernel '%s' is damaged; build it again, or delete it with 'queztl kernel rm %s'."
+                    "kernel '%s' is damaged; build it again, or delete it with 'queztl kernel rm %s'."
                             .formatted(name, name));
         }
         if (found == null) {
             throw new CommandException(
                     ErrorCode.BAD_KERNEL,
-                    "there is no kernel '%s'; 'queztl kernel ls' lists those that are."
+                    "kernel '%s' not found; 'queztl kernel ls' lists the available kernels."
                             .formatted(name));
         }
         return found;
     }
 
-    /** The name of what guests boot that bring no kernel. */
+    /** Returns the name of the default kernel. */
     public String chosen() {
         try {
             String name = Files.readString(root.resolve(CHOSEN)).strip();
@@ -129,28 +129,28 @@ public final class KernelStore {
     }
 
     /**
-     * What a guest boots.
+     * Returns the kernel that a guest boots.
      *
-     * @param wanted a name, or null for the chosen one
-     * @return null for Debian's own
-     * @throws CommandException if there is none of that name
+     * @param requested a name, or null for the default kernel
+     * @return null for the stock kernel
+     * @throws CommandException if it does not exist
      */
-    public @Nullable OwnKernel find(@Nullable String wanted) {
-        String name = wanted == null ? chosen() : wanted;
+    public @Nullable OwnKernel find(@Nullable String requested) {
+        String name = requested == null ? chosen() : requested;
         if (name.equals(STOCK)) {
             return null;
         }
-        if (wanted == null && !knows(name)) {
+        if (requested == null && !knows(name)) {
             throw new CommandException(
                     ErrorCode.BAD_KERNEL,
-                    "the kernel '%s', which guests are to boot, is gone; 'queztl kernel use stock' has"
+                    "the default kernel '%s' no longer exists; run 'queztl kernel use stock' to"
                                     .formatted(name)
-                            + " them boot Debian's own.");
+                            + " boot Debian's kernel.");
         }
         return get(name);
     }
 
-    /** Has guests boot this one that bring none. */
+    /** Sets the default kernel. */
     public void choose(String name) {
         if (!name.equals(STOCK)) {
             get(name);
@@ -159,14 +159,14 @@ public final class KernelStore {
             DurableFiles.write(DurableFiles.createFolders(root).resolve(CHOSEN), name + "\n");
 
         } catch (IOException e) {
-            throw failed("the choice cannot be written to " + root, e);
+            throw failed("cannot save the default kernel in " + root, e);
         }
     }
 
     /**
-     * Deletes a kernel. If it was the chosen one, guests boot Debian's own again.
+     * Deletes a kernel. If it was the default, the stock kernel becomes the default again.
      *
-     * @throws CommandException if there is none of that name, or it cannot be deleted
+     * @throws CommandException if it does not exist or cannot be deleted
      */
     public void remove(String name) {
         Path folder = damaged().contains(name) ? root.resolve(name) : get(name).folder();
@@ -181,22 +181,22 @@ public final class KernelStore {
                 CacheFolder.delete(trash);
             }
         } catch (IOException e) {
-            throw failed("the kernel '%s' cannot be deleted".formatted(name), e);
+            throw failed("cannot delete kernel '%s'".formatted(name), e);
         }
     }
 
     /**
-     * Copies a kernel that was compiled elsewhere, and has all drivers built in.
+     * Imports a kernel that was compiled elsewhere; all its drivers must be built in.
      *
-     * @param file a vmlinux or a bzImage; its name becomes that of the kernel
-     * @throws CommandException if it is none
+     * @param file a vmlinux or a bzImage; its file name becomes the kernel's name
+     * @throws CommandException if it is not a kernel
      */
     public OwnKernel add(Path file) {
         String name = String.valueOf(file.getFileName());
         if (!isKernel(file)) {
             throw new CommandException(
                     ErrorCode.BAD_KERNEL,
-                    "%s is no Linux kernel; name a vmlinux or a bzImage.".formatted(file));
+                    "%s is not a Linux kernel; name a vmlinux or a bzImage.".formatted(file));
         }
         return put(
                 name,
@@ -208,28 +208,31 @@ public final class KernelStore {
                 });
     }
 
-    /** An ELF file, or a boot sector with Linux's mark (Linux documentation, x86/boot.rst). */
+    /**
+     * Accepts an ELF file, or a boot sector with Linux's magic number (Linux documentation,
+     * x86/boot.rst).
+     */
     private static boolean isKernel(Path file) {
         try (InputStream in = Files.newInputStream(file)) {
             String start = new String(in.readNBytes(0x206), StandardCharsets.ISO_8859_1);
             return start.startsWith("\u007fELF") || start.startsWith("HdrS", 0x202);
         } catch (IOException e) {
-            throw failed("%s cannot be read".formatted(file), e);
+            throw failed("cannot read %s".formatted(file), e);
         }
     }
 
     /** Fills the folder of a kernel. */
     @FunctionalInterface
     interface Work {
-        /** Does it; the folder is empty. */
+        /** Writes the kernel's files into an empty folder. */
         void fill(Path folder) throws IOException;
     }
 
     /**
-     * Puts a kernel into the store, as a whole or not at all; one of the same name goes.
+     * Stores a kernel atomically, replacing one of the same name.
      *
-     * @param release as {@link OwnKernel} has it
-     * @param made as {@link OwnKernel} has it
+     * @param release see {@link OwnKernel}
+     * @param made see {@link OwnKernel}
      */
     OwnKernel put(String name, String release, String made, Work work) {
         checkName(name);
@@ -252,7 +255,7 @@ public final class KernelStore {
                 CacheFolder.delete(folder);
             }
         } catch (IOException | LinuxException e) {
-            throw failed("the kernel cannot be kept in " + root, e);
+            throw failed("cannot store the kernel in " + root, e);
         }
     }
 
@@ -265,7 +268,7 @@ public final class KernelStore {
                                 : String.valueOf(e.getMessage());
         return new CommandException(
                 ErrorCode.HOST_FAILURE,
-                "%s (%s); see whether there is room, and whose it is.".formatted(what, why),
+                "%s (%s); check the free space and permissions.".formatted(what, why),
                 e);
     }
 }

@@ -21,14 +21,14 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
 /**
- * The kernel's own make, so called that the same source and configuration always give the same
- * bytes, whoever builds them, where and when (Linux documentation, kbuild/reproducible-builds.rst).
+ * Runs the kernel's make reproducibly: the same source and configuration give the same bytes for
+ * any user, place and time (Linux documentation, kbuild/reproducible-builds.rst).
  */
 final class Make {
     private static final Pattern STEP = Pattern.compile("^  [A-Z]+ +([\\w-]+)/\\S+$");
 
-    /** Which would change what is built. */
-    private static final List<String> FOREIGN =
+    /** Environment variables that would change the build. */
+    private static final List<String> IGNORED_VARIABLES =
             List.of("MAKEFLAGS", "MFLAGS", "MAKELEVEL", "CFLAGS", "KCFLAGS", "KAFLAGS", "LDFLAGS");
 
     private final KernelSource source;
@@ -37,12 +37,12 @@ final class Make {
     private final Consumer<String> progress;
     private final Path log;
 
-    /** Folders of the source that have been named. */
-    private final Set<String> told = new HashSet<>();
+    /** Source folders that have been reported as progress. */
+    private final Set<String> reported = new HashSet<>();
 
     /**
-     * @param jobs how many programs run at the same time
-     * @param progress told what takes long, a line each
+     * @param jobs how many programs run in parallel
+     * @param progress receives a line for each slow step
      */
     Make(KernelSource source, Home home, int jobs, Consumer<String> progress) {
         this.source = source;
@@ -50,7 +50,7 @@ final class Make {
         this.progress = progress;
         log = source.objects().resolve("queztl.log");
         this.environment = new TreeMap<>(home.environment());
-        FOREIGN.forEach(this.environment::remove);
+        IGNORED_VARIABLES.forEach(this.environment::remove);
         this.environment.putAll(
                 Map.of(
                         "LC_ALL", "C",
@@ -63,20 +63,20 @@ final class Make {
     }
 
     /**
-     * Makes some targets.
+     * Runs make.
      *
-     * @param words targets and variables
-     * @return what it has printed, up to a limit
+     * @param arguments targets and variables
+     * @return the first lines of its output
      * @throws CommandException if it fails
      */
-    List<String> run(String... words) throws IOException {
+    List<String> run(String... arguments) throws IOException {
         Files.createDirectories(source.objects());
         List<String> line = new ArrayList<>();
         line.addAll(List.of("make", "-j" + jobs, "O=" + source.objects()));
-        line.addAll(List.of(words));
+        line.addAll(List.of(arguments));
         ProcessBuilder builder = BuildTools.process(line, new Home(environment));
         builder.directory(source.top().toFile());
-        BuildTrouble trouble = new BuildTrouble();
+        BuildErrors errors = new BuildErrors();
         List<String> printed = new ArrayList<>();
         Process process = builder.start();
         try (ProcessGuard guard = new ProcessGuard(process, "make", source.objects());
@@ -88,18 +88,18 @@ final class Make {
             String each;
             while ((each = lines.readLine()) != null) {
                 messages.add(each);
-                trouble.accept(each);
-                tell(each);
+                errors.accept(each);
+                reportProgress(each);
                 if (printed.size() < 1000) {
                     printed.add(each);
                 }
             }
             int status = process.waitFor();
             if (guard.full()) {
-                trouble.full();
+                errors.full();
             }
             if (status != 0) {
-                throw trouble.exception(source.objects(), log);
+                throw errors.exception(source.objects(), log);
             }
             return printed;
         } catch (InterruptedException e) {
@@ -109,23 +109,23 @@ final class Make {
     }
 
     /**
-     * A variable of make with which debug information names files as if the source always were in
-     * the same place. Everything else does so anyway.
+     * Returns a make variable that makes the paths in debug information independent of the source's
+     * location. All other output is already.
      */
     String prefixes() {
         return "KCFLAGS=-ffile-prefix-map=%s=/linux/build -ffile-prefix-map=%s=/linux"
                 .formatted(source.objects(), source.top());
     }
 
-    /** Says in which folder of the source it is, once. */
-    private void tell(String line) {
+    /** Reports each top-level source folder once. */
+    private void reportProgress(String line) {
         Matcher m = STEP.matcher(line);
-        if (m.matches() && told.add(m.group(1))) {
+        if (m.matches() && reported.add(m.group(1))) {
             progress.accept("compiling " + m.group(1));
         }
     }
 
-    /** All messages, in a file; it is no matter if there is no room for them. */
+    /** Writes the output to a file, and ignores write errors. */
     private static final class Log implements AutoCloseable {
         private BufferedWriter out;
 
@@ -137,9 +137,9 @@ final class Make {
             try {
                 out.write(line);
                 out.newLine();
-                out.flush(); // for whoever follows it
+                out.flush(); // for users who follow the file
             } catch (IOException e) {
-                // The compiler has no room either, and says so.
+                // The compiler hits the same full disk, and reports it.
             }
         }
 

@@ -18,8 +18,8 @@ import java.util.regex.Pattern;
 import java.util.stream.Stream;
 
 /**
- * What each option adds to a kernel: the object files that the source's makefiles have for it. What
- * an option changes inside other files is not seen.
+ * Measures what each option adds to a kernel, from the object files that the makefiles list for it.
+ * Changes that an option makes inside other files are not counted.
  */
 final class OptionSizes {
     /** Lines such as {@code obj-$(CONFIG_EXT4_FS) += ext4.o} and {@code ext4-y := inode.o}. */
@@ -39,10 +39,11 @@ final class OptionSizes {
     private final Map<String, Long> bytes = new TreeMap<>();
 
     /**
-     * What the makefile of a folder says.
+     * A folder's parsed makefile.
      *
-     * @param options of files and folders, by name; those without one have that of the folder
-     * @param composed files that are made of others
+     * @param options the option of each file and subfolder, by name; the others inherit the
+     *     folder's
+     * @param composed object files that are linked from others
      */
     private record Folder(String option, Map<String, String> options, Set<String> composed) {}
 
@@ -52,14 +53,13 @@ final class OptionSizes {
         objects = source.objects();
     }
 
-    /** A table, the largest first. */
+    /** Returns a table, largest first. */
     static String report(KernelSource source, Home home) throws IOException {
         OptionSizes sizes = new OptionSizes(source, home);
         sizes.measure();
         StringBuilder text =
                 new StringBuilder(
-                        "Bytes of code and data in the files that are there for an option alone;"
-                                + " folders have what is always there.\n");
+                        "Bytes of code and data in the files that each option adds; a folder's line counts the files that are always built.\n");
         sizes.bytes.entrySet().stream()
                 .sorted(Map.Entry.<String, Long>comparingByValue().reversed())
                 .forEach(each ->
@@ -99,7 +99,7 @@ final class OptionSizes {
         return path.substring(path.lastIndexOf('/') + 1);
     }
 
-    /** Asks size(1), which is a part of what links the kernel. */
+    /** Runs size(1), which comes with the linker. */
     private void measure(List<Path> files) throws IOException {
         List<String> line = new ArrayList<>(List.of("size"));
         files.forEach(file -> line.add(file.toString()));
@@ -118,7 +118,7 @@ final class OptionSizes {
         }
     }
 
-    /** What is known of a folder of the source. */
+    /** Returns the parsed makefile of a source folder. */
     private Folder folder(String path) {
         Folder known = folders.get(path);
         if (known != null) {
@@ -151,7 +151,7 @@ final class OptionSizes {
                 }
             }
         }
-        // A part without an option of its own is there for what it is a part of.
+        // A part without its own option inherits that of the object it is linked into.
         parts.forEach((whole, names) -> {
             String owner = options.get(whole);
             if (owner != null) {

@@ -11,14 +11,14 @@ import java.util.Properties;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A kernel of the user's, in a folder of the {@link KernelStore}.
+ * A kernel in the {@link KernelStore}.
  *
- * @param name the folder's
- * @param release what {@code uname -r} says in the guest; empty if nobody knows
- * @param made what it was built of, empty if it was not built here
+ * @param name the folder's name
+ * @param release the guest's {@code uname -r}; empty if unknown
+ * @param made a hash of its source and options; empty if it was imported
  */
 public record OwnKernel(String name, Path folder, String release, String made) {
-    /** What is booted: a vmlinux, or what the user has brought. */
+    /** The file that is booted: a vmlinux, or the imported file. */
     static final String KERNEL = "vmlinux";
 
     static final String CONFIG = "config";
@@ -26,22 +26,22 @@ public record OwnKernel(String name, Path folder, String release, String made) {
 
     private static final String PROPERTIES = "kernel.properties";
 
-    /** What guests boot. */
+    /** Returns the file that guests boot. */
     public Path kernel() {
         return folder.resolve(KERNEL);
     }
 
-    /** Its configuration; only of one that was built here. */
+    /** Returns its configuration file; imported kernels have none. */
     public Path config() {
         return folder.resolve(CONFIG);
     }
 
-    /** What each of its options adds to it; only of one that was built here. */
+    /** Returns its table of option sizes; imported kernels have none. */
     public Path sizes() {
         return folder.resolve(SIZES);
     }
 
-    /** Whether an option is on; of a kernel that was not built here it is taken for granted. */
+    /** Whether an option is enabled; assumed true for an imported kernel. */
     public boolean has(String option) {
         try {
             return Files.readAllLines(config(), StandardCharsets.ISO_8859_1)
@@ -52,9 +52,9 @@ public record OwnKernel(String name, Path folder, String release, String made) {
     }
 
     /**
-     * A text that differs if the kernel does, found without reading it.
+     * Returns a fingerprint of the kernel, without reading it.
      *
-     * @return null if it is gone
+     * @return null if it no longer exists
      */
     public @Nullable String identity() {
         try {
@@ -64,7 +64,7 @@ public record OwnKernel(String name, Path folder, String release, String made) {
         }
     }
 
-    /** Writes what is known of it. */
+    /** Writes its metadata. */
     void write() throws IOException {
         Properties p = new Properties();
         p.setProperty("release", release);
@@ -74,7 +74,7 @@ public record OwnKernel(String name, Path folder, String release, String made) {
         }
     }
 
-    /** The one in a folder, null if there is none or it is damaged. */
+    /** Reads the kernel in a folder; returns null if it is missing or damaged. */
     static @Nullable OwnKernel read(Path folder) {
         Properties p = new Properties();
         try (InputStream in = Files.newInputStream(folder.resolve(PROPERTIES))) {

@@ -1,4 +1,4 @@
-/** Linux kernels that are built here for guests, or brought by the user. */
+/** Guest kernels that are built on this host or imported by the user. */
 @NullMarked
 package io.queztl.guests.kernel;
 

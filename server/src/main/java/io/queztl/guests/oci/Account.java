@@ -17,12 +17,12 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Who an image's command runs as, by its own {@code /etc/passwd} and {@code /etc/group}, as {@code
- * docker run} finds it.
+ * The account that an image's command runs as, resolved from the image's {@code /etc/passwd} and
+ * {@code /etc/group} as {@code docker run} does.
  *
- * @param user number of the user
- * @param group number of the group
- * @param groups numbers of further groups
+ * @param user the user id
+ * @param group the primary group id
+ * @param groups supplementary group ids
  * @param home the home folder, for the environment
  */
 public record Account(int user, int group, List<Integer> groups, String home) {
@@ -30,18 +30,19 @@ public record Account(int user, int group, List<Integer> groups, String home) {
     private static final int MAX_GROUPS = 64;
 
     /**
-     * Stands for a {@code USER} that the image does not have: it can be stored, but not started.
+     * Represents a {@code USER} that does not exist in the image, which can then be stored but not
+     * started.
      */
     private static final Account MISSING = new Account(-1, -1, List.of(), "/");
 
-    /** Where the two files are. */
+    /** Provides the two files. */
     public interface Source {
         /**
-         * All of a file.
+         * Reads a whole file.
          *
-         * @param path without a slash in front
-         * @param most how many bytes it may have
-         * @return null if it is not there
+         * @param path without a leading slash
+         * @param most the maximum size in bytes
+         * @return null if it does not exist
          */
         byte @Nullable [] read(String path, int most) throws IOException;
     }
@@ -52,11 +53,10 @@ public record Account(int user, int group, List<Integer> groups, String home) {
     }
 
     /**
-     * Finds the account of an image that is being stored.
+     * Resolves the account of an image that is being stored.
      *
-     * @param name the image's {@code User}: empty, or a name or number of a user, perhaps with a
-     *     colon and one of a group
-     * @return one that {@link #isMissing}, if the image has no such user or group
+     * @param name the image's {@code User}: empty, or {@code USER[:GROUP]} as names or ids
+     * @return an account that {@link #isMissing} if the image has no such user or group
      */
     static Account ofImage(String name, Source files) throws IOException {
         try {
@@ -66,15 +66,15 @@ public record Account(int user, int group, List<Integer> groups, String home) {
         }
     }
 
-    /** Whether the image did not have its user, who must then be looked up at each start. */
+    /** Whether the image lacks its user, which must then be resolved at each start. */
     public boolean isMissing() {
         return user < 0;
     }
 
     /**
-     * Finds it on a disk that no VM has.
+     * Resolves an account on a disk that no VM is using.
      *
-     * @param name as for an image's own user
+     * @param name in the format of an image's {@code User}
      * @throws CommandException if the disk has no such user or group, or cannot be read
      */
     public static Account find(String name, DiskConfig disk) {
@@ -86,29 +86,27 @@ public record Account(int user, int group, List<Integer> groups, String home) {
                     ErrorCode.INVALID_ARGUMENT,
                     "--user: the image has no user or group '%s' in /etc/passwd and /etc/group;"
                                     .formatted(FileTree.shown(name))
-                            + " numbers always work.",
+                            + " use a numeric id instead.",
                     e);
         } catch (IOException e) {
             throw new CommandException(
                     ErrorCode.BAD_IMAGE,
-                    "the users on the image's disk cannot be read: %s.".formatted(e.getMessage()),
+                    "cannot read the users on the image's disk: %s.".formatted(e.getMessage()),
                     e);
         }
     }
 
-    /** A user or a group that is not there. */
+    /** A user or group does not exist. */
     private static final class NoSuchUserException extends IOException {
         private static final long serialVersionUID = 1;
 
         NoSuchUserException(String name) {
-            super(
-                    "its command is to run as '%s', which it does not have"
-                            .formatted(FileTree.shown(name)));
+            super("its user '%s' does not exist in the image".formatted(FileTree.shown(name)));
         }
     }
 
     /**
-     * Finds it in files from wherever.
+     * Resolves an account in the given files.
      *
      * @throws IOException if there is no such user or group
      */
@@ -135,10 +133,10 @@ public record Account(int user, int group, List<Integer> groups, String home) {
         return new Account(uid, gid, more, entry != null && !entry[5].isEmpty() ? entry[5] : "/");
     }
 
-    /** Its numbers: {@code USER:GROUP[:GROUP...]}. */
+    /** Returns its ids as {@code USER:GROUP[:GROUP...]}. */
     public String numbers() {
         StringBuilder text = new StringBuilder().append(user).append(':').append(group);
-        // As after a login: a set-group-ID program does not rid the user of the first group.
+        // As after a login, so that a set-group-ID program does not drop the user's primary group.
         if (!groups.contains(group) && groups.size() < MAX_GROUPS) {
             text.append(':').append(group);
         }
@@ -153,7 +151,7 @@ public record Account(int user, int group, List<Integer> groups, String home) {
                 return number;
             }
         } catch (NumberFormatException e) {
-            // The sentence below says it.
+            // Reported below.
         }
         throw new NoSuchUserException(name);
     }

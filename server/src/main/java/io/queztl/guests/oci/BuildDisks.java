@@ -18,12 +18,15 @@ import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The disks of one build, in a folder of its own, which is deleted with it. They lie over each
- * other and never change: each step adds one.
+ * The disks of one build, in a private folder that is deleted with the build. They form a chain of
+ * immutable overlays, and each step adds one.
  */
 public final class BuildDisks implements Closeable {
-    /** Reading goes through all of them, and no disk may have more than 16 below it. */
-    private static final int MOST_FILES = 8;
+    /**
+     * Limits the chain: reads pass through every file, and a disk may have at most 16 backing
+     * files.
+     */
+    private static final int MAX_FILES = 8;
 
     private static final String NEW = ".new-";
 
@@ -32,7 +35,7 @@ public final class BuildDisks implements Closeable {
     /**
      * A disk.
      *
-     * @param files its own, and those that it lies over
+     * @param files its own file, followed by its backing files
      */
     public record Disk(List<String> files) {
         /** Copies the list. */
@@ -53,7 +56,7 @@ public final class BuildDisks implements Closeable {
         this.folder = folder;
     }
 
-    /** None yet. */
+    /** Creates an empty set. */
     public static BuildDisks in(StepStore store) throws IOException {
         return new BuildDisks(WorkFolder.make(store.folder(), NEW));
     }
@@ -62,28 +65,28 @@ public final class BuildDisks implements Closeable {
         return folder;
     }
 
-    /** What the build is known by as long as its process lives. */
+    /** Returns the build's id, which is valid while its process lives. */
     public String name() {
         return folder.getFileName().toString();
     }
 
-    /** Deletes those of processes that were killed. */
+    /** Deletes the disks of killed processes. */
     static void clean(StepStore store) throws IOException {
         WorkFolder.clean(store.folder(), NEW);
     }
 
-    /** Whether a build of that name is at work. */
+    /** Whether a build with this id is in progress. */
     public static boolean exists(StepStore store, String name) throws IOException {
         clean(store);
         return Files.exists(store.folder().resolve(name));
     }
 
-    /** An empty file for something on its way, which goes with all others. */
+    /** Creates an empty temporary file, which is deleted with the build. */
     public Path newFile() throws IOException {
         return Files.createTempFile(folder, "part", "");
     }
 
-    /** Room for files on their way, which is given back when it is closed. */
+    /** Creates a spool for temporary contents; closing it frees the space. */
     public Spool newSpool() throws IOException {
         return Spool.in(folder, DiskSpace.in(folder));
     }
@@ -92,7 +95,7 @@ public final class BuildDisks implements Closeable {
         return UUID.randomUUID() + kind;
     }
 
-    /** Gives a file that never changes another name; it is copied where it cannot have two. */
+    /** Hard-links an immutable file, or copies it if linking is impossible. */
     static void link(Path file, Path name) throws IOException {
         if (file.toString().endsWith(".raw")) {
             RootDisk.link(file, name);
@@ -107,14 +110,14 @@ public final class BuildDisks implements Closeable {
         }
     }
 
-    /** That of an image, whoever deletes the image meanwhile. */
+    /** Returns an image's disk, which stays valid even if the image is deleted. */
     public Disk of(ImageStore.Image image) throws IOException {
         String name = newName(".raw");
         link(image.disk(), folder.resolve(name));
         return new Disk(List.of(name));
     }
 
-    /** That of a step which was kept; null if it has just been deleted. */
+    /** Returns the disk of a cached step, or null if it has just been deleted. */
     public @Nullable Disk of(StepStore store, StepStore.Step step) throws IOException {
         try {
             for (String file : step.result().files()) {
@@ -129,9 +132,9 @@ public final class BuildDisks implements Closeable {
     }
 
     /**
-     * A new one that has what is in some archives and nothing else.
+     * Creates a disk that holds only the contents of some archives.
      *
-     * @param archives not compressed
+     * @param archives uncompressed tar files
      */
     public Disk of(List<Path> archives) throws IOException {
         String name = newName(".raw");
@@ -145,7 +148,7 @@ public final class BuildDisks implements Closeable {
         return new Disk(List.of(name));
     }
 
-    /** How it is read. */
+    /** Returns the configuration for reading a disk. */
     public DiskConfig config(Disk disk) {
         return new DiskConfig(
                 folder.resolve(disk.file()).toString(),
@@ -158,18 +161,18 @@ public final class BuildDisks implements Closeable {
     }
 
     /**
-     * Has a VM that is kept begin with a disk, which it does not change.
+     * Gives a persistent VM an overlay on a disk, which stays unchanged.
      *
-     * @param vm its folder, where it has no disk yet
+     * @param vm the VM's folder, which has no disk yet
      */
     public void lend(Disk disk, Path vm) {
         RootDisk.over(folder.resolve(disk.file()), disk.format(), vm);
     }
 
     /**
-     * Takes what a VM that was lent a disk has written, and leaves it without any.
+     * Takes over the overlay that a VM has written, and leaves the VM without a disk.
      *
-     * @param lent what it had
+     * @param lent the disk passed to {@link #lend}
      */
     public Disk take(Path vm, Disk lent) throws IOException {
         String name = newName(".qcow2");
@@ -178,10 +181,10 @@ public final class BuildDisks implements Closeable {
         Path _ = Files.move(written, folder.resolve(name));
         List<String> files = new ArrayList<>(List.of(name));
         files.addAll(lent.files());
-        return files.size() < MOST_FILES ? new Disk(files) : merged(name);
+        return files.size() < MAX_FILES ? new Disk(files) : merged(name);
     }
 
-    /** All that lies over the lowest file as one. */
+    /** Merges all overlays above the base file into one. */
     private Disk merged(String name) throws IOException {
         String whole = UUID.randomUUID().toString();
         try {

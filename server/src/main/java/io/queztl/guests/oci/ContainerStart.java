@@ -9,23 +9,23 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 
-/** One command on a root disk, as {@code docker run} would run it: shell lines for the guest. */
+/** Generates the shell code that runs one command on a root disk, as {@code docker run} would. */
 public final class ContainerStart {
     private static final int SIGTERM = 15;
 
     private ContainerStart() {}
 
-    /** What a program reads and writes. */
+    /** How a program's standard streams are connected. */
     public enum Streams {
         /** The guest's console. */
         CONSOLE("-t", "linux"),
-        /** A terminal of its own, which the agent carries. */
+        /** A pseudo-terminal that the agent relays. */
         TERMINAL("-p 24:80", "xterm"),
         PIPES("", ""),
-        /** Only what it writes. */
+        /** Output only. */
         OUTPUT("-n", "");
 
-        /** For the agent. */
+        /** The agent's option for this mode. */
         private final String option;
 
         private final String terminal;
@@ -37,18 +37,18 @@ public final class ContainerStart {
     }
 
     /**
-     * What the guest is to run.
+     * Returns what the guest runs.
      *
-     * @param words the program and its arguments; not empty
-     * @param hostName the guest's name
-     * @param streams what the program reads and writes
-     * @param settings its limits, groups and capabilities, as the agent reads them
-     * @param before lines that are run first, which may call {@code refuse OPTION}
+     * @param command the program and its arguments; not empty
+     * @param hostName the guest's host name
+     * @param streams how the standard streams are connected
+     * @param settings limits, groups and capabilities, in the agent's format
+     * @param before shell code that runs first, and may call {@code refuse OPTION}
      */
     public static RootInitramfs.Start of(
             ImageConfig config,
             Account account,
-            List<String> words,
+            List<String> command,
             String hostName,
             Streams streams,
             String settings,
@@ -63,10 +63,13 @@ public final class ContainerStart {
                                 streams.option,
                                 account.numbers(),
                                 ShellText.quoted(settings),
-                                ShellText.quoted(words)));
+                                ShellText.quoted(command)));
     }
 
-    /** The same where the agent hears from the host what to run, and with which variables. */
+    /**
+     * Like {@link #of}, for a guest whose agent receives the command and its environment from the
+     * host later.
+     */
     public static RootInitramfs.Start later(ImageConfig config, String hostName) {
         return start(hostName, config, "", List.of(), "-b $home/bin");
     }
@@ -99,7 +102,7 @@ public final class ContainerStart {
         return new RootInitramfs.Start("", text);
     }
 
-    /** All variables of a program: {@code NAME=VALUE}. */
+    /** Returns a program's environment as {@code NAME=VALUE} entries. */
     public static List<String> variables(
             ImageConfig config, Account account, String hostName, Streams streams) {
         Map<String, String> environment = new LinkedHashMap<>(config.environment());

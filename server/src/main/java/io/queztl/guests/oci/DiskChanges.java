@@ -12,17 +12,17 @@ import java.util.Map;
 import java.util.TreeMap;
 import java.util.regex.Pattern;
 
-/** In what the files of a disk differ from those of another, which it was once like. */
+/** Compares the files of a disk with those of the disk that it was derived from. */
 public final class DiskChanges {
-    /** What the file system has for itself. */
+    /** Paths that belong to the file system itself. */
     private static final Pattern OWN = Pattern.compile("lost\\+found(/.*)?");
 
-    /** What is known of each takes some 200 bytes. */
-    private static final int MOST_FILES = 2_000_000;
+    /** Each file takes about 200 bytes of memory. */
+    private static final int MAX_FILES = 2_000_000;
 
     private DiskChanges() {}
 
-    /** What has happened to a file. */
+    /** The kind of change. */
     public enum Kind {
         MODIFIED,
         ADDED,
@@ -30,14 +30,14 @@ public final class DiskChanges {
     }
 
     /**
-     * One that differs.
+     * A changed file.
      *
-     * @param path from {@code /} on
+     * @param path absolute
      */
     public record Change(Kind kind, String path) {}
 
-    /** What is compared; contents are not read. */
-    private record Look(
+    /** The metadata that is compared; contents are not read. */
+    private record Metadata(
             FileNode.Kind kind,
             int permissions,
             int user,
@@ -49,9 +49,9 @@ public final class DiskChanges {
             int major,
             int minor,
             int attributes) {
-        static Look of(FileNode file) {
+        static Metadata of(FileNode file) {
             boolean directory = file.kind() == FileNode.Kind.DIRECTORY;
-            return new Look(
+            return new Metadata(
                     file.kind(),
                     file.permissions(),
                     file.user(),
@@ -75,23 +75,23 @@ public final class DiskChanges {
     }
 
     /**
-     * Compares them.
+     * Compares two disks.
      *
-     * @return by path; of a directory that is gone, nothing of what was in it
+     * @return changes sorted by path; a deleted directory is listed without its contents
      */
     public static List<Change> between(DiskFolder before, DiskFolder after) throws IOException {
-        Map<String, Look> were = new HashMap<>();
+        Map<String, Metadata> were = new HashMap<>();
         before.visit((path, file) -> {
             check(were.size());
-            were.put(path, Look.of(file));
+            were.put(path, Metadata.of(file));
         });
         TreeMap<String, Kind> changes = new TreeMap<>();
         after.visit((path, file) -> {
             check(changes.size());
-            Look was = were.remove(path);
+            Metadata was = were.remove(path);
             if (was == null) {
                 note(changes, path, Kind.ADDED);
-            } else if (!was.equals(Look.of(file))) {
+            } else if (!was.equals(Metadata.of(file))) {
                 note(changes, path, Kind.MODIFIED);
             }
         });
@@ -109,8 +109,8 @@ public final class DiskChanges {
     }
 
     private static void check(int files) throws DiskFormatException {
-        if (files >= MOST_FILES) {
-            throw new DiskFormatException("it has more than %d files to compare", MOST_FILES);
+        if (files >= MAX_FILES) {
+            throw new DiskFormatException("it has more than %d files to compare", MAX_FILES);
         }
     }
 
@@ -118,7 +118,7 @@ public final class DiskChanges {
         return path.substring(0, Math.max(path.lastIndexOf('/'), 0));
     }
 
-    /** The directories that it is in have changed with it. */
+    /** Records a change, and marks the parent directories as modified. */
     private static void note(Map<String, Kind> changes, String path, Kind kind) {
         if (path.isEmpty() || OWN.matcher(path).matches()) {
             return;

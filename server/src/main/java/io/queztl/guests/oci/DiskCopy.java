@@ -5,7 +5,7 @@ import java.io.IOException;
 import java.lang.foreign.MemorySegment;
 import java.util.function.IntConsumer;
 
-/** Copies a disk to another that reads as zero; what is zero takes no space there. */
+/** Copies a disk to a zero-filled one, skipping zeroes so that the target stays sparse. */
 public final class DiskCopy {
     private static final int CHUNK = 1 << 20;
     private static final int PIECE = 4096;
@@ -13,9 +13,9 @@ public final class DiskCopy {
     private DiskCopy() {}
 
     /**
-     * Copies all of it.
+     * Copies the whole disk.
      *
-     * @param percent told how far it is, each number once
+     * @param percent receives each percentage of progress once
      */
     public static void copy(DiskImage source, DiskImage target, IntConsumer percent)
             throws IOException {

@@ -21,7 +21,7 @@ import org.apache.commons.compress.archivers.tar.TarArchiveOutputStream;
 import org.apache.commons.compress.archivers.tar.TarConstants;
 import org.jspecify.annotations.Nullable;
 
-/** Files on the disk of an image, or of a VM that does not run, as tar archives. */
+/** Reads files from the disk of an image or a stopped VM, also as tar archives. */
 public final class DiskFolder implements Closeable {
     /** The inode number of the root folder. */
     public static final long ROOT = 2;
@@ -38,7 +38,7 @@ public final class DiskFolder implements Closeable {
         files = Ext4Reader.open(DiskSlice.of(image));
     }
 
-    /** Opens it for reading. */
+    /** Opens a disk read-only. */
     public static DiskFolder open(DiskConfig disk) throws IOException {
         DiskImage image =
                 Images.open(disk.location(), disk.format(), new ImageOptions(true, disk.overlay()));
@@ -50,17 +50,17 @@ public final class DiskFolder implements Closeable {
         }
     }
 
-    /** A path as {@link #archive} takes names: one character for each byte. */
+    /** Encodes a path as {@link #archive} expects names: one character per byte. */
     public static String bytes(String path) {
         return new String(path.getBytes(StandardCharsets.UTF_8), StandardCharsets.ISO_8859_1);
     }
 
-    /** Whether there is a folder of that path, be it by a link. */
+    /** Whether the path is a folder, or a link to one. */
     public boolean isFolder(String path) throws IOException {
         return files.isDirectory(bytes(path));
     }
 
-    /** About a file, which may be a link; null if there is none. */
+    /** Returns a file's metadata without following a final link; null if it does not exist. */
     public @Nullable FileNode find(String path) throws IOException {
         FileNode[] found = new FileNode[1];
         try {
@@ -68,29 +68,29 @@ public final class DiskFolder implements Closeable {
                     bytes(path),
                     (below, file, inode, content) -> {
                         found[0] = file;
-                        throw new Enough();
+                        throw new StopTraversal();
                     });
-        } catch (Enough e) {
+        } catch (StopTraversal e) {
             return found[0];
         }
         return null;
     }
 
-    /** The bytes of a regular file of at most so many; null if there is none. */
+    /** Reads a regular file of at most {@code most} bytes; returns null if it does not exist. */
     byte @Nullable [] read(String path, int most) throws IOException {
         return files.read(bytes(path), most);
     }
 
-    /** The description of the root folder. */
+    /** Returns the metadata of the root folder. */
     public FileNode root() throws IOException {
         return Objects.requireNonNull(find("/"));
     }
 
     /**
-     * Passes on the entries of a folder, by name. Each folder can be listed once: a damaged disk
-     * could have one within itself.
+     * Visits the entries of a folder, sorted by name. Each folder can be listed only once, because
+     * a damaged disk could contain a cycle.
      *
-     * @param folder {@link #ROOT}, or an inode number that this method has passed on
+     * @param folder {@link #ROOT}, or an inode number that this method has reported
      */
     public void list(long folder, Ext4Reader.Visitor visitor) throws IOException {
         if (!listed.add(folder)) {
@@ -105,30 +105,30 @@ public final class DiskFolder implements Closeable {
                 });
     }
 
-    /** Takes a file: its path, empty for the root, with one character for each byte. */
+    /** Receives a file and its path, which is empty for the root and has one character per byte. */
     @FunctionalInterface
     interface Visitor {
         void visit(String path, FileNode file) throws IOException;
     }
 
-    /** Passes on all files, a directory before what is in it. */
+    /** Visits all files, each directory before its contents. */
     void visit(Visitor visitor) throws IOException {
         boolean _ = files.visit("/", (path, file, inode, content) -> visitor.visit(path, file));
     }
 
-    /** The first file was all that was wanted. */
-    private static final class Enough extends IOException {
+    /** Ends a traversal after the first file. */
+    private static final class StopTraversal extends IOException {
         private static final long serialVersionUID = 1L;
     }
 
-    /** How an archive has a file of the disk. */
+    /** Adjusts the archive entry of a file. */
     @FunctionalInterface
     public interface Change {
         /** Changes owner or permissions of an entry. */
         void apply(TarArchiveEntry entry);
     }
 
-    /** How many bytes the files of a folder have. */
+    /** Returns the total size of the files in a folder. */
     public long size(String path) throws IOException {
         Map<Long, Long> sizes = new HashMap<>();
         files.visit(bytes(path), (below, file, inode, content) -> sizes.put(inode, file.size()));
@@ -136,10 +136,10 @@ public final class DiskFolder implements Closeable {
     }
 
     /**
-     * Writes a file, or a folder with all that is in it.
+     * Writes a file, or a folder recursively, to an archive.
      *
-     * @param name in the archive; an empty one for what is in the folder only
-     * @return false if there is none
+     * @param name its name in the archive; empty to write only the folder's contents
+     * @return false if the path does not exist
      */
     public boolean copy(String path, String name, TarArchiveOutputStream tar, Change change)
             throws IOException {
@@ -172,7 +172,7 @@ public final class DiskFolder implements Closeable {
                 });
     }
 
-    /** An archive in the forms that busybox reads, too. */
+    /** Opens an archive in a format that busybox can read, too. */
     public static TarArchiveOutputStream archive(OutputStream out) {
         TarArchiveOutputStream tar = new TarArchiveOutputStream(out, "ISO-8859-1");
         tar.setLongFileMode(TarArchiveOutputStream.LONGFILE_GNU);
@@ -181,9 +181,9 @@ public final class DiskFolder implements Closeable {
     }
 
     /**
-     * The header of a file in an archive.
+     * Creates the archive header of a file.
      *
-     * @param other another name that it has there; null if this is the first one
+     * @param other an earlier hard link to it in the archive, or null
      */
     public static TarArchiveEntry entry(String name, FileNode file, @Nullable String other) {
         byte type =

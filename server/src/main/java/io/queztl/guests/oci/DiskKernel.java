@@ -21,20 +21,20 @@ import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The kernel of a disk, copied out of it.
+ * A kernel copied from a disk.
  *
- * @param kernel its file
- * @param initrd its initial RAM disk, null if it has none
- * @param options its command line by the disk's boot loader
- * @param partition the number of the partition that it is on, 0 if the disk has none
+ * @param kernel the kernel file
+ * @param initrd its initial RAM disk, or null
+ * @param options its command line, from the disk's boot loader
+ * @param partition the number of its partition, or 0 if the disk has none
  */
 public record DiskKernel(Path kernel, @Nullable Path initrd, String options, int partition) {
     /**
-     * Copies what a disk boots by default.
+     * Copies the disk's default kernel.
      *
-     * @param folder where the files go
-     * @param progress told what it is, a line each
-     * @throws CommandException if the disk has none that is found
+     * @param folder receives the files
+     * @param progress receives lines that describe the choice
+     * @throws CommandException if no kernel is found
      */
     public static DiskKernel copy(DiskConfig disk, Path folder, Consumer<String> progress) {
         DiskKernel kernel = copy(disk, folder, BootDisk::kernels, progress);
@@ -45,19 +45,19 @@ public record DiskKernel(Path kernel, @Nullable Path initrd, String options, int
     }
 
     /**
-     * Copies the newest kernel of some kind, whatever the disk's boot loader says.
+     * Copies the newest matching kernel, ignoring the disk's boot loader.
      *
-     * @param wanted asked with the path of each
-     * @return null if the disk has none
+     * @param filter selects a kernel by its path
+     * @return null if none matches
      */
     public static @Nullable DiskKernel newest(
-            DiskConfig disk, Path folder, Predicate<String> wanted) {
+            DiskConfig disk, Path folder, Predicate<String> filter) {
         return copy(
                 disk,
                 folder,
                 found ->
                         found.installed().stream()
-                                .filter(kernel -> wanted.test(kernel.kernel()))
+                                .filter(kernel -> filter.test(kernel.kernel()))
                                 .toList(),
                 line -> {});
     }
@@ -102,7 +102,7 @@ public record DiskKernel(Path kernel, @Nullable Path initrd, String options, int
                     }
                     InstalledKernel chosen = kernels.getFirst();
                     progress.accept(
-                            "booting %s of %s (%s)"
+                            "booting %s from %s (%s)"
                                     .formatted(
                                             printable(chosen.kernel()),
                                             chosen.volume().shown(),
@@ -117,16 +117,16 @@ public record DiskKernel(Path kernel, @Nullable Path initrd, String options, int
                 });
     }
 
-    /** What is read of a disk while that is open. */
+    /** Reads from a disk while it is open. */
     public interface Reading<T extends @Nullable Object> {
-        /** Reads it. */
+        /** Returns the result. */
         T of(BootDisk disk) throws IOException;
     }
 
     /**
-     * Opens a disk to read what it boots.
+     * Opens a disk to read its boot files.
      *
-     * @throws CommandException if that cannot be done
+     * @throws CommandException if the disk cannot be read
      */
     public static <T extends @Nullable Object> T read(DiskConfig disk, Reading<T> reading) {
         try (DiskImage image =
@@ -136,14 +136,13 @@ public record DiskKernel(Path kernel, @Nullable Path initrd, String options, int
         } catch (DiskFormatException e) {
             throw new CommandException(
                     ErrorCode.BAD_KERNEL,
-                    "no kernel can be taken out of the disk %s: %s; boot it with --firmware."
+                    "cannot extract a kernel from the disk %s: %s; boot it with --firmware."
                             .formatted(disk.location(), e.getMessage()),
                     e);
         } catch (IOException e) {
             throw new CommandException(
                     ErrorCode.HOST_FAILURE,
-                    FileFailure.sentence(
-                            "the disk %s cannot be read".formatted(disk.location()), e),
+                    FileFailure.sentence("cannot read the disk %s".formatted(disk.location()), e),
                     e);
         }
     }
@@ -154,19 +153,19 @@ public record DiskKernel(Path kernel, @Nullable Path initrd, String options, int
                         .map(v ->
                                 v.shown()
                                         + (v.fileSystem().isEmpty()
-                                                ? " is of no known kind"
+                                                ? " has an unknown file system"
                                                 : " is " + v.fileSystem()))
                         .collect(Collectors.joining(", "));
         return new CommandException(
                 ErrorCode.BAD_KERNEL,
-                "no kernel is found on the disk %s, of which only ext4 is read (%s); boot it with"
+                "no kernel found on the disk %s; only ext4 is searched (%s); boot it with"
                                 .formatted(
                                         disk.location(),
                                         there.isEmpty() ? "it has no partition" : there)
                         + " --firmware.");
     }
 
-    /** A text of the disk, for a terminal. */
+    /** Makes text from the disk safe to print on a terminal. */
     public static String printable(String text) {
         return text.replaceAll("[^ -~]", "?");
     }

@@ -19,7 +19,7 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Where images are: pulled ones in the cache, all others in the data folder, whose names take
+ * Locates images: pulled ones in the cache, all others in the data folder, whose names take
  * precedence. Each change writes the new state before it removes the old one, so a crash leaves an
  * image in one place or in both.
  *
@@ -45,7 +45,7 @@ final class ImageCatalog {
         this.cache = cache;
         this.progress = progress;
         pulled = new ImageFolder(cache.root().resolve(IMAGES));
-        // A store in a folder of the caller's choice stays within that folder.
+        // A store in a cache folder that the caller chose stays within that folder.
         boolean users =
                 home.environment().containsKey("XDG_DATA_HOME")
                         || cache.root().equals(CacheFolder.of(home).root());
@@ -107,7 +107,7 @@ final class ImageCatalog {
 
     // ---- changing: only inside of locked
 
-    /** Does work while no other thread or process changes images. */
+    /** Runs {@code work} while no other thread or process changes images. */
     <T> T locked(CacheFolder.Work<T> work) throws IOException {
         return cache.locked(
                 IMAGES,
@@ -122,7 +122,7 @@ final class ImageCatalog {
         return LockFile.exclusive(DataFolder.createPrivate(own.root()).resolve(".lock"));
     }
 
-    /** Gives a name to an image of a registry, which is made unless it is here. */
+    /** Names a pulled image, and creates it unless it is already stored. */
     ImageStore.Image addPulled(String reference, String digest, ImageFolder.Making making)
             throws IOException {
         pulled.place(digest, own.has(digest) ? copyOf(own, digest) : making);
@@ -132,7 +132,10 @@ final class ImageCatalog {
         return pulled.image(new Name(reference, digest, true));
     }
 
-    /** Gives a name to an image that cannot be pulled by it, which is made unless it is here. */
+    /**
+     * Names an image that cannot be pulled under this name, and creates it unless it is already
+     * stored.
+     */
     ImageStore.Image addOwn(String reference, String digest, ImageFolder.Making making)
             throws IOException {
         try (LockFile _ = lockOwn()) {
@@ -167,7 +170,7 @@ final class ImageCatalog {
 
     private void sweepCache() throws IOException {
         pulled.sweep();
-        // Saved guests that began with a deleted disk have a link to it.
+        // Cached boot snapshots may hold hard links to a deleted disk.
         new WarmStore(cache).shrink();
     }
 
@@ -189,7 +192,7 @@ final class ImageCatalog {
         }
     }
 
-    /** An image that cannot be moved now stays usable in the cache, and is tried again. */
+    /** An image that cannot be moved now stays usable in the cache, and is retried later. */
     private void migrate() throws IOException {
         List<Name> names = unsorted();
         for (Name name : names) {
@@ -206,18 +209,18 @@ final class ImageCatalog {
 
     private void warn(String what, IOException e) {
         progress.accept(
-                "%s cannot be moved from the cache to %s (%s); do not delete the cache yet"
+                "cannot move %s from the cache to %s (%s); do not delete the cache yet"
                         .formatted(what, own.root(), ImageErrors.reason(e)));
     }
 
     /**
-     * An old name does not say whether it was pulled or given by 'tag', so each is kept safe. One
-     * that may have been pulled also stays in the cache, as long as that takes no room.
+     * An old name does not record whether it was pulled or set by 'tag', so each moves to the data
+     * folder. One that may have been pulled also stays in the cache, if that takes no extra space.
      */
     private void migrate(Name name) throws IOException {
         String digest = name.digest();
         if (!pulled.has(digest)) {
-            pulled.setName(name.reference(), digest); // damaged: there is nothing to keep safe
+            pulled.setName(name.reference(), digest); // damaged: there is nothing to move
             return;
         }
         Path disk = pulled.home(digest).resolve(ImageFiles.DISK);
@@ -248,12 +251,12 @@ final class ImageCatalog {
         return digest.equals(digestOfBuilt(config)) || digest.equals(digestOfLoaded(config));
     }
 
-    /** The digest that stands for the manifest of an image that was built or committed. */
+    /** Returns the synthetic manifest digest of an image that was built or committed. */
     static String digestOfBuilt(byte[] config) {
         return digest("{\"schemaVersion\":2,\"config\":{\"digest\":\"%s\"},\"layers\":[]}", config);
     }
 
-    /** The same for one that was loaded or imported. */
+    /** Returns the synthetic manifest digest of an image that was loaded or imported. */
     static String digestOfLoaded(byte[] config) {
         return digest("{\"schemaVersion\":2,\"config\":{\"digest\":\"%s\"}}", config);
     }

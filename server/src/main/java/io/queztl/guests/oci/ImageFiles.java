@@ -27,8 +27,8 @@ final class ImageFiles {
     /**
      * Reads an image.
      *
-     * @param withDisk whether the disk must be there; a VM's copy of the other files has none
-     * @throws IOException if it is damaged, with the end of a sentence
+     * @param withDisk whether the disk must exist; a VM's copy of the other files has none
+     * @throws IOException if it is damaged; the message is a clause that callers complete
      */
     static ImageStore.Image read(Path home, String reference, String digest, boolean withDisk)
             throws IOException {
@@ -51,7 +51,7 @@ final class ImageFiles {
         } catch (NoSuchFileException e) {
             throw new IOException(file + " is missing", e);
         } catch (IOException e) {
-            throw new IOException(file + " cannot be used: " + CacheFolder.reason(e), e);
+            throw new IOException("cannot use " + file + ": " + CacheFolder.reason(e), e);
         } catch (NumberFormatException e) {
             throw new IOException(file + " is incomplete", e);
         }
@@ -86,7 +86,7 @@ final class ImageFiles {
         try (InputStream in = Files.newInputStream(file)) {
             properties.load(in);
         } catch (IllegalArgumentException e) {
-            throw new IOException("it is no file of properties", e);
+            throw new IOException("it is not a properties file", e);
         }
         return properties;
     }
@@ -100,9 +100,7 @@ final class ImageFiles {
         DurableFiles.write(target, text.toByteArray());
     }
 
-    /**
-     * Copies whichever files an image has into an empty folder; the disk is linked if it can be.
-     */
+    /** Copies an image's files into an empty folder; the disk is hard-linked if possible. */
     static void copy(Path from, Path to) throws IOException {
         try (var files = Files.list(from)) {
             for (Path file : files.filter(Files::isRegularFile).toList()) {

@@ -17,11 +17,11 @@ import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A folder of images and their names: that in the cache, or that in the data folder. Reading needs
- * no lock; the caller of a method that writes keeps other writers out.
+ * A folder of images and their names, in the cache or in the data folder. Reading needs no lock;
+ * callers of the writing methods must exclude other writers.
  */
 final class ImageFolder {
-    /** How a name is listed whose file cannot be read; the digits of the file's name follow. */
+    /** The listed name of an unreadable name file; the digits of the file's name follow. */
     private static final String UNREADABLE = "docker.io/library/damaged@sha256:";
 
     private static final String SUFFIX = ".properties";
@@ -30,10 +30,10 @@ final class ImageFolder {
     private final Path root;
 
     /**
-     * The file of a name.
+     * The contents of a name file.
      *
      * @param digest of the manifest; empty if the file is damaged
-     * @param sorted false if it was written when all images were in the cache, pulled or not
+     * @param sorted false if it was written by a version that kept all images in the cache
      */
     record Name(String reference, String digest, boolean sorted) {
         boolean isDamaged() {
@@ -41,7 +41,7 @@ final class ImageFolder {
         }
     }
 
-    /** Makes the files of an image in an empty folder. */
+    /** Writes the files of an image into an empty folder. */
     interface Making {
         void make(Path work) throws IOException;
     }
@@ -114,13 +114,13 @@ final class ImageFolder {
     }
 
     /**
-     * The image that a name leads to.
+     * Returns the image that a name refers to.
      *
-     * @throws IOException if it is damaged, with the end of a sentence
+     * @throws IOException if it is damaged; the message is a clause that callers complete
      */
     ImageStore.Image image(Name name) throws IOException {
         if (name.isDamaged()) {
-            throw new IOException("the file of its name cannot be read");
+            throw new IOException("its name file is unreadable");
         }
         return ImageFiles.read(home(name.digest), name.reference, name.digest, true);
     }
@@ -135,7 +135,7 @@ final class ImageFolder {
         }
     }
 
-    /** Makes an image unless it is here; a damaged one is replaced. */
+    /** Creates an image unless it exists; replaces a damaged one. */
     void place(String digest, Making making) throws IOException {
         if (has(digest)) {
             return;
@@ -150,7 +150,7 @@ final class ImageFolder {
         }
     }
 
-    /** Has a name lead to an image that {@link #place} has made. */
+    /** Points a name at an image that {@link #place} has created. */
     void setName(String reference, String digest) throws IOException {
         Properties name = new Properties();
         name.setProperty("reference", reference);
@@ -171,8 +171,8 @@ final class ImageFolder {
     }
 
     /**
-     * Deletes what no name leads to, and what killed processes have left. While a name is damaged
-     * no image is deleted: any of them could be its image.
+     * Deletes unreferenced images and the leftovers of killed processes. While any name is damaged,
+     * no image is deleted: the name could refer to any of them.
      */
     void sweep() throws IOException {
         Set<Path> used = new HashSet<>();

@@ -22,12 +22,12 @@ import java.util.Properties;
 import java.util.UUID;
 import java.util.function.Consumer;
 
-/** Makes the disk of an image of its layers, with what a run has to know about it. */
+/** Builds an image's disk and metadata from its layers. */
 final class ImageMaker {
     private static final long DISK_BYTES = 8L << 30;
     private static final long MAX_CONTENT_BYTES = 128L << 30;
 
-    /** Eight times what Docker can have. */
+    /** Eight times Docker's limit. */
     private static final int MAX_LAYERS = 1024;
 
     private static final List<String> FOLDERS =
@@ -41,23 +41,23 @@ final class ImageMaker {
     private final Path folder;
     private final Path work;
     private final Consumer<String> progress;
-    private final LayerProgress told;
+    private final LayerProgress listener;
 
     /** A layer as a manifest describes it. */
     private record Layer(String digest, long size) {}
 
     /**
-     * @param work an empty folder in that of all images, for the result
-     * @param progress told what takes long, a line each
-     * @param told hears of the layers
+     * @param work an empty folder for the result, inside the images folder
+     * @param progress receives a line for each slow step
+     * @param listener receives the progress of each layer
      */
     ImageMaker(
             Registry registry,
             LayerDownloads downloads,
             Path work,
             Consumer<String> progress,
-            LayerProgress told) {
-        this.told = told;
+            LayerProgress listener) {
+        this.listener = listener;
         this.registry = registry;
         this.downloads = downloads;
         this.work = work;
@@ -65,7 +65,7 @@ final class ImageMaker {
         this.progress = progress;
     }
 
-    /** Whether a manifest is one of an image rather than of something else that is kept beside. */
+    /** Whether a manifest describes an image rather than another kind of artifact. */
     static boolean isImage(JsonDocument manifest) {
         String type = manifest.get("config").get("mediaType").text();
         return type.isEmpty()
@@ -81,7 +81,7 @@ final class ImageMaker {
         ImageConfig config = ImageConfig.parse(document);
         List<Layer> layers = layers(manifest);
         if (!config.layers().isEmpty() && config.layers().size() != layers.size()) {
-            throw new IOException("its manifest and its configuration differ in their layers");
+            throw new IOException("its manifest and its configuration list different layers");
         }
         long missing = 0;
         for (Layer layer : layers) {
@@ -97,7 +97,7 @@ final class ImageMaker {
             }
             downloads.discard();
             finish(tree, config, document, work, progress);
-            layers.forEach(layer -> told.layer(layer.digest(), "Pull complete", 0, 0));
+            layers.forEach(layer -> listener.layer(layer.digest(), "Pull complete", 0, 0));
         } catch (Spool.FullException e) {
             throw room < MAX_CONTENT_BYTES ? new IOException(DiskSpace.full(folder, 0), e) : e;
         }
@@ -106,14 +106,13 @@ final class ImageMaker {
     private static void check(JsonDocument manifest) throws IOException {
         if (manifest.get("schemaVersion").number() == 1) {
             throw new IOException(
-                    "its manifest is of Docker's first version, which registries gave up; push the"
-                            + " image again with a newer tool");
+                    "its manifest uses Docker's obsolete schema 1; push the image again with a newer tool");
         }
         JsonDocument config = manifest.get("config");
         if (!isImage(manifest)) {
             String type = manifest.get("artifactType").text();
             throw new IOException(
-                    "it is no image, but an artifact of the type '%s'"
+                    "it is not an image, but an artifact of type '%s'"
                             .formatted(
                                     FileTree.shown(
                                             type.isEmpty()
@@ -121,7 +120,7 @@ final class ImageMaker {
                                                     : type)));
         }
         if (!Digest.isOne(config.get("digest").text())) {
-            throw new IOException("its manifest is none of an image");
+            throw new IOException("its manifest is not an image manifest");
         }
     }
 
@@ -129,7 +128,7 @@ final class ImageMaker {
         List<JsonDocument> items = manifest.get("layers").items();
         if (items.size() > MAX_LAYERS) {
             throw new IOException(
-                    "it has %d layers, and %d are the most; build it with fewer, such as with"
+                    "it has %d layers, and the limit is %d; build it with fewer, for example with"
                                     .formatted(items.size(), MAX_LAYERS)
                             + " --squash");
         }
@@ -140,16 +139,16 @@ final class ImageMaker {
             String type = item.get("mediaType").text();
             if (!Digest.isOne(layer.digest()) || layer.size() < 0) {
                 throw new IOException(
-                        "its layer %d has a size or digest that cannot be".formatted(number));
+                        "its layer %d has an invalid size or digest".formatted(number));
             }
             if (layer.size() > MAX_CONTENT_BYTES) {
                 throw new IOException(
-                        "its layer %d has %d GiB, and %d are the most"
+                        "its layer %d is %d GiB, and the limit is %d GiB"
                                 .formatted(number, layer.size() >> 30, MAX_CONTENT_BYTES >> 30));
             }
             if (!LayerFile.isKnown(type)) {
                 throw new IOException(
-                        "its layer %d is of the kind '%s', which is not supported"
+                        "its layer %d has the unsupported media type '%s'"
                                 .formatted(number, FileTree.shown(type)));
             }
             layers.add(layer);
@@ -164,7 +163,7 @@ final class ImageMaker {
                 "fetching layer %d of %d, %s"
                         .formatted(i + 1, layers.size(), mebibytes(layer.size())));
         Path file = downloads.await(layer.digest());
-        told.layer(layer.digest(), "Extracting", layer.size(), layer.size());
+        listener.layer(layer.digest(), "Extracting", layer.size(), layer.size());
         try {
             LayerFile.apply(file, config.layers().isEmpty() ? "" : config.layers().get(i), tree);
         } catch (Spool.FullException e) {
@@ -175,7 +174,7 @@ final class ImageMaker {
             }
             downloads.discard(layer.digest());
             throw new IOException(
-                    "its layer %d is bad: %s".formatted(i + 1, ImageErrors.reason(e)), e);
+                    "its layer %d is invalid: %s".formatted(i + 1, ImageErrors.reason(e)), e);
         }
     }
 
@@ -184,9 +183,9 @@ final class ImageMaker {
     }
 
     /**
-     * Writes the disk, and what there is to know beside it.
+     * Writes the disk and its metadata.
      *
-     * @param work the folder for them
+     * @param work the target folder
      */
     static void finish(
             FileTree tree,
@@ -204,7 +203,7 @@ final class ImageMaker {
         storeFacts(account, bytes, work.resolve("image.properties"));
     }
 
-    /** Adds what every guest needs, and the image wants. */
+    /** Adds the folders that every guest needs, and the image's volumes. */
     private static void addFolders(FileTree tree, List<String> volumes) throws IOException {
         for (String name : FOLDERS) {
             if (tree.find(name, false) == null) {
@@ -218,7 +217,7 @@ final class ImageMaker {
                 byte[] name = volume.getBytes(StandardCharsets.UTF_8);
                 tree.directory(new String(name, StandardCharsets.ISO_8859_1), 0755);
             } catch (IOException e) {
-                // A path that cannot be: the image is as good without it.
+                // An invalid path; the image works without it.
             }
         }
         if (tree.find("tmp", false) == null) {
@@ -232,9 +231,9 @@ final class ImageMaker {
     }
 
     /**
-     * Writes a tree as a disk with room for more.
+     * Writes a tree as a disk with free space.
      *
-     * @param volumes folders that are to be there
+     * @param volumes folders to create
      * @param target a new file
      */
     static void writeDisk(FileTree tree, List<String> volumes, Path target) throws IOException {
@@ -249,7 +248,7 @@ final class ImageMaker {
                 System.currentTimeMillis() / 1000);
     }
 
-    /** Keeps what a run has to know of an image beside its configuration. */
+    /** Stores the metadata that a run needs in addition to the image's configuration. */
     static void storeFacts(Account account, long bytes, Path target) throws IOException {
         Properties facts = new Properties();
         facts.setProperty("version", "1");

@@ -35,20 +35,20 @@ import java.util.zip.GZIPOutputStream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Sends images of the store to registries. The store has one disk for each, so an image goes as one
- * layer; but within a registry, one that was pulled there keeps its layers.
+ * Pushes stored images to registries. The store has one disk per image, so an image is pushed as a
+ * single layer; but an image that was pulled from the same registry keeps its layers.
  */
 public final class ImagePush {
     private static final String PACKED = "packed.properties";
 
-    /** Layers that were packed before there was one lack extended attributes. */
+    /** Layers packed before this version field existed lack extended attributes. */
     private static final String PACKED_VERSION = "2";
 
     private static final String CONFIG = "application/vnd.oci.image.config.v1+json";
     private static final String LAYER = "application/vnd.oci.image.layer.v1.tar+gzip";
     private static final String MANIFEST = "application/vnd.oci.image.manifest.v1+json";
 
-    /** What older registries call the same things. */
+    /** The equivalent media types for older registries. */
     private static final Map<String, String> OLDER =
             Map.of(
                     CONFIG, "application/vnd.docker.container.image.v1+json",
@@ -57,15 +57,15 @@ public final class ImagePush {
 
     private final CacheFolder cache;
     private final Home home;
-    private final RetryPolicy patience;
+    private final RetryPolicy retryPolicy;
     private final Consumer<String> progress;
     private final @Nullable RegistryLogin login;
 
     /**
-     * What is in the registry now.
+     * The manifest that was pushed.
      *
-     * @param digest of the manifest
-     * @param size of it
+     * @param digest its digest
+     * @param size its size in bytes
      */
     public record Pushed(String digest, long size) {}
 
@@ -73,53 +73,54 @@ public final class ImagePush {
     private record Layer(String content, String digest, long size) {}
 
     /**
-     * @param home of the node: proxies, and where the user's logins are
-     * @param progress told why something is tried again, a line each
+     * @param progress receives the reason for each retry
      */
     public ImagePush(CacheFolder cache, Home home, Consumer<String> progress) {
-        this(cache, home, RetryPolicy.USUAL, progress, null);
+        this(cache, home, RetryPolicy.DEFAULT, progress, null);
     }
 
     ImagePush(
             CacheFolder cache,
             Home home,
-            RetryPolicy patience,
+            RetryPolicy retryPolicy,
             Consumer<String> progress,
             @Nullable RegistryLogin login) {
         this.cache = cache;
         this.home = home;
-        this.patience = patience;
+        this.retryPolicy = retryPolicy;
         this.progress = progress;
         this.login = login;
     }
 
-    /** The same with a login in place of the user's own; null for that. */
+    /** Returns a copy that uses the given login; null selects the user's own. */
     public ImagePush as(@Nullable RegistryLogin other) {
-        return new ImagePush(cache, home, patience, progress, other);
+        return new ImagePush(cache, home, retryPolicy, progress, other);
     }
 
     /**
-     * Sends one.
+     * Pushes an image.
      *
-     * @param target the name that it has there; with a tag
-     * @throws CommandException if it cannot be
+     * @param target its name in the registry, with a tag
+     * @throws CommandException if the push fails
      */
-    public Pushed push(ImageStore.Image image, ImageReference target, LayerProgress told) {
-        try (RegistryPush registry = new RegistryPush(target, home, login, patience, progress)) {
-            // Who has no login hears of it before all is made ready.
+    public Pushed push(ImageStore.Image image, ImageReference target, LayerProgress listener) {
+        try (RegistryPush registry = new RegistryPush(target, home, login, retryPolicy, progress)) {
+            // Fails early without a login, before the layer is packed.
             boolean _ = registry.has(image.digest());
             List<ImageReference> others = others(image, target);
-            Pushed pushed = again(image, target, others, registry, told);
-            return pushed == null ? whole(image, target, others, registry, told) : pushed;
+            Pushed pushed = pushByMounting(image, target, others, registry, listener);
+            return pushed == null
+                    ? pushAsOneLayer(image, target, others, registry, listener)
+                    : pushed;
         } catch (IOException e) {
             throw new CommandException(
                     ErrorCode.BAD_IMAGE,
-                    "the image %s cannot be pushed: %s.".formatted(target, ImageErrors.reason(e)),
+                    "cannot push image %s: %s.".formatted(target, ImageErrors.reason(e)),
                     e);
         }
     }
 
-    /** Other names of an image in a registry: what is there need not be sent again. */
+    /** Returns the image's other names in the same registry, whose blobs need not be sent again. */
     private List<ImageReference> others(ImageStore.Image image, ImageReference target) {
         return new ImageStore(cache, home, progress)
                 .list().stream()
@@ -131,24 +132,27 @@ public final class ImagePush {
 
     // ---- images that the registry has
 
-    /** Has a registry know what it has by another name; null if it has not all of it. */
-    private @Nullable Pushed again(
+    /**
+     * Pushes by mounting blobs that the registry has under another name; returns null if any is
+     * missing.
+     */
+    private @Nullable Pushed pushByMounting(
             ImageStore.Image image,
             ImageReference target,
             List<ImageReference> others,
             RegistryPush registry,
-            LayerProgress told)
+            LayerProgress listener)
             throws IOException {
         for (ImageReference other : others) {
             byte[] manifest;
-            try (Registry from = new Registry(other, home, login, patience, progress)) {
+            try (Registry from = new Registry(other, home, login, retryPolicy, progress)) {
                 manifest = from.manifest(image.digest());
             } catch (IOException e) {
-                continue; // it was never there, or is gone
+                continue; // it was never there, or has been deleted
             }
             JsonDocument document = JsonDocument.parse(manifest);
             String type = document.get("mediaType").text();
-            if (mounted(document, other, registry, told)
+            if (mounted(document, other, registry, listener)
                     && registry.manifest(
                             target.version(), type.isEmpty() ? MANIFEST : type, manifest)) {
                 return new Pushed(image.digest(), manifest.length);
@@ -158,7 +162,10 @@ public final class ImagePush {
     }
 
     private static boolean mounted(
-            JsonDocument manifest, ImageReference other, RegistryPush registry, LayerProgress told)
+            JsonDocument manifest,
+            ImageReference other,
+            RegistryPush registry,
+            LayerProgress listener)
             throws IOException {
         Deque<JsonDocument> blobs = new ArrayDeque<>(manifest.get("layers").items());
         blobs.add(manifest.get("config"));
@@ -169,7 +176,7 @@ public final class ImagePush {
                 return false;
             }
             if (blobs.size() > 1) {
-                told.layer(
+                listener.layer(
                         digest,
                         there ? "Layer already exists" : "Mounted from " + other.repository(),
                         0,
@@ -181,16 +188,16 @@ public final class ImagePush {
 
     // ---- others
 
-    private Pushed whole(
+    private Pushed pushAsOneLayer(
             ImageStore.Image image,
             ImageReference target,
             List<ImageReference> others,
             RegistryPush registry,
-            LayerProgress told)
+            LayerProgress listener)
             throws IOException {
         Layer layer = packed(image);
-        if (layer == null || !isThere(layer, target, others, registry, told)) {
-            layer = send(image, registry, told);
+        if (layer == null || !reuse(layer, target, others, registry, listener)) {
+            layer = send(image, registry, listener);
         }
         byte[] config = OneLayer.config(image, layer.content());
         String digest = Digest.of(config);
@@ -209,24 +216,24 @@ public final class ImagePush {
                 return new Pushed(Digest.of(manifest), manifest.length);
             }
         }
-        throw new IOException("the registry takes no manifest of an image that it knows");
+        throw new IOException("the registry accepts neither OCI nor Docker image manifests");
     }
 
-    private static boolean isThere(
+    private static boolean reuse(
             Layer layer,
             ImageReference target,
             List<ImageReference> others,
             RegistryPush registry,
-            LayerProgress told)
+            LayerProgress listener)
             throws IOException {
         if (registry.has(layer.digest())) {
-            told.layer(layer.content(), "Layer already exists", 0, 0);
+            listener.layer(layer.content(), "Layer already exists", 0, 0);
             return true;
         }
         for (ImageReference each : others) {
             String other = each.repository();
             if (!other.equals(target.repository()) && registry.mount(layer.digest(), other)) {
-                told.layer(layer.content(), "Mounted from " + other, 0, 0);
+                listener.layer(layer.content(), "Mounted from " + other, 0, 0);
                 return true;
             }
         }
@@ -255,7 +262,7 @@ public final class ImagePush {
         return descriptor;
     }
 
-    /** What is known of the archive from the last time; null if there was none. */
+    /** Returns the layer's digests and size from the last push; null if there was none. */
     private static @Nullable Layer packed(ImageStore.Image image) throws IOException {
         Properties facts = new Properties();
         try (InputStream in = Files.newInputStream(image.disk().resolveSibling(PACKED))) {
@@ -274,23 +281,23 @@ public final class ImagePush {
         }
     }
 
-    private Layer send(ImageStore.Image image, RegistryPush registry, LayerProgress told)
+    private Layer send(ImageStore.Image image, RegistryPush registry, LayerProgress listener)
             throws IOException {
         Path folder = WorkFolder.make(cache.folder("runs"), "push-");
         try {
-            told.layer(image.digest(), "Preparing", 0, 0);
+            listener.layer(image.digest(), "Preparing", 0, 0);
             Path file = folder.resolve("layer");
             Layer layer = pack(image, file);
             String id = layer.content();
             if (registry.has(layer.digest())) {
-                told.layer(id, "Layer already exists", 0, 0);
+                listener.layer(id, "Layer already exists", 0, 0);
             } else {
                 registry.upload(
                         layer.digest(),
                         file,
                         layer.size(),
-                        n -> told.layer(id, "Pushing", n, layer.size()));
-                told.layer(id, "Pushed", 0, 0);
+                        n -> listener.layer(id, "Pushing", n, layer.size()));
+                listener.layer(id, "Pushed", 0, 0);
             }
             Properties facts = new Properties();
             facts.setProperty("version", PACKED_VERSION);

@@ -32,31 +32,31 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The user's OCI images as disks: for each manifest a folder with the root file system and the
- * configuration, and for each name a file that leads to one. Pulled images are in the cache; those
- * that were built, committed, loaded or tagged are in the data folder ({@link ImageCatalog}).
+ * The user's OCI images, stored as disks: a folder per manifest with the root file system and the
+ * configuration, and a file per name that refers to one. Pulled images are in the cache; those that
+ * were built, committed, loaded or tagged are in the data folder ({@link ImageCatalog}).
  */
 public final class ImageStore {
     private static final String FACTS = ImageFiles.FACTS;
     private static final String CONFIG = ImageFiles.CONFIG;
 
-    /** In the folder of a VM: the image that its disk was made of. */
+    /** The subfolder of a VM's folder that describes the image of its disk. */
     private static final String OF_VM = "image";
 
     private static final String DIGEST = "digest";
 
-    /** The least that a configuration says. */
+    /** A minimal configuration. */
     private static final String PLAIN = "{\"os\":\"linux\",\"architecture\":\"amd64\"}";
 
     /**
-     * An image that has been pulled.
+     * A stored image.
      *
      * @param reference its name
      * @param digest of its manifest
      * @param disk its root file system, a raw image
-     * @param config what it runs
-     * @param account as whom
-     * @param bytes what its files have
+     * @param config its configuration
+     * @param account the account that its command runs as
+     * @param bytes the total size of its files
      */
     public record Image(
             String reference,
@@ -67,10 +67,10 @@ public final class ImageStore {
             long bytes) {}
 
     /**
-     * A name whose image cannot be used. {@link #remove} takes it.
+     * A name whose image is unusable. {@link #remove} accepts it.
      *
-     * @param digest of its manifest; empty if that is unknown
-     * @param reason the end of a sentence
+     * @param digest of its manifest; empty if unknown
+     * @param reason a clause for an error message
      * @param cached whether it is in the cache, so that its next use pulls it again
      */
     public record Damaged(String reference, String digest, String reason, boolean cached) {
@@ -93,42 +93,41 @@ public final class ImageStore {
     private final ImageCatalog catalog;
     private final CacheFolder cache;
     private final Home home;
-    private final RetryPolicy patience;
+    private final RetryPolicy retryPolicy;
     private final Consumer<String> progress;
     private final @Nullable RegistryLogin login;
 
     /**
-     * @param home of the node: proxies, credentials
-     * @param progress told what takes long, a line each
+     * @param progress receives a line for each slow step
      */
     public ImageStore(CacheFolder cache, Home home, Consumer<String> progress) {
-        this(cache, home, RetryPolicy.USUAL, progress);
+        this(cache, home, RetryPolicy.DEFAULT, progress);
     }
 
-    /** The same with a login in place of the user's own; null for that. */
+    /** Returns a copy that uses the given login; null selects the user's own. */
     public ImageStore as(@Nullable RegistryLogin other) {
-        return new ImageStore(cache, home, patience, progress, other);
+        return new ImageStore(cache, home, retryPolicy, progress, other);
     }
 
-    ImageStore(CacheFolder cache, Home home, RetryPolicy patience, Consumer<String> progress) {
-        this(cache, home, patience, progress, null);
+    ImageStore(CacheFolder cache, Home home, RetryPolicy retryPolicy, Consumer<String> progress) {
+        this(cache, home, retryPolicy, progress, null);
     }
 
     private ImageStore(
             CacheFolder cache,
             Home home,
-            RetryPolicy patience,
+            RetryPolicy retryPolicy,
             Consumer<String> progress,
             @Nullable RegistryLogin login) {
         this.login = login;
-        this.patience = patience;
+        this.retryPolicy = retryPolicy;
         this.cache = cache;
         this.home = home;
         this.progress = progress;
         catalog = new ImageCatalog(cache, home, progress);
     }
 
-    /** The image of that name, pulled unless it is here. */
+    /** Returns the named image, and pulls it if it is not stored. */
     public Image obtain(ImageReference reference) {
         return guarded(
                 reference.toString(),
@@ -138,27 +137,27 @@ public final class ImageStore {
                 });
     }
 
-    /** The image of that name, which must be here. */
+    /** Returns the named image, which must be stored. */
     public Image stored(ImageReference reference) {
         return guarded(
                 reference.toString(),
                 () -> {
                     Image image = find(reference, false);
                     if (image == null) {
-                        throw new IOException("it is not in the cache, and not to be pulled");
+                        throw new IOException("it is not stored locally, and pulling is disabled");
                     }
                     return image;
                 });
     }
 
-    /** The image of that name as the registry has it now. */
+    /** Pulls the current version of the named image. */
     public Image pull(ImageReference reference) {
-        return changed(reference, () -> pullLocked(reference, progress, LayerProgress.NOBODY));
+        return changed(reference, () -> pullLocked(reference, progress, LayerProgress.NONE));
     }
 
-    /** The same for who hears of its layers, and not of what is done with them. */
-    public Image pull(ImageReference reference, LayerProgress told) {
-        return changed(reference, () -> pullLocked(reference, line -> {}, told));
+    /** Pulls an image, and reports the progress of its layers instead of the steps. */
+    public Image pull(ImageReference reference, LayerProgress listener) {
+        return changed(reference, () -> pullLocked(reference, line -> {}, listener));
     }
 
     private interface Work<T> {
@@ -171,7 +170,7 @@ public final class ImageStore {
         } catch (IOException e) {
             throw new CommandException(
                     ErrorCode.BAD_IMAGE,
-                    "the image %s cannot be used: %s.".formatted(reference, ImageErrors.reason(e)),
+                    "cannot use image %s: %s.".formatted(reference, ImageErrors.reason(e)),
                     e);
         }
     }
@@ -180,7 +179,7 @@ public final class ImageStore {
         return cache.folder("images");
     }
 
-    /** Layers of images that are not whole yet. */
+    /** The folder for the layers of unfinished pulls. */
     private Path layers() {
         return cache.folder("images/layers");
     }
@@ -208,13 +207,13 @@ public final class ImageStore {
         }
     }
 
-    /** Has a VM's folder keep what an image says of itself, for when it is no longer here. */
+    /** Copies an image's metadata into a VM's folder, so that the VM outlives the image. */
     public static void keep(Image image, Path folder) throws IOException {
         Path copy = copy(image.disk().resolveSibling("."), folder, FACTS, CONFIG);
         DurableFiles.write(copy.resolve(DIGEST), image.digest());
     }
 
-    /** The same for a VM that gets the disk of another one. */
+    /** Copies the image metadata of another VM, whose disk this VM takes. */
     public static void keep(Path other, Path folder) throws IOException {
         copy(other.resolve(OF_VM), folder, FACTS, CONFIG, DIGEST);
     }
@@ -227,7 +226,7 @@ public final class ImageStore {
         return copy;
     }
 
-    /** The same for a VM whose disk is of no image. */
+    /** Writes minimal image metadata for a VM whose disk does not come from an image. */
     public static void keepPlain(Path folder) throws IOException {
         Path copy = DurableFiles.createFolders(folder.resolve(OF_VM));
         byte[] config = PLAIN.getBytes(StandardCharsets.UTF_8);
@@ -237,10 +236,10 @@ public final class ImageStore {
     }
 
     /**
-     * What {@link #keep} has kept.
+     * Reads the metadata that {@link #keep} copied.
      *
-     * @return an image without a disk: the VM has that
-     * @throws CommandException if there is none
+     * @return an image without a disk, which the VM has itself
+     * @throws CommandException if the metadata is missing
      */
     public static Image kept(ImageReference reference, Path folder) {
         return guarded(reference.toString(), () -> readKept(reference.toString(), folder));
@@ -251,7 +250,7 @@ public final class ImageStore {
         return ImageFiles.read(copy, reference, Files.readString(copy.resolve(DIGEST)), false);
     }
 
-    /** What is wrong with what {@link #keep} has kept; null if nothing is. */
+    /** Describes any damage to the metadata that {@link #keep} copied; null if there is none. */
     public static @Nullable String keptDamage(Path folder) {
         try {
             readKept("", folder);
@@ -275,7 +274,7 @@ public final class ImageStore {
                 image -> {},
                 (entry, reason) -> {
                     ImageFolder.Name name = entry.name();
-                    // Else it was replaced or deleted meanwhile.
+                    // Otherwise it was replaced or deleted meanwhile.
                     if (name.equals(entry.folder().name(name.reference()))) {
                         all.add(
                                 new Damaged(
@@ -299,9 +298,9 @@ public final class ImageStore {
     }
 
     /**
-     * Gives an image another name, which another image loses if it has it.
+     * Tags an image, taking the name from any other image that has it.
      *
-     * @throws CommandException if it is no longer there
+     * @throws CommandException if the image no longer exists
      */
     public void name(Image image, ImageReference reference) {
         changed(
@@ -316,12 +315,12 @@ public final class ImageStore {
     }
 
     /**
-     * Makes an image of a disk that no VM has now, unless there is one of this configuration.
+     * Creates an image from a disk that no VM is using, unless one with this configuration exists.
      *
-     * @param disk an ext4 file system, which is copied; a raw one never changes again, and may get
-     *     another name instead
+     * @param disk an ext4 file system, which is copied; a raw disk must never change again, and may
+     *     be hard-linked instead
      * @param document the configuration (OCI image specification)
-     * @param reference its name; null for one that only its digest tells
+     * @param reference its name; null for an image known only by its digest
      */
     public Image make(DiskConfig disk, byte[] document, @Nullable ImageReference reference) {
         String digest = ImageCatalog.digestOfBuilt(document);
@@ -334,10 +333,10 @@ public final class ImageStore {
     }
 
     /**
-     * Makes an image of layers that are here, as archives of images have them.
+     * Creates an image from local layer files, such as those of an image archive.
      *
      * @param document the configuration (OCI image specification)
-     * @param layers the lowest first, each with the digest that the configuration has for it
+     * @param layers lowest first, each matching its digest in the configuration
      */
     public Image make(byte[] document, List<Path> layers, ImageReference name) {
         String digest = ImageCatalog.digestOfLoaded(document);
@@ -347,7 +346,7 @@ public final class ImageStore {
                 () -> {
                     ImageConfig config = ImageConfig.parse(document);
                     if (config.layers().size() != layers.size()) {
-                        throw new IOException("its configuration has other layers");
+                        throw new IOException("its configuration lists different layers");
                     }
                     return catalog.addOwn(
                             name.toString(),
@@ -409,12 +408,13 @@ public final class ImageStore {
     }
 
     /**
-     * @param steps told what takes long; {@code progress} hears why something is tried again
+     * @param steps receives the slow steps; {@code progress} receives the reasons for retries
      */
-    private Image pullLocked(ImageReference reference, Consumer<String> steps, LayerProgress told)
+    private Image pullLocked(
+            ImageReference reference, Consumer<String> steps, LayerProgress listener)
             throws IOException {
         steps.accept("pulling " + reference);
-        try (Registry registry = new Registry(reference, home, login, patience, progress)) {
+        try (Registry registry = new Registry(reference, home, login, retryPolicy, progress)) {
             ManifestChoice choice = ManifestChoice.of(registry, reference.version());
             Image image =
                     catalog.addPulled(
@@ -422,8 +422,8 @@ public final class ImageStore {
                             choice.digest(),
                             work -> {
                                 try (LayerDownloads downloads =
-                                        new LayerDownloads(registry, layers(), told)) {
-                                    new ImageMaker(registry, downloads, work, steps, told)
+                                        new LayerDownloads(registry, layers(), listener)) {
+                                    new ImageMaker(registry, downloads, work, steps, listener)
                                             .make(choice.manifest());
                                 }
                             });

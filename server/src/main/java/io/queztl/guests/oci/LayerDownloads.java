@@ -18,28 +18,28 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 
 /**
- * The layers of an image on their way, some at a time. Each is a file in a folder of the cache and
- * stays there until the image is made: a pull that fails, or is ended, goes on where it stopped.
+ * Downloads the layers of an image, a few at a time. Each stays in a cache file until the image is
+ * complete, so that a failed or interrupted pull resumes where it stopped.
  */
 final class LayerDownloads implements AutoCloseable {
-    private static final int AT_A_TIME = 3;
-    private static final Duration KEPT = Duration.ofDays(7);
-    private static final long TELL_MILLIS = 200;
+    private static final int PARALLEL_DOWNLOADS = 3;
+    private static final Duration MAX_AGE = Duration.ofDays(7);
+    private static final long REPORT_MILLIS = 200;
 
     private final Registry registry;
     private final Path folder;
     private final ExecutorService threads =
-            Executors.newFixedThreadPool(AT_A_TIME, Thread.ofVirtual().factory());
-    private final LayerProgress told;
+            Executors.newFixedThreadPool(PARALLEL_DOWNLOADS, Thread.ofVirtual().factory());
+    private final LayerProgress listener;
     private final Map<Path, Download> files = new HashMap<>();
 
     private record Download(String digest, long size, Future<?> done) {}
 
     /**
-     * @param folder where they are kept; nobody else writes there at the same time
+     * @param folder holds the layer files; the caller must exclude other writers
      */
-    LayerDownloads(Registry registry, Path folder, LayerProgress told) {
-        this.told = told;
+    LayerDownloads(Registry registry, Path folder, LayerProgress listener) {
+        this.listener = listener;
         this.registry = registry;
         this.folder = folder;
     }
@@ -48,15 +48,15 @@ final class LayerDownloads implements AutoCloseable {
         return folder.resolve(digest.substring(digest.indexOf(':') + 1));
     }
 
-    /** How many bytes of a layer are not there yet. */
+    /** Returns how many bytes of a layer are still missing. */
     long missing(String digest, long size) throws IOException {
         Path file = file(digest);
         return Files.exists(file) ? Math.max(0, size - Files.size(file)) : size;
     }
 
-    /** Has a layer fetched; an image may have the same one several times. */
+    /** Starts downloading a layer; an image may contain the same layer several times. */
     void start(String digest, long size) {
-        told.layer(digest, "Pulling fs layer", 0, 0);
+        listener.layer(digest, "Pulling fs layer", 0, 0);
         files.computeIfAbsent(
                 file(digest),
                 file ->
@@ -69,12 +69,12 @@ final class LayerDownloads implements AutoCloseable {
                                 })));
     }
 
-    private void tell() {
+    private void reportProgress() {
         for (Map.Entry<Path, Download> each : files.entrySet()) {
             Download layer = each.getValue();
-            long bytes = each.getKey().toFile().length(); // 0 if it is not there
+            long bytes = each.getKey().toFile().length(); // 0 if it does not exist
             if (!layer.done.isDone() && bytes > 0) {
-                told.layer(layer.digest, "Downloading", bytes, layer.size);
+                listener.layer(layer.digest, "Downloading", bytes, layer.size);
             }
         }
     }
@@ -85,9 +85,9 @@ final class LayerDownloads implements AutoCloseable {
         Future<?> done = Objects.requireNonNull(files.get(file)).done;
         try {
             while (!isDone(done)) {
-                tell();
+                reportProgress();
             }
-            told.layer(digest, "Download complete", 0, 0);
+            listener.layer(digest, "Download complete", 0, 0);
             return file;
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
@@ -103,28 +103,28 @@ final class LayerDownloads implements AutoCloseable {
     private static boolean isDone(Future<?> download)
             throws InterruptedException, ExecutionException {
         try {
-            download.get(TELL_MILLIS, TimeUnit.MILLISECONDS);
+            download.get(REPORT_MILLIS, TimeUnit.MILLISECONDS);
             return true;
         } catch (TimeoutException e) {
             return false;
         }
     }
 
-    /** Deletes a layer that is of no use: next time it would be as bad. */
+    /** Deletes an invalid layer, so that the next pull does not reuse it. */
     void discard(String digest) throws IOException {
         Files.deleteIfExists(file(digest));
     }
 
-    /** Deletes all that was started. */
+    /** Deletes all layers that were started. */
     void discard() throws IOException {
         for (Path file : files.keySet()) {
             Files.deleteIfExists(file);
         }
     }
 
-    /** Deletes what pulls have left that nobody went on with. */
+    /** Deletes the layers of abandoned pulls. */
     static void sweep(Path folder) throws IOException {
-        Instant old = Instant.now().minus(KEPT);
+        Instant old = Instant.now().minus(MAX_AGE);
         try (var all = Files.list(folder)) {
             for (Path file : all.toList()) {
                 if (Files.getLastModifiedTime(file).toInstant().isBefore(old)) {
@@ -134,7 +134,7 @@ final class LayerDownloads implements AutoCloseable {
         }
     }
 
-    /** Ends what is still on its way and waits for it, so that nobody writes any more. */
+    /** Cancels the remaining downloads, and waits until they have stopped writing. */
     @Override
     public void close() {
         threads.shutdownNow();

@@ -17,16 +17,16 @@ import java.security.MessageDigest;
 import java.util.zip.ZipException;
 
 /**
- * A layer of an image: a tar archive (OCI image specification, "Layer Filesystem Changeset"). How
- * it is compressed its own bytes say; media types are often wrong about it.
+ * A layer of an image: a tar archive (OCI image specification, "Layer Filesystem Changeset"). The
+ * compression is detected from its contents, because media types are often wrong.
  */
 final class LayerFile {
-    /** The most bytes that a layer may unpack to: against archives that are all zeroes. */
+    /** The maximum unpacked size of a layer, against decompression bombs. */
     private static final long MAX_BYTES = 128L << 30;
 
     private LayerFile() {}
 
-    /** Whether a media type is one of an archive that can be read, or says nothing. */
+    /** Whether a media type denotes a readable archive, or is unspecific. */
     static boolean isKnown(String mediaType) {
         return mediaType.isEmpty()
                 || mediaType.equals("application/octet-stream")
@@ -36,8 +36,8 @@ final class LayerFile {
     /**
      * Adds a layer's files to a tree.
      *
-     * @param digest what the unpacked archive must have; empty if nobody says
-     * @throws IOException if it is damaged or hostile
+     * @param digest the expected digest of the unpacked archive; empty if unknown
+     * @throws IOException if it is damaged or malicious
      */
     static void apply(Path file, String digest, FileTree tree) throws IOException {
         MessageDigest sum = Digest.start(digest);
@@ -51,11 +51,11 @@ final class LayerFile {
             throw new IOException("its compressed data is damaged", e);
         }
         if (!digest.isEmpty() && !Digest.end(sum).equals(digest)) {
-            throw new IOException("it unpacks to something with another digest than it should");
+            throw new IOException("its unpacked contents do not match their digest");
         }
     }
 
-    /** Ends with an error where a bomb would go on. */
+    /** Fails once the size limit is exceeded. */
     private static final class Limited extends FilterInputStream {
         private long left = MAX_BYTES;
 
@@ -88,8 +88,7 @@ final class LayerFile {
             left -= Math.max(n, 0);
             if (left < 0) {
                 throw new IOException(
-                        "it unpacks to more than the %d GiB that are allowed"
-                                .formatted(MAX_BYTES >> 30));
+                        "it unpacks to more than the limit of %d GiB".formatted(MAX_BYTES >> 30));
             }
         }
     }

@@ -11,9 +11,8 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Finds the manifest of the image for linux/amd64 behind a name: in indexes, which may hold further
- * indexes, images without a platform, notes about images and whatever else somebody has pushed (OCI
- * image specification, "Image Index").
+ * Finds the linux/amd64 manifest for a name. Indexes may contain nested indexes, images without a
+ * platform, attestations and other artifacts (OCI image specification, "Image Index").
  *
  * @param digest of the manifest
  * @param manifest its document
@@ -21,16 +20,17 @@ import org.jspecify.annotations.Nullable;
 record ManifestChoice(String digest, JsonDocument manifest) {
     private static final int MAX_DEPTH = 4;
 
-    /** What is fetched in vain at most, of entries that do not say what they are. */
+    /** How many entries without a platform are fetched at most. */
     private static final int MAX_TRIES = 16;
 
     /**
-     * Versions of the architecture without AVX-512, the usual one first; all CPUs here have them.
+     * The architecture levels without AVX-512, which all of Queztl's CPUs support; the default
+     * first.
      */
     private static final List<String> VARIANTS = List.of("", "v1", "v2", "v3");
 
     /**
-     * Finds it.
+     * Finds the manifest.
      *
      * @param version a tag or a digest
      * @throws IOException if there is none
@@ -45,7 +45,7 @@ record ManifestChoice(String digest, JsonDocument manifest) {
         }
         List<String> others = search.others.stream().distinct().limit(20).toList();
         throw new IOException(
-                "it has nothing for linux/amd64"
+                "it is not available for linux/amd64"
                         + (others.isEmpty() ? "" : ", only for " + String.join(", ", others)));
     }
 
@@ -103,7 +103,7 @@ record ManifestChoice(String digest, JsonDocument manifest) {
                     || entry.get("platform").get("os").text().equals("unknown");
         }
 
-        /** The place of an entry in the order of trials; negative if it is out of the question. */
+        /** Returns an entry's position in the search order; negative if it is unsuitable. */
         private static int rank(JsonDocument entry) {
             JsonDocument platform = entry.get("platform");
             if (isNote(entry)) {
@@ -127,7 +127,7 @@ record ManifestChoice(String digest, JsonDocument manifest) {
                             + (variant.isEmpty() ? "" : "/" + variant));
         }
 
-        /** Asks an image itself, whose index does not say what it is for. */
+        /** Reads the platform from the image's configuration, when the index does not state it. */
         private boolean isForThisMachine(JsonDocument manifest) throws IOException {
             JsonDocument descriptor = manifest.get("config");
             String config = descriptor.get("digest").text();

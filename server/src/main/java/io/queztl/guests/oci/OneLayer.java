@@ -18,12 +18,12 @@ import java.util.Map;
 import org.apache.commons.compress.archivers.tar.TarArchiveOutputStream;
 import org.jspecify.annotations.Nullable;
 
-/** An image as others take it: the store has one disk for each, so all its files are one layer. */
+/** Exports an image. The store has one disk per image, so all its files become a single layer. */
 public final class OneLayer {
     private OneLayer() {}
 
     /**
-     * Writes the layer, the same bytes each time.
+     * Writes the layer reproducibly.
      *
      * @param out is closed
      * @return the layer's digest
@@ -42,9 +42,9 @@ public final class OneLayer {
     }
 
     /**
-     * What the image says of itself, with the one layer that it has now.
+     * Returns the image's configuration, rewritten for its single layer.
      *
-     * @param layer digest of that
+     * @param layer the layer's digest
      */
     public static byte[] config(ImageStore.Image image, String layer) throws IOException {
         JsonDocument old =
@@ -53,7 +53,7 @@ public final class OneLayer {
         old.names().forEach(name -> document.put(name, old.get(name).value()));
         document.put("os", "linux");
         document.put("architecture", "amd64");
-        Map<String, Object> files = new LinkedHashMap<>(); // the same bytes each time
+        Map<String, Object> files = new LinkedHashMap<>(); // ordered, for reproducible output
         files.put("type", "layers");
         files.put("diff_ids", List.of(layer));
         document.put("rootfs", files);
@@ -65,7 +65,7 @@ public final class OneLayer {
             history.add(line);
         }
         if (!history.isEmpty()) {
-            // All lines that have a layer must be as many as there are.
+            // The history must have exactly one non-empty entry per layer.
             Object _ = history.getLast().remove("empty_layer");
             document.put("history", history);
         }

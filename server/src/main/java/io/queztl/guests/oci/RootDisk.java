@@ -26,11 +26,11 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A disk for one run, made of an image that many runs share: an overlay that ends with the run, or
- * a whole copy that is kept under a name.
+ * Creates a VM's root disk from a shared image: an overlay that is deleted with the run or the VM,
+ * or a full, named, persistent copy.
  */
 public final class RootDisk {
-    /** How the folders of disks that are being made are called. */
+    /** The prefix of the folders of unfinished disks. */
     private static final String NEW = ".new-";
 
     private static final String OF_VM = "root.qcow2";
@@ -42,9 +42,9 @@ public final class RootDisk {
     private RootDisk() {}
 
     /**
-     * A disk that reads as the image until it is written.
+     * Creates a temporary overlay on an image.
      *
-     * @param folder where its file goes; it may be deleted once the VM has the disk
+     * @param folder receives its file, which may be deleted once the VM has opened the disk
      */
     public static DiskConfig forOneRun(Path image, ImageFormat format, Path folder) {
         String file = overlay(image, format, folder.resolve("root.qcow2"));
@@ -52,18 +52,18 @@ public final class RootDisk {
     }
 
     /**
-     * The disk of a VM that is kept, which reads as the image until it is written.
+     * Returns the disk of a persistent VM, an overlay on the image.
      *
-     * @param folder of the VM
+     * @param folder the VM's folder
      */
     public static DiskConfig ofVm(Path image, ImageFormat format, Path folder) {
         return ofVm(image, format, null, folder);
     }
 
     /**
-     * The same for a disk that another VM has written to.
+     * Returns the disk of a persistent VM, starting from another VM's changes.
      *
-     * @param written a qcow2 with what it has over the image; null for nothing
+     * @param written a qcow2 overlay on the image; null for none
      */
     public static DiskConfig ofVm(
             Path image, ImageFormat format, @Nullable Path written, Path folder) {
@@ -80,7 +80,7 @@ public final class RootDisk {
                 } else {
                     Files.copy(written, part);
                 }
-                // Wherever the two of them are: see 'share'.
+                // A relative backing name works in any folder: see 'share'.
                 Images.rebase(part, BASE);
                 Images.record(part, ImageFormat.QCOW2);
                 DurableFiles.sync(part);
@@ -93,9 +93,9 @@ public final class RootDisk {
     }
 
     /**
-     * The same over a disk that stays where it is, and may be an overlay itself.
+     * Creates a VM's overlay on a disk that stays in place, and may itself be an overlay.
      *
-     * @param folder of the VM
+     * @param folder the VM's folder
      */
     static void over(Path disk, ImageFormat format, Path folder) {
         Path file = folder.resolve(OF_VM);
@@ -103,28 +103,28 @@ public final class RootDisk {
         boolean _ = Images.record(file, ImageFormat.QCOW2);
     }
 
-    /** Has the disk that {@link #ofVm} has made end with whoever has it open. */
+    /** Unlinks the disk made by {@link #ofVm}, so that it disappears when it is closed. */
     public static void leaveUnnamed(Path folder) throws IOException {
         Files.deleteIfExists(folder.resolve(OF_VM));
     }
 
-    /** Whether two disks of {@link #ofVm} are of one image, or the second is still to be made. */
+    /** Whether two disks of {@link #ofVm} have the same image, or the second does not exist yet. */
     public static boolean sameImage(Path folder, Path other) throws IOException {
         Path base = other.resolve(BASE);
         return Files.exists(base) ? Files.isSameFile(folder.resolve(BASE), base) : !hasDisk(other);
     }
 
-    /** Whether a disk of {@link #ofVm} is of that image, which may have another name by now. */
+    /** Whether a disk of {@link #ofVm} is based on this image, even if the image was renamed. */
     public static boolean isOf(Path image, Path folder) throws IOException {
         Path base = folder.resolve(BASE);
         return Files.exists(base) && Files.exists(image) && Files.isSameFile(base, image);
     }
 
     /**
-     * Gives a VM the disk of another one in place of its own, which nobody has written. The other
-     * one may have it open, and keeps it.
+     * Replaces a VM's unwritten disk by a hard link to the disk of another VM, which may have it
+     * open and keeps it.
      *
-     * @param from where {@link #ofVm} has made it; on the same file system
+     * @param from the folder passed to {@link #ofVm}; on the same file system
      */
     public static void share(Path from, Path to) throws IOException {
         if (!Files.exists(to.resolve(BASE))) {
@@ -137,17 +137,17 @@ public final class RootDisk {
         DurableFiles.syncFolder(to);
     }
 
-    /** Whether {@link #ofVm} has made a disk there: it needs no image then. */
+    /** Whether {@link #ofVm} has created a disk there; the VM then no longer needs the image. */
     public static boolean hasDisk(Path folder) {
         return Files.exists(folder.resolve(OF_VM));
     }
 
-    /** What is wrong with the files that {@link #ofVm} has made; null if nothing is obvious. */
+    /** Describes obvious damage to the files of {@link #ofVm}; null if there is none. */
     public static @Nullable String damage(Path folder) {
         for (String name : List.of(OF_VM, BASE)) {
             File file = folder.resolve(name).toFile();
             if (hasDisk(folder) && file.exists() && (!file.isFile() || file.length() == 0)) {
-                return name + " is empty or no file";
+                return name + " is empty or not a file";
             }
         }
         return Files.exists(folder.resolve(BASE)) || !hasDisk(folder) || !isOverBase(folder)
@@ -155,7 +155,7 @@ public final class RootDisk {
                 : BASE + " is missing";
     }
 
-    /** The disk of a build step lies over a file elsewhere. */
+    /** The disk of a build step has its backing file elsewhere. */
     private static boolean isOverBase(Path folder) {
         try (InputStream in = Files.newInputStream(folder.resolve(OF_VM))) {
             ByteBuffer header = ByteBuffer.wrap(in.readNBytes(BACKING_NAME_LENGTH + Integer.BYTES));
@@ -166,26 +166,26 @@ public final class RootDisk {
         }
     }
 
-    /** The disk that {@link #ofVm} has made. */
+    /** Returns the disk that {@link #ofVm} created, read-only. */
     public static DiskConfig existing(Path folder) {
         return new DiskConfig(
                 folder.resolve(OF_VM).toString(), ImageFormat.QCOW2, true, "", false, true, false);
     }
 
-    /** What the disk that {@link #ofVm} has made was at first. */
+    /** Returns the base image of the disk that {@link #ofVm} created. */
     public static DiskConfig first(Path folder) {
         return new DiskConfig(
                 folder.resolve(BASE).toString(), ImageFormat.RAW, true, "", false, false, false);
     }
 
-    /** An image may be deleted, or another one pulled; whoever has linked it keeps it. */
+    /** Hard-links an image, so that it survives the image's deletion or replacement. */
     static void link(Path image, Path name) throws IOException {
         try {
             Files.createLink(name, image);
         } catch (NoSuchFileException e) {
             throw e;
         } catch (UnsupportedOperationException | FileSystemException e) {
-            // It is in another file system. What is zero stays a hole.
+            // On another file system, make a sparse copy.
             Images.createRaw(name, Files.size(image));
             try (DiskImage from = Images.open(image, ImageFormat.RAW, ImageOptions.READ_ONLY);
                     DiskImage to = Images.open(name, ImageFormat.RAW, ImageOptions.WRITABLE)) {
@@ -196,10 +196,10 @@ public final class RootDisk {
     }
 
     /**
-     * Makes an image that reads as another one until it is written.
+     * Creates a copy-on-write overlay on an image.
      *
      * @param file a new file
-     * @return its name
+     * @return its path
      */
     public static String overlay(Path image, ImageFormat format, Path file) {
         try {
@@ -210,11 +210,7 @@ public final class RootDisk {
         return file.toString();
     }
 
-    /**
-     * The kept disk of that name, a copy of the image if there is none yet.
-     *
-     * @param home of the node: {@code XDG_DATA_HOME}, {@code HOME}
-     */
+    /** Returns the named persistent disk, and creates it as a copy of the image if needed. */
     public static DiskConfig kept(Path image, ImageFormat format, String name, Home home) {
         Path file = keptFile(name, home);
         if (!Files.exists(file)) {
@@ -227,23 +223,23 @@ public final class RootDisk {
         return kept(name, home);
     }
 
-    /** The kept disk of that name, which exists. */
+    /** Returns the named persistent disk, which must exist. */
     public static DiskConfig kept(String name, Home home) {
         Path file = keptFile(name, home);
         try {
             WorkFolder.clean(file.resolveSibling("."), NEW);
         } catch (IOException e) {
-            // What is left of others takes room, but is in nobody's way.
+            // Leftovers of other processes waste space, but are harmless.
         }
         return new DiskConfig(file.toString(), ImageFormat.QCOW2, false, "", false, false, false);
     }
 
-    /** Where the kept disk of that name is, or will be. */
+    /** Returns the path of the named persistent disk, which need not exist. */
     public static Path keptFile(String name, Home home) {
         if (!name.matches("[A-Za-z0-9][A-Za-z0-9_.-]{0,63}")) {
             throw new CommandException(
                     ErrorCode.INVALID_ARGUMENT,
-                    "'%s' is no name for a disk; letters, digits, and . _ - inside make one."
+                    "invalid disk name '%s': use at most 64 letters, digits, '.', '_' and '-', starting with a letter or digit."
                             .formatted(name));
         }
         return DataFolder.of(home).resolve("disks/" + name + ".qcow2");
@@ -270,7 +266,7 @@ public final class RootDisk {
     private static CommandException failed(Path file, IOException e) {
         return new CommandException(
                 ErrorCode.HOST_FAILURE,
-                "the disk %s cannot be made: %s.".formatted(file, Images.reason(e)),
+                "cannot create the disk %s: %s.".formatted(file, Images.reason(e)),
                 e);
     }
 }

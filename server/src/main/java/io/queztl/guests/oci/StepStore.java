@@ -23,59 +23,58 @@ import java.util.Set;
 import java.util.UUID;
 
 /**
- * What the steps of builds have left, so that nobody has to do them again: disks that lie over each
- * other, in the folder {@code images/steps} of the user's cache ({@code
- * docs/formats/image-store.md}).
+ * The build cache: the results of build steps as chains of overlay disks, in the cache folder
+ * {@code images/steps} ({@code docs/formats/image-store.md}).
  *
- * <p>Such a disk never changes, and its name is never another's. So a build has links to those that
- * it needs ({@link BuildDisks}), and goes on whoever deletes them here meanwhile. A step is there
- * once its record is.
+ * <p>These disks are immutable, and their names are never reused. A build hard-links those that it
+ * needs ({@link BuildDisks}), so it continues even if they are deleted here. A step exists once its
+ * record does.
  */
 public final class StepStore {
     private static final String LOCK = "steps";
     private static final String RECORD = ".json";
-    private static final Duration KEPT = Duration.ofDays(30);
-    private static final long MOST_BYTES = 16L << 30;
+    private static final Duration MAX_AGE = Duration.ofDays(30);
+    private static final long MAX_BYTES = 16L << 30;
 
-    /** Of the room that there is, steps take one part in so many at most. */
+    /** Steps use at most one part in this many of the available space. */
     private static final int PARTS = 4;
 
     private final CacheFolder cache;
-    private final long mostBytes;
+    private final long maxBytes;
 
     /**
-     * One step, or several of which the last has left a disk.
+     * One step, or several consecutive steps that share a resulting disk.
      *
      * @param id of its record
-     * @param used when a build has needed it last
+     * @param used when a build last used it
      */
     public record Step(String id, Result result, Instant used) {
-        /** What the last of its steps is known by. */
+        /** Returns the cache key of its last step. */
         public String key() {
             return result.keys().getLast();
         }
 
-        /** When one of its steps was done. */
+        /** Returns when one of its steps ran. */
         public Instant time(String key) {
             return result.times().get(result.keys().indexOf(key));
         }
 
-        /** Whether the disk is what a step has left, too, not only the ones behind it. */
+        /** Whether the disk is also the result of this step, not only of later ones. */
         public boolean hasDiskOf(String key) {
             return result.keys().indexOf(key) >= result.first();
         }
     }
 
     /**
-     * What is kept of it.
+     * The stored record.
      *
-     * @param keys what the steps are known by, in their order
-     * @param times when each was done
-     * @param first which of them has changed the disk last
-     * @param files the disk, and those that it lies over
+     * @param keys the steps' cache keys, in order
+     * @param times when each step ran
+     * @param first the index of the last step that changed the disk
+     * @param files the disk, followed by its backing files
      */
     public record Result(List<String> keys, List<Instant> times, int first, List<String> files) {
-        /** Checks what a file says. */
+        /** Validates a record read from a file. */
         public Result {
             keys = List.copyOf(keys);
             times = List.copyOf(times);
@@ -85,26 +84,26 @@ public final class StepStore {
                     || first >= keys.size()
                     || files.isEmpty()
                     || files.stream().anyMatch(file -> !file.matches("[\\w-]+(\\.base)?\\.\\w+"))) {
-                throw new IllegalArgumentException("it is no step");
+                throw new IllegalArgumentException("invalid step record");
             }
         }
     }
 
-    /** The one of a cache. */
+    /** Opens the store in a cache folder. */
     public StepStore(CacheFolder cache) {
-        this(cache, MOST_BYTES);
+        this(cache, MAX_BYTES);
     }
 
-    StepStore(CacheFolder cache, long mostBytes) {
+    StepStore(CacheFolder cache, long maxBytes) {
         this.cache = cache;
-        this.mostBytes = mostBytes;
+        this.maxBytes = maxBytes;
     }
 
     Path folder() {
         return cache.folder("images/steps");
     }
 
-    /** All of them, those first that were used last. */
+    /** Returns all steps, most recently used first. */
     public List<Step> list() throws IOException {
         List<Step> all = new ArrayList<>();
         try (var files = Files.list(folder())) {
@@ -128,7 +127,7 @@ public final class StepStore {
                 }
             }
         }
-        // Of those of one build, what lies over the others can be deleted first.
+        // Within one build, the topmost overlay can be deleted first.
         all.sort(
                 Comparator.comparing(Step::used)
                         .thenComparing(step -> -step.result().files().size())
@@ -140,22 +139,22 @@ public final class StepStore {
         return Files.isRegularFile(file) && file.toFile().length() > 0;
     }
 
-    /** A build has needed some. */
+    /** Marks steps as used. */
     public void used(Iterable<Step> steps) throws IOException {
         FileTime now = FileTime.from(Instant.now());
         for (Step step : steps) {
             try {
                 Path _ = Files.setLastModifiedTime(folder().resolve(step.id() + RECORD), now);
             } catch (NoSuchFileException e) {
-                // Somebody has deleted it.
+                // Another process has deleted it.
             }
         }
     }
 
     /**
-     * Keeps a disk of a build, in place of what the same steps have left before.
+     * Caches a disk of a build, replacing any earlier result of the same steps.
      *
-     * @param disks where its files are
+     * @param disks holds its files
      */
     public void keep(BuildDisks disks, Result steps) throws IOException {
         cache.locked(
@@ -180,9 +179,9 @@ public final class StepStore {
     }
 
     /**
-     * Deletes all of them.
+     * Deletes all steps.
      *
-     * @return the bytes that the host has more now
+     * @return the bytes freed
      */
     public long clear() throws IOException {
         BuildDisks.clean(this);
@@ -198,12 +197,12 @@ public final class StepStore {
                 });
     }
 
-    /** Deletes what nobody has used for long, and more of it if there is little room. */
+    /** Deletes steps that have long been unused, and more if space is short. */
     private void trim() throws IOException {
         List<Step> kept = new ArrayList<>(list());
-        Instant old = Instant.now().minus(KEPT);
+        Instant old = Instant.now().minus(MAX_AGE);
         long room = folder().toFile().getUsableSpace();
-        long most = Math.min(mostBytes, (room + bytes()) / PARTS);
+        long most = Math.min(maxBytes, (room + bytes()) / PARTS);
         while (!kept.isEmpty() && (kept.getLast().used().isBefore(old) || bytes() > most)) {
             Files.deleteIfExists(folder().resolve(kept.removeLast().id() + RECORD));
             sweep(kept);
@@ -211,7 +210,7 @@ public final class StepStore {
         sweep(kept);
     }
 
-    /** Deletes the disks that no record has, and what processes that were killed have left. */
+    /** Deletes unreferenced disks and the leftovers of killed processes. */
     private void sweep(List<Step> kept) throws IOException {
         Set<String> used = new HashSet<>();
         for (Step each : kept) {
@@ -221,7 +220,7 @@ public final class StepStore {
         try (var files = Files.list(folder())) {
             for (Path file : files.toList()) {
                 String name = file.getFileName().toString();
-                // Other files with a dot are those of builds at work.
+                // Other dot files belong to builds in progress.
                 if (!used.contains(name) && name.matches("[^.].*|\\.part.*")) {
                     CacheFolder.delete(file);
                 }
@@ -229,7 +228,7 @@ public final class StepStore {
         }
     }
 
-    /** What all of them take: a disk that an image of the store has, too, takes nothing here. */
+    /** Returns the space that all steps use, not counting disks shared with stored images. */
     public long bytes() throws IOException {
         Map<Object, List<Path>> names = new HashMap<>();
         try (var files = Files.list(folder())) {
@@ -248,7 +247,9 @@ public final class StepStore {
         return bytes;
     }
 
-    /** What a step takes beside those that it lies over; 0 if it has just been deleted. */
+    /**
+     * Returns the space that a step uses without its backing files; 0 if it has just been deleted.
+     */
     public long bytes(Step step) throws IOException {
         try {
             return bytes(folder().resolve(step.result().files().getFirst()), 1);
@@ -257,7 +258,9 @@ public final class StepStore {
         }
     }
 
-    /** Without its holes; 0 for an image's disk, which has more names than those here. */
+    /**
+     * Returns a file's allocated size; 0 for an image's disk, which has links outside this folder.
+     */
     private static long bytes(Path path, int names) throws IOException {
         int links = Objects.requireNonNull((Integer) Files.getAttribute(path, "unix:nlink"));
         if (links > names && path.toString().endsWith(".raw")) {
@@ -269,7 +272,7 @@ public final class StepStore {
             for (long at = file.nextData(0); at >= end; at = file.nextData(end)) {
                 end = file.nextHole(at);
                 if (end <= at) {
-                    return file.length(); // nobody can tell
+                    return file.length(); // the file system does not report holes
                 }
                 bytes += end - at;
             }

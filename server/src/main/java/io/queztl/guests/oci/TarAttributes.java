@@ -9,9 +9,9 @@ import org.apache.commons.compress.archivers.tar.TarArchiveOutputStream;
 import org.apache.commons.compress.archivers.tar.TarConstants;
 
 /**
- * Extended attributes in tar archives, such as the capabilities of programs: records of pax headers
- * ({@code SCHILY.xattr}), as layers of images have them. Their values are bytes, while the library
- * for archives writes text.
+ * Writes extended attributes, such as file capabilities, to tar archives as pax header records
+ * ({@code SCHILY.xattr}), as image layers do. Their values are bytes, while the archive library
+ * writes only text.
  */
 public final class TarAttributes {
     private static final String RECORD = "SCHILY.xattr.";
@@ -19,7 +19,7 @@ public final class TarAttributes {
     private TarAttributes() {}
 
     /**
-     * Writes those of the next entry, if it has any.
+     * Writes the attributes of the next entry, if it has any.
      *
      * @param attributes by full name
      */
@@ -40,14 +40,14 @@ public final class TarAttributes {
         TarArchiveEntry header =
                 new TarArchiveEntry(
                         "./PaxHeaders/attributes", TarConstants.LF_PAX_EXTENDED_HEADER_LC);
-        header.setModTime(0); // the same archive each time
+        header.setModTime(0); // for reproducible archives
         header.setSize(records.size());
         tar.putArchiveEntry(header);
         records.writeTo(tar);
         tar.closeArchiveEntry();
     }
 
-    /** The digits of a record's length, which count themselves. */
+    /** Returns the digits of a record's length, which includes those digits. */
     private static byte[] length(int rest) {
         int length = rest;
         while (length != rest + digits(length)) {

@@ -33,18 +33,18 @@ final class EnvironmentProxies extends ProxySelector implements AutoCloseable {
     private final Map<String, SocksRelay> relays = new HashMap<>();
 
     /**
-     * How a place is reached.
+     * The route to a server.
      *
-     * @param login who asks the proxy, encoded for a header; null if nobody in particular
-     * @param name the proxy's address in words; null if there is none
-     * @param relay what stands between Java and the proxy, if anything does
+     * @param login the proxy credentials, encoded for a header; null if there are none
+     * @param name the proxy's address for messages; null without a proxy
+     * @param relay the relay between Java and a SOCKS proxy, if any
      */
-    private record Way(
+    private record Route(
             Proxy proxy,
             @Nullable String login,
             @Nullable String name,
             @Nullable SocksRelay relay) {
-        static final Way DIRECT = new Way(Proxy.NO_PROXY, null, null, null);
+        static final Route DIRECT = new Route(Proxy.NO_PROXY, null, null, null);
     }
 
     EnvironmentProxies(Home home) {
@@ -58,16 +58,16 @@ final class EnvironmentProxies extends ProxySelector implements AutoCloseable {
                 : lower;
     }
 
-    private Way way(URI uri) throws IOException {
+    private Route route(URI uri) throws IOException {
         String name = uri.getScheme() + "_proxy";
         String text = value(name);
         if (text.isEmpty() || isDirect(uri)) {
-            return Way.DIRECT;
+            return Route.DIRECT;
         }
         Matcher m = PROXY.matcher(text);
         String scheme =
                 !m.matches() || m.group(1) == null ? "http" : m.group(1).toLowerCase(Locale.ROOT);
-        // SOCKS carries connections, which is what TLS asks a proxy for.
+        // SOCKS carries only connections, which is what a TLS client asks of a proxy.
         boolean socks = scheme.matches("socks5h?") && uri.getScheme().equals("https");
         int port = -1;
         if (m.matches()) {
@@ -75,14 +75,14 @@ final class EnvironmentProxies extends ProxySelector implements AutoCloseable {
             port = number != null ? Integer.parseInt(number) : socks ? SOCKS_PORT : HTTP_PORT;
         }
         if (port < 0 || port > 0xffff) {
-            // Not shown: there may be a password in it.
+            // The value is not shown: it may contain a password.
             throw new IOException(
-                    "the variable %s has no address of a proxy, such as http://HOST:PORT"
+                    "invalid proxy address in the variable %s; expected http://HOST:PORT"
                             .formatted(name));
         }
         if (!socks && !scheme.equals("http")) {
             throw new IOException(
-                    "the variable %s names a proxy of the kind %s://, but only http:// and socks5:// are supported"
+                    "the variable %s uses the proxy scheme %s://, but only http:// and socks5:// are supported"
                             .formatted(name, scheme));
         }
         InetSocketAddress address = new InetSocketAddress(m.group(3), port);
@@ -90,10 +90,10 @@ final class EnvironmentProxies extends ProxySelector implements AutoCloseable {
         String shown = m.group(3) + ":" + port;
         if (socks) {
             SocksRelay relay = relay(text, address, user);
-            return new Way(
+            return new Route(
                     new Proxy(Proxy.Type.HTTP, relay.address()), relay.login(), shown, relay);
         }
-        return new Way(
+        return new Route(
                 new Proxy(Proxy.Type.HTTP, address),
                 user.isEmpty() ? null : "Basic " + encoded(user),
                 shown,
@@ -113,7 +113,7 @@ final class EnvironmentProxies extends ProxySelector implements AutoCloseable {
         return relay;
     }
 
-    /** Name and password may have characters that mean something in an address, as %XX. */
+    /** Decodes %XX escapes, which the name and password use for characters reserved in URLs. */
     private static String plain(String user) {
         try {
             return URLDecoder.decode(user.replace("+", "%2B"), StandardCharsets.UTF_8);
@@ -128,27 +128,27 @@ final class EnvironmentProxies extends ProxySelector implements AutoCloseable {
     }
 
     /**
-     * What the proxy on the way to a place is told, or null.
+     * Returns the {@code Proxy-Authorization} value for a URI, or null.
      *
-     * @throws IOException if the variables name a proxy that cannot be used
+     * @throws IOException if the variables name an unusable proxy
      */
     @Nullable String authorization(URI uri) throws IOException {
-        return way(uri).login();
+        return route(uri).login();
     }
 
-    /** The address of the proxy on the way to a place, or null. */
+    /** Returns the address of the proxy for a URI, or null. */
     @Nullable String name(URI uri) {
         try {
-            return way(uri).name();
+            return route(uri).name();
         } catch (IOException e) {
             return null;
         }
     }
 
-    /** Why the proxy on the way to a place has not made the last connection; empty if unknown. */
+    /** Returns why the proxy for a URI failed to make its last connection; empty if unknown. */
     String trouble(URI uri) {
         try {
-            SocksRelay relay = way(uri).relay();
+            SocksRelay relay = route(uri).relay();
             return relay == null ? "" : relay.trouble();
         } catch (IOException e) {
             return "";
@@ -158,9 +158,9 @@ final class EnvironmentProxies extends ProxySelector implements AutoCloseable {
     @Override
     public List<Proxy> select(URI uri) {
         try {
-            return List.of(way(uri).proxy());
+            return List.of(route(uri).proxy());
         } catch (IOException e) {
-            // Nobody comes here who has not been told by the method above.
+            // Callers have already received this error from authorization().
             return List.of(Proxy.NO_PROXY);
         }
     }
@@ -178,7 +178,10 @@ final class EnvironmentProxies extends ProxySelector implements AutoCloseable {
         return false;
     }
 
-    /** Whether an entry means a host: a name with all below it, a number, a block of numbers. */
+    /**
+     * Whether a {@code no_proxy} entry matches a host: a domain with its subdomains, an IP address,
+     * or a CIDR block.
+     */
     private static boolean matches(String entry, String host, int port) {
         String plain = host.replaceAll("[\\[\\]]", "");
         int slash = entry.indexOf('/');
@@ -199,7 +202,7 @@ final class EnvironmentProxies extends ProxySelector implements AutoCloseable {
     }
 
     private static boolean isInBlock(String host, String block, String bits) {
-        // Names are not looked up: whoever writes a block means numbers.
+        // Names are not resolved: a block matches only IP addresses.
         if (!NUMBER.matcher(host).matches()
                 || !NUMBER.matcher(block).matches()
                 || !bits.matches("[0-9]{1,3}")) {
@@ -225,7 +228,7 @@ final class EnvironmentProxies extends ProxySelector implements AutoCloseable {
 
     @Override
     public void connectFailed(URI uri, SocketAddress address, IOException e) {
-        // The request fails with it.
+        // The request itself reports the failure.
     }
 
     @Override

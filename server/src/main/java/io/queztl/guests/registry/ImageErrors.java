@@ -14,7 +14,9 @@ public final class ImageErrors {
             return "the TLS connection to its registry failed: " + e.getMessage();
         }
         if (e instanceof FileSystemException f) {
-            return f.getFile() + ": " + (f.getReason() == null ? "no access" : f.getReason());
+            return f.getFile()
+                    + ": "
+                    + (f.getReason() == null ? "permission denied" : f.getReason());
         }
         return e.getMessage() == null ? e.getClass().getSimpleName() : e.getMessage();
     }

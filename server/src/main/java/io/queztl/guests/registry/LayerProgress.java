@@ -1,17 +1,17 @@
 package io.queztl.guests.registry;
 
-/** Hears how far the layers of an image are on their way from a registry, or to one. */
+/** Receives the progress of each layer during a pull or push. */
 @FunctionalInterface
 public interface LayerProgress {
-    /** For who does not want to know. */
-    LayerProgress NOBODY = (digest, status, done, size) -> {};
+    /** Ignores all progress. */
+    LayerProgress NONE = (digest, status, done, size) -> {};
 
     /**
-     * Something has happened to a layer.
+     * Reports a layer's status.
      *
      * @param digest of the layer
-     * @param status as Docker says it, such as {@code Pushing}
-     * @param done how many bytes of {@code size}; both are 0 where that makes no sense
+     * @param status in Docker's wording, such as {@code Pushing}
+     * @param done bytes transferred out of {@code size}; both are 0 where they do not apply
      */
     void layer(String digest, String status, long done, long size);
 }

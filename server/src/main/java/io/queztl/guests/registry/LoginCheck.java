@@ -11,8 +11,7 @@ import java.net.http.HttpRequest;
 import java.net.http.HttpResponse;
 
 /**
- * Asks a registry whether it knows somebody (OCI distribution specification, "Determining
- * Support").
+ * Checks credentials against a registry (OCI distribution specification, "Determining Support").
  */
 public final class LoginCheck {
     /** A token is for a repository; this one need not exist. */
@@ -21,47 +20,49 @@ public final class LoginCheck {
     private LoginCheck() {}
 
     /**
-     * Asks.
+     * Checks a login.
      *
-     * @param registry its name, or its address as older tools write it
-     * @param home of the node, for proxies
-     * @return false if it does not
-     * @throws CommandException if it does not say
+     * @param registry its name, or its URL as older tools write it
+     * @return false if the registry rejects the login
+     * @throws CommandException if the registry gives no clear answer
      */
     public static boolean isKnown(String registry, RegistryLogin login, Home home) {
         String name = RegistryLogin.registry(registry);
         ImageReference image = ImageReference.parse(name + "/" + ANY);
-        URI base = Registry.place(image);
-        try (RegistryClient client = new RegistryClient(home, RetryPolicy.USUAL, line -> {})) {
+        URI base = Registry.baseUri(image);
+        try (RegistryClient client = new RegistryClient(home, RetryPolicy.DEFAULT, line -> {})) {
             RegistryAccess access = new RegistryAccess(image, base, "pull", client, home, login);
             URI uri = base.resolve("/v2/");
-            HttpResponse<InputStream> answer = client.send(client.request(uri).build());
-            if (answer.statusCode() == 401) {
-                RegistryClient.close(answer);
+            HttpResponse<InputStream> response = client.send(client.request(uri).build());
+            if (response.statusCode() == 401) {
+                RegistryClient.close(response);
                 try {
-                    access.authorize(answer);
+                    access.authorize(response);
                 } catch (RegistryAccess.UnknownUserException e) {
                     return false;
                 }
                 HttpRequest.Builder again = client.request(uri);
-                String who = access.authorization();
-                answer =
+                String authorization = access.authorization();
+                response =
                         client.send(
-                                (who == null ? again : again.header("Authorization", who)).build());
+                                (authorization == null
+                                                ? again
+                                                : again.header("Authorization", authorization))
+                                        .build());
             }
-            if (answer.statusCode() / 100 == 2) {
-                RegistryClient.close(answer);
+            if (response.statusCode() / 100 == 2) {
+                RegistryClient.close(response);
                 return true;
             }
-            if (answer.statusCode() == 401 || answer.statusCode() == 403) {
-                RegistryClient.close(answer);
+            if (response.statusCode() == 401 || response.statusCode() == 403) {
+                RegistryClient.close(response);
                 return false;
             }
-            throw client.refusal(answer, name);
+            throw client.refusal(response, name);
         } catch (IOException e) {
             throw new CommandException(
                     ErrorCode.BAD_IMAGE,
-                    "the registry %s does not say whether it knows this login: %s."
+                    "cannot check the login with registry %s: %s."
                             .formatted(name, ImageErrors.reason(e)),
                     e);
         }

@@ -21,8 +21,8 @@ import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Reads one repository of a registry (OCI distribution specification, "Pull"). What it sends is not
- * believed: digests and sizes are checked, and redirects lead to places of the web only.
+ * Reads one repository of a registry (OCI distribution specification, "Pull"). The registry is
+ * untrusted: digests and sizes are checked, and only HTTP(S) redirects are followed.
  */
 public final class Registry implements AutoCloseable {
     private static final String MANIFESTS =
@@ -36,7 +36,7 @@ public final class Registry implements AutoCloseable {
     private static final int PARTIAL = 206;
     private static final int NOT_SATISFIABLE = 416;
 
-    /** What must have come in one go for a broken connection to count as progress. */
+    /** How many bytes a connection must deliver before it breaks to count as progress. */
     private static final int ENOUGH_BYTES = 1 << 16;
 
     private static final Pattern RANGE =
@@ -48,38 +48,37 @@ public final class Registry implements AutoCloseable {
     private final RegistryAccess access;
 
     /**
-     * @param home of the node: proxies, and where the user's logins are
-     * @param progress told why something is tried again
+     * @param progress receives the reason for each retry
      */
-    Registry(ImageReference image, Home home, RetryPolicy patience, Consumer<String> progress) {
-        this(image, home, null, patience, progress);
+    Registry(ImageReference image, Home home, RetryPolicy retryPolicy, Consumer<String> progress) {
+        this(image, home, null, retryPolicy, progress);
     }
 
     /**
-     * The same with a login in place of the user's own.
+     * Uses the given login.
      *
-     * @param login null for that
+     * @param login null for the user's own
      */
     public Registry(
             ImageReference image,
             Home home,
             @Nullable RegistryLogin login,
-            RetryPolicy patience,
+            RetryPolicy retryPolicy,
             Consumer<String> progress) {
         this.image = image;
-        base = place(image);
-        client = new RegistryClient(home, patience, progress);
+        base = baseUri(image);
+        client = new RegistryClient(home, retryPolicy, progress);
         access = new RegistryAccess(image, base, "pull", client, home, login);
     }
 
-    /** Where the registry of an image is. */
-    static URI place(ImageReference image) {
+    /** Returns the base URI of an image's registry. */
+    static URI baseUri(ImageReference image) {
         String host =
                 image.registry().equals("docker.io") ? "registry-1.docker.io" : image.registry();
         return URI.create((isLoopback(host) ? "http://" : "https://") + host);
     }
 
-    /** Whether a host is this one, by its name or number: nobody listens in between. */
+    /** Whether a host name or address is loopback, where traffic cannot be intercepted. */
     private static boolean isLoopback(String host) {
         String name = host.replaceFirst(":[0-9]+$", "");
         if (name.equals("localhost") || name.equals("[::1]")) {
@@ -110,26 +109,27 @@ public final class Registry implements AutoCloseable {
     private byte[] document(String path, String accept, @Nullable String digest)
             throws IOException {
         byte[] bytes =
-                client.patiently(moved -> {
+                client.withRetries(onProgress -> {
                     try (InputStream in = client.body(get(path, accept, 0))) {
                         return in.readNBytes(MAX_DOCUMENT_BYTES + 1);
                     }
                 });
         if (bytes.length > MAX_DOCUMENT_BYTES) {
-            throw new IOException("its manifest or configuration has more than 4 MiB");
+            throw new IOException("its manifest or configuration is larger than 4 MiB");
         }
         if (digest != null && !Digest.of(bytes, digest).equals(digest)) {
             throw new IOException(
-                    "what the registry sends as %s has another digest".formatted(digest));
+                    "the data that the registry sent does not match the digest %s"
+                            .formatted(digest));
         }
         return bytes;
     }
 
     /**
-     * Writes a blob to a file. What the file has already is taken for its beginning, and what has
-     * come stays there if the rest does not.
+     * Downloads a blob to a file. Existing contents are treated as its beginning, and a partial
+     * download is kept on failure.
      *
-     * @param size what it must have
+     * @param size the expected size
      */
     public void download(String digest, long size, Path target) throws IOException {
         boolean begun = Files.exists(target) && Files.size(target) > 0;
@@ -139,7 +139,7 @@ public final class Registry implements AutoCloseable {
         fetch(digest, size, target);
         boolean right = digest(target, digest).equals(digest);
         if (begun && !right) {
-            // What an earlier run has left was damaged.
+            // The partial download of an earlier run was damaged.
             Files.delete(target);
             fetch(digest, size, target);
             right = digest(target, digest).equals(digest);
@@ -147,7 +147,8 @@ public final class Registry implements AutoCloseable {
         if (!right) {
             Files.delete(target);
             throw new IOException(
-                    "what the registry sends as %s has another digest".formatted(digest));
+                    "the data that the registry sent does not match the digest %s"
+                            .formatted(digest));
         }
     }
 
@@ -163,36 +164,37 @@ public final class Registry implements AutoCloseable {
     }
 
     private void fetch(String digest, long size, Path target) throws IOException {
-        client.patiently(moved -> {
+        client.withRetries(onProgress -> {
             long there = Files.exists(target) ? Files.size(target) : 0;
             if (there < size || there == 0) {
-                go(digest, size, target, there, moved);
+                fetchFrom(digest, size, target, there, onProgress);
             }
             return size;
         });
     }
 
-    /** Fetches what is missing, or all of it if the registry has no parts. */
-    private void go(String digest, long size, Path target, long there, Runnable moved)
+    /** Fetches the missing part, or everything if the registry does not support ranges. */
+    private void fetchFrom(String digest, long size, Path target, long there, Runnable onProgress)
             throws IOException {
-        HttpResponse<InputStream> answer = get("blobs/" + digest, "*/*", there);
+        HttpResponse<InputStream> response = get("blobs/" + digest, "*/*", there);
         long from = 0;
-        long whole = answer.headers().firstValueAsLong("Content-Length").orElse(size);
-        if (answer.statusCode() == PARTIAL) {
-            Matcher range = RANGE.matcher(answer.headers().firstValue("Content-Range").orElse(""));
+        long whole = response.headers().firstValueAsLong("Content-Length").orElse(size);
+        if (response.statusCode() == PARTIAL) {
+            Matcher range =
+                    RANGE.matcher(response.headers().firstValue("Content-Range").orElse(""));
             if (!range.matches() || Long.parseLong(range.group(1)) != there) {
-                RegistryClient.close(answer);
-                throw new IOException("the registry sends another part than it was asked for");
+                RegistryClient.close(response);
+                throw new IOException("the registry sent a different range than requested");
             }
             from = there;
             whole = range.group(2).equals("*") ? size : Long.parseLong(range.group(2));
         }
         if (whole != size) {
-            RegistryClient.close(answer);
+            RegistryClient.close(response);
             throw wrongSize(digest, size, whole > size ? "more" : "" + whole);
         }
         long done = from;
-        try (InputStream in = client.body(answer);
+        try (InputStream in = client.body(response);
                 OutputStream out =
                         Files.newOutputStream(
                                 target,
@@ -207,7 +209,7 @@ public final class Registry implements AutoCloseable {
                 out.write(chunk, 0, (int) Math.min(n, size - done));
                 done += n;
                 if (done - from >= ENOUGH_BYTES) {
-                    moved.run();
+                    onProgress.run();
                 }
             }
             if (done > size || done == size && in.read() >= 0) {
@@ -222,42 +224,42 @@ public final class Registry implements AutoCloseable {
 
     private static IOException wrongSize(String digest, long size, String sent) {
         return new IOException(
-                "its layer %s should have %d bytes, but the registry sends %s"
+                "its layer %s should have %d bytes, but the registry sent %s"
                         .formatted(digest, size, sent));
     }
 
     /**
-     * Asks for something, with a token if need be, and where the registry says it is.
+     * Sends a GET request, authenticating and following redirects as needed.
      *
-     * @param from the first byte that is wanted; the answer may start at 0 nevertheless
-     * @return an answer with status 200 or 206
+     * @param from the first byte requested; the response may still start at 0
+     * @return a response with status 200 or 206
      */
     private HttpResponse<InputStream> get(String path, String accept, long from)
             throws IOException {
         URI uri = base.resolve("/v2/" + image.repository() + "/" + path);
-        HttpResponse<InputStream> answer = send(uri, accept, access.authorization(), from);
-        if (answer.statusCode() == 401) {
-            RegistryClient.close(answer);
-            access.authorize(answer);
-            answer = send(uri, accept, access.authorization(), from);
+        HttpResponse<InputStream> response = send(uri, accept, access.authorization(), from);
+        if (response.statusCode() == 401) {
+            RegistryClient.close(response);
+            access.authorize(response);
+            response = send(uri, accept, access.authorization(), from);
         }
-        for (int i = 0; answer.statusCode() / 100 == 3; i++) {
-            RegistryClient.close(answer);
+        for (int i = 0; response.statusCode() / 100 == 3; i++) {
+            RegistryClient.close(response);
             URI next =
                     RegistryClient.redirect(
-                            uri, answer.headers().firstValue("Location").orElse(""), i);
+                            uri, response.headers().firstValue("Location").orElse(""), i);
             boolean same = next.getAuthority().equals(uri.getAuthority());
-            answer = send(next, accept, same ? access.authorization() : null, from);
+            response = send(next, accept, same ? access.authorization() : null, from);
             uri = next;
         }
-        if (from > 0 && answer.statusCode() == NOT_SATISFIABLE) {
-            RegistryClient.close(answer);
+        if (from > 0 && response.statusCode() == NOT_SATISFIABLE) {
+            RegistryClient.close(response);
             return get(path, accept, 0);
         }
-        if (answer.statusCode() != 200 && (from == 0 || answer.statusCode() != PARTIAL)) {
-            throw client.refusal(answer, image.registry());
+        if (response.statusCode() != 200 && (from == 0 || response.statusCode() != PARTIAL)) {
+            throw client.refusal(response, image.registry());
         }
-        return answer;
+        return response;
     }
 
     private HttpResponse<InputStream> send(

@@ -20,12 +20,12 @@ import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
-/** Who asks a registry for a repository, as the registry wants to hear it. */
+/** Authenticates requests for a repository in the way that the registry demands. */
 final class RegistryAccess {
     private static final Pattern PARAMETER = Pattern.compile("([a-z_]+)=\"([^\"]*)\"");
     private static final int MAX_DOCUMENT_BYTES = 4 << 20;
 
-    /** Whoever gives tokens gives none for this login. */
+    /** The token server rejected the login. */
     static final class UnknownUserException extends IOException {
         private static final long serialVersionUID = 1L;
 
@@ -45,10 +45,9 @@ final class RegistryAccess {
     private @Nullable RegistryLogin login;
 
     /**
-     * @param base where the registry is
-     * @param actions what is to be done there, as scopes have it: {@code pull}, {@code pull,push}
-     * @param home of the node, for where the user's logins are
-     * @param login null for one of those
+     * @param base the registry's base URI
+     * @param actions the scope's actions: {@code pull} or {@code pull,push}
+     * @param login null for the user's stored login
      */
     RegistryAccess(
             ImageReference image,
@@ -65,20 +64,20 @@ final class RegistryAccess {
         this.home = home;
     }
 
-    /** The header of that name; null as long as nobody wants one. */
+    /** Returns the {@code Authorization} header; null until the registry demands one. */
     @Nullable String authorization() {
         return authorization;
     }
 
-    /** Has the header be what an answer with status 401 asks for. */
-    void authorize(HttpResponse<?> answer) throws IOException {
-        challenges = answer.headers().allValues("WWW-Authenticate");
+    /** Answers the challenge of a response with status 401. */
+    void authorize(HttpResponse<?> response) throws IOException {
+        challenges = response.headers().allValues("WWW-Authenticate");
         authorization = authorize();
     }
 
     /**
-     * Has the token cover reading another repository too, as a mount needs it. A registry does not
-     * ask for that scope: it just does not mount.
+     * Extends the token to reading another repository, as a cross-repository mount needs. A
+     * registry does not ask for that scope: it just does not mount.
      *
      * @param repository null for none
      */
@@ -98,11 +97,14 @@ final class RegistryAccess {
         return login;
     }
 
-    /** What a challenge asks for (RFC 9110, 11.6.1; the distribution project's token pages). */
+    /**
+     * Computes the header for the current challenges (RFC 9110, 11.6.1; the distribution project's
+     * token pages).
+     */
     private String authorize() throws IOException {
-        RegistryLogin who = login();
-        if (!who.bearer().isEmpty()) {
-            return "Bearer " + who.bearer();
+        RegistryLogin credentials = login();
+        if (!credentials.bearer().isEmpty()) {
+            return "Bearer " + credentials.bearer();
         }
         String bearer = "";
         boolean basic = false;
@@ -112,8 +114,8 @@ final class RegistryAccess {
                 bearer = challenge;
             }
         }
-        if (bearer.isEmpty() && basic && who.basic() != null) {
-            return "Basic " + who.basic();
+        if (bearer.isEmpty() && basic && credentials.basic() != null) {
+            return "Basic " + credentials.basic();
         }
         String realm = "";
         String service = "";
@@ -124,79 +126,80 @@ final class RegistryAccess {
                 case "realm" -> realm = m.group(2);
                 case "service" -> service = m.group(2);
                 case "scope" -> {
-                    // One for reading is no use to who is going to write.
+                    // A read-only scope is useless for a push.
                     if (m.group(2).contains("push") || !actions.contains("push")) {
                         scope = m.group(2);
                     }
                 }
                 default -> {
-                    // Nothing that a token depends on.
+                    // Irrelevant for the token.
                 }
             }
         }
         if (realm.isEmpty()) {
             throw new IOException(
-                    "the registry wants a login; 'docker login %s' leaves one that is read%s"
-                            .formatted(image.registry(), trouble(who)));
+                    "the registry requires a login; run 'docker login %s', whose credentials Queztl reads%s"
+                            .formatted(image.registry(), trouble(credentials)));
         }
         Set<String> scopes = new LinkedHashSet<>(List.of(scope.split(" ")));
         if (source != null) {
             scopes.add("repository:" + source + ":pull");
         }
         // A GET repeats the parameter; OAuth's form has one list with spaces.
-        String separator = who.identityToken().isEmpty() ? "&scope=" : "+";
+        String separator = credentials.identityToken().isEmpty() ? "&scope=" : "+";
         String all =
                 scopes.stream().map(RegistryAccess::encoded).collect(Collectors.joining(separator));
-        return token(realm, "service=" + encoded(service) + "&scope=" + all, who);
+        return token(realm, "service=" + encoded(service) + "&scope=" + all, credentials);
     }
 
-    private static String trouble(RegistryLogin who) {
-        return who.trouble().isEmpty() ? "" : " (" + who.trouble() + ")";
+    private static String trouble(RegistryLogin credentials) {
+        return credentials.trouble().isEmpty() ? "" : " (" + credentials.trouble() + ")";
     }
 
     private static String encoded(String text) {
         return URLEncoder.encode(text, StandardCharsets.UTF_8);
     }
 
-    private String token(String realm, String query, RegistryLogin who) throws IOException {
+    private String token(String realm, String query, RegistryLogin credentials) throws IOException {
         HttpRequest.Builder request;
-        if (who.identityToken().isEmpty()) {
+        if (credentials.identityToken().isEmpty()) {
             String all = realm + (realm.indexOf('?') < 0 ? "?" : "&") + query;
             request = client.request(RegistryClient.redirect(base, all, 0));
-            if (who.basic() != null) {
-                request.header("Authorization", "Basic " + who.basic());
+            if (credentials.basic() != null) {
+                request.header("Authorization", "Basic " + credentials.basic());
             }
         } else {
-            // OAuth 2 (RFC 6749, 6): an identity token is what a new token is given for.
+            // OAuth 2 (RFC 6749, 6): the identity token is a refresh token.
             String form =
                     query
                             + "&client_id=queztl&grant_type=refresh_token&refresh_token="
-                            + encoded(who.identityToken());
+                            + encoded(credentials.identityToken());
             request =
                     client.request(RegistryClient.redirect(base, realm, 0))
                             .header("Content-Type", "application/x-www-form-urlencoded")
                             .POST(HttpRequest.BodyPublishers.ofString(form));
         }
-        HttpResponse<InputStream> answer =
+        HttpResponse<InputStream> response =
                 client.send(request.header("Accept", "application/json").build());
-        if (answer.statusCode() != 200) {
-            boolean unknown = answer.statusCode() == 401 || answer.statusCode() == 403;
-            IOException refusal = client.refusal(answer, image.registry());
+        if (response.statusCode() != 200) {
+            boolean unknown = response.statusCode() == 401 || response.statusCode() == 403;
+            IOException refusal = client.refusal(response, image.registry());
             if (unknown) {
-                throw new UnknownUserException(refusal.getMessage() + trouble(who), refusal);
+                throw new UnknownUserException(
+                        refusal.getMessage() + trouble(credentials), refusal);
             }
-            throw who.trouble().isEmpty() || refusal instanceof TransientException
+            throw credentials.trouble().isEmpty() || refusal instanceof TransientException
                     ? refusal
-                    : new IOException(refusal.getMessage() + trouble(who), refusal);
+                    : new IOException(refusal.getMessage() + trouble(credentials), refusal);
         }
-        try (InputStream in = client.body(answer)) {
+        try (InputStream in = client.body(response)) {
             JsonDocument json = JsonDocument.parse(in.readNBytes(MAX_DOCUMENT_BYTES));
             String token = json.get("token").text();
             if (token.isEmpty()) {
                 token = json.get("access_token").text();
             }
             if (!token.matches("[!-~]+")) {
-                throw new IOException("the registry gives no token");
+                throw new IOException("the registry returned no token");
             }
             return "Bearer " + token;
         }

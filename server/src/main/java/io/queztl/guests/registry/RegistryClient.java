@@ -32,20 +32,20 @@ import javax.net.ssl.SSLException;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Requests to registries and to whom they send one: by proxy, with time limits, again if a failure
- * may pass. What an answer means is the caller's business.
+ * The HTTP client for registries and their redirect targets, with proxies, timeouts and retries.
+ * Callers interpret the responses.
  */
 final class RegistryClient implements AutoCloseable {
     private static final Duration CONNECT = Duration.ofSeconds(20);
     private static final int MAX_ERROR_BYTES = 1 << 16;
     private static final int TOO_MANY = 429;
 
-    /** What Java says when a proxy does not let a connection by TLS through. */
+    /** Java's message when a proxy refuses a TLS tunnel. */
     private static final Pattern TUNNEL = Pattern.compile("Tunnel failed, got: ([0-9]+)");
 
     static {
-        // Java does not send a proxy's password in the clear to reach a server by TLS unless told
-        // to; every other program does.
+        // Unlike other programs, Java by default does not send Basic credentials to a proxy for a
+        // TLS tunnel.
         String key = "jdk.http.auth.tunneling.disabledSchemes";
         if (System.getProperty(key) == null) {
             System.setProperty(key, "");
@@ -54,24 +54,24 @@ final class RegistryClient implements AutoCloseable {
 
     private static final int MAX_REDIRECTS = 5;
 
-    /** Something that is done again if it fails with a {@link TransientException}. */
+    /** An action that is retried if it fails with a {@link TransientException}. */
     interface Attempt<T extends @Nullable Object> {
         /**
-         * Does it.
+         * Makes one attempt.
          *
-         * @param moved to be called when enough has come that the count of failures starts anew
+         * @param onProgress call it after enough progress to reset the failure count
          */
-        T run(Runnable moved) throws IOException;
+        T run(Runnable onProgress) throws IOException;
     }
 
     private final HttpClient client;
     private final EnvironmentProxies proxies;
-    private final RetryPolicy patience;
+    private final RetryPolicy retryPolicy;
     private final Consumer<String> progress;
     private volatile boolean reached;
 
-    RegistryClient(Home home, RetryPolicy patience, Consumer<String> progress) {
-        this.patience = patience;
+    RegistryClient(Home home, RetryPolicy retryPolicy, Consumer<String> progress) {
+        this.retryPolicy = retryPolicy;
         this.progress = progress;
         proxies = new EnvironmentProxies(home);
         client =
@@ -82,23 +82,23 @@ final class RegistryClient implements AutoCloseable {
                         .build();
     }
 
-    /** Does something until it works, or has failed too often or for good. */
-    <T extends @Nullable Object> T patiently(Attempt<T> attempt) throws IOException {
+    /** Retries an action until it succeeds, fails permanently, or has failed too often. */
+    <T extends @Nullable Object> T withRetries(Attempt<T> attempt) throws IOException {
         int[] failures = {0};
         while (true) {
             try {
                 return attempt.run(() -> failures[0] = 0);
             } catch (TransientException e) {
                 failures[0]++;
-                Duration wait = patience.pause().multipliedBy(1L << failures[0] - 1);
+                Duration wait = retryPolicy.pause().multipliedBy(1L << failures[0] - 1);
                 if (e.waiting().compareTo(wait) > 0) {
                     wait = e.waiting();
                 }
-                if (failures[0] >= patience.tries() || wait.compareTo(patience.most()) > 0) {
+                if (failures[0] >= retryPolicy.tries() || wait.compareTo(retryPolicy.most()) > 0) {
                     throw e;
                 }
                 progress.accept(
-                        "%s; trying again in %d s"
+                        "%s; retrying in %d s"
                                 .formatted(e.getMessage(), Math.max(1, wait.toSeconds())));
                 sleep(wait);
             }
@@ -115,9 +115,9 @@ final class RegistryClient implements AutoCloseable {
     }
 
     /**
-     * Where a server sends to: to places of the web only, and not from TLS to none.
+     * Resolves a redirect. Only HTTP(S) targets are allowed, and no downgrade from TLS.
      *
-     * @param count how often it has done so before
+     * @param count the number of earlier redirects
      */
     static URI redirect(URI from, String location, int count) throws IOException {
         try {
@@ -128,12 +128,12 @@ final class RegistryClient implements AutoCloseable {
                 return next;
             }
         } catch (IllegalArgumentException e) {
-            // As bad as the others.
+            // Rejected below.
         }
-        throw new IOException("the registry redirects to a place that is not followed");
+        throw new IOException("the registry redirected to an unsafe or invalid URL, or too often");
     }
 
-    /** A request to a place, to be completed. */
+    /** Starts a request with the common headers. */
     HttpRequest.Builder request(URI uri) throws IOException {
         HttpRequest.Builder request = HttpRequest.newBuilder(uri).header("User-Agent", "queztl");
         String login = proxies.authorization(uri);
@@ -141,19 +141,19 @@ final class RegistryClient implements AutoCloseable {
     }
 
     /**
-     * Sends it.
+     * Sends a request.
      *
-     * @return an answer with whatever status, whose body must be closed
-     * @throws TransientException if it may work the next time
+     * @return a response of any status, whose body must be closed
+     * @throws TransientException if a retry may succeed
      */
     HttpResponse<InputStream> send(HttpRequest request) throws IOException {
         return send(request, () -> 0);
     }
 
     /**
-     * The same for a request that takes long to send.
+     * Sends a request with a large body.
      *
-     * @param sent how many bytes of it have gone; the answer is waited for from the last one on
+     * @param sent the bytes sent so far; the response timeout runs from the last byte
      */
     HttpResponse<InputStream> send(HttpRequest request, LongSupplier sent) throws IOException {
         URI uri = request.uri();
@@ -162,10 +162,10 @@ final class RegistryClient implements AutoCloseable {
         try {
             for (long before = -1; ; ) {
                 try {
-                    HttpResponse<InputStream> answer =
-                            future.get(patience.silence().toMillis(), TimeUnit.MILLISECONDS);
+                    HttpResponse<InputStream> response =
+                            future.get(retryPolicy.silence().toMillis(), TimeUnit.MILLISECONDS);
                     reached = true;
-                    return answer;
+                    return response;
                 } catch (TimeoutException e) {
                     long now = sent.getAsLong();
                     if (now == Math.max(before, 0)) {
@@ -180,7 +180,8 @@ final class RegistryClient implements AutoCloseable {
             throw new IOException("interrupted", e);
         } catch (TimeoutException e) {
             future.cancel(true);
-            throw new TransientException(uri.getAuthority() + " does not answer", Duration.ZERO, e);
+            throw new TransientException(
+                    uri.getAuthority() + " is not responding", Duration.ZERO, e);
         } catch (ExecutionException e) {
             throw failure(uri, e.getCause());
         }
@@ -199,7 +200,7 @@ final class RegistryClient implements AutoCloseable {
                 String trouble = proxies.trouble(uri);
                 return new IOException(
                         trouble.isEmpty()
-                                ? "the proxy refuses to connect to %s (HTTP status %s)"
+                                ? "the proxy refused to connect to %s (HTTP status %s)"
                                         .formatted(place, tunnel.group(1))
                                 : trouble,
                         e);
@@ -218,12 +219,10 @@ final class RegistryClient implements AutoCloseable {
         }
         if (unknown) {
             return new IOException(
-                    "the name %s is known to no name server"
-                            .formatted(proxy == null ? place : "of the proxy, " + proxy + ","),
-                    e);
+                    "cannot resolve %s".formatted(proxy == null ? place : "the proxy " + proxy), e);
         }
         if (refused || e instanceof HttpConnectTimeoutException) {
-            // A place that never answered is one that was mistyped, or is down.
+            // A server that has never answered is mistyped or down, so do not retry.
             String text = (proxy == null ? place : "the proxy " + proxy) + " cannot be reached";
             return reached
                     ? new TransientException(text, Duration.ZERO, e)
@@ -232,65 +231,62 @@ final class RegistryClient implements AutoCloseable {
         return new TransientException("the connection to " + place + " broke", Duration.ZERO, e);
     }
 
-    /** An answer's body, which ends with an error if it stalls. */
-    InputStream body(HttpResponse<InputStream> answer) {
-        return new StallGuard(answer.body(), patience.silence());
+    /** Returns a response's body, which fails if it stalls. */
+    InputStream body(HttpResponse<InputStream> response) {
+        return new StallGuard(response.body(), retryPolicy.silence());
     }
 
-    /** Lets go of an answer that is not read. */
-    static void close(HttpResponse<InputStream> answer) throws IOException {
-        InputStream body = answer.body();
-        // There is none if a proxy has refused.
+    /** Discards an unread response. */
+    static void close(HttpResponse<InputStream> response) throws IOException {
+        InputStream body = response.body();
+        // There is no body if a proxy refused the request.
         if (body != null) {
             body.close();
         }
     }
 
     /**
-     * What an answer that is none says to the user; closes it.
+     * Converts an error response to an exception for the user, and closes it.
      *
-     * @param registry whom a login would be for
+     * @param registry the registry to name in a login hint
      */
-    IOException refusal(HttpResponse<InputStream> answer, String registry) {
-        int status = answer.statusCode();
-        String words = words(answer);
-        String said = words.isEmpty() ? "" : " (it says: " + words + ")";
-        Duration wait = retryAfter(answer);
+    IOException refusal(HttpResponse<InputStream> response, String registry) {
+        int status = response.statusCode();
+        String serverMessage = serverMessage(response);
+        String suffix = serverMessage.isEmpty() ? "" : " (registry message: " + serverMessage + ")";
+        Duration wait = retryAfter(response);
         String login = "'docker login %s'".formatted(registry);
         return switch (status) {
             case 401 ->
                     new IOException(
-                            "the registry has no such image, or wants a login that may read it; "
+                            "the registry has no such image, or requires a login to read it; run "
                                     + login
-                                    + " leaves one"
-                                    + said);
+                                    + suffix);
             case 403 ->
                     new IOException(
-                            "the registry does not let this user read it; ask its owner, or log in"
-                                    + " as somebody else with "
+                            "the registry denied read access; ask the image's owner, or log in as another user with "
                                     + login
-                                    + said);
-            case 404 -> new IOException("the registry has no such image" + said);
+                                    + suffix);
+            case 404 -> new IOException("the registry has no such image" + suffix);
             case 407 ->
                     new IOException(
-                            "the proxy wants a name and password; put them into https_proxy, as in"
-                                    + " http://NAME:PASSWORD@HOST:PORT");
+                            "the proxy requires a user name and password; put them in https_proxy, as in http://NAME:PASSWORD@HOST:PORT");
             case TOO_MANY ->
                     new TransientException(
-                            "the registry wants fewer requests; "
+                            "the registry's rate limit was reached; "
                                     + (wait.isZero()
                                             ? "try again later"
                                             : "try again in " + shown(wait))
                                     + ", or log in with "
                                     + login
-                                    + ", which often allows more"
-                                    + said,
+                                    + ", which often raises the limit"
+                                    + suffix,
                             wait,
                             null);
             case 408, 425, 500, 502, 503, 504 ->
                     new TransientException(
-                            "the registry answers with HTTP status " + status + said, wait, null);
-            default -> new IOException("the registry answers with HTTP status " + status + said);
+                            "the registry returned HTTP status " + status + suffix, wait, null);
+            default -> new IOException("the registry returned HTTP status " + status + suffix);
         };
     }
 
@@ -298,9 +294,9 @@ final class RegistryClient implements AutoCloseable {
         return time.toSeconds() < 120 ? time.toSeconds() + " s" : time.toMinutes() + " minutes";
     }
 
-    /** What is asked for by Retry-After: seconds, or a date (RFC 9110, 10.2.3). */
-    private static Duration retryAfter(HttpResponse<?> answer) {
-        String text = answer.headers().firstValue("Retry-After").orElse("").strip();
+    /** Parses Retry-After: seconds, or a date (RFC 9110, 10.2.3). */
+    private static Duration retryAfter(HttpResponse<?> response) {
+        String text = response.headers().firstValue("Retry-After").orElse("").strip();
         try {
             Duration wait =
                     text.matches("[0-9]{1,9}")
@@ -316,18 +312,18 @@ final class RegistryClient implements AutoCloseable {
     }
 
     /** The registry's own message (OCI distribution specification, "Error Codes"). */
-    String words(HttpResponse<InputStream> answer) {
-        if (answer.body() == null) {
+    String serverMessage(HttpResponse<InputStream> response) {
+        if (response.body() == null) {
             return "";
         }
-        try (InputStream in = body(answer)) {
+        try (InputStream in = body(response)) {
             JsonDocument all = JsonDocument.parse(in.readNBytes(MAX_ERROR_BYTES));
             for (JsonDocument error : all.get("errors").items()) {
                 String text = error.get("message").text();
                 return FileTree.shown(text.replaceAll("[^ -~]", "?").replaceFirst("[. ]+$", ""));
             }
         } catch (IOException e) {
-            // It has no words.
+            // The response has no readable message.
         }
         return "";
     }

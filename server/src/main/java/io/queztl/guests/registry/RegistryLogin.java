@@ -16,14 +16,14 @@ import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Who asks a registry: what {@code docker login}, {@code podman login} and their like have left in
- * {@code config.json} or {@code auth.json}, or in a credential helper that those name
+ * Registry credentials, as stored by {@code docker login}, {@code podman login} and similar tools
+ * in {@code config.json} or {@code auth.json}, or in a credential helper that those files name
  * (containers-auth.json(5)).
  *
- * @param basic name and password as a header has them; null if there are none
- * @param identityToken what a token is given for in place of a password; empty if there is none
- * @param bearer a token that is sent as it is; empty if there is none
- * @param trouble why a login that there is cannot be used; empty if nothing is wrong
+ * @param basic user name and password, encoded for a header; null if there are none
+ * @param identityToken a refresh token that replaces the password; empty if there is none
+ * @param bearer a token that is sent unchanged; empty if there is none
+ * @param trouble why an existing login is unusable; empty if nothing is wrong
  */
 public record RegistryLogin(
         @Nullable String basic, String identityToken, String bearer, String trouble) {
@@ -33,7 +33,7 @@ public record RegistryLogin(
     private static final int HELPER_SECONDS = 60;
     private static final int MAX_HELPER_BYTES = 1 << 20;
 
-    /** What helpers call somebody whose password is an identity token. */
+    /** The user name by which helpers mark the password as an identity token. */
     private static final String TOKEN_USER = "<token>";
 
     /** The login for a repository, from the first file that has one. */
@@ -51,13 +51,13 @@ public record RegistryLogin(
                 }
                 trouble = trouble.isEmpty() ? login.trouble : trouble;
             } catch (IOException e) {
-                trouble = "the logins in " + file + " cannot be read";
+                trouble = "cannot read the logins in " + file;
             }
         }
         return new RegistryLogin(null, "", "", trouble);
     }
 
-    /** One that somebody has given, not a file. */
+    /** Creates a login from explicit credentials. */
     public static RegistryLogin of(String user, String password, String identityToken) {
         return new RegistryLogin(
                 user.isEmpty() ? null : encoded(user, password), identityToken, "", "");
@@ -86,7 +86,7 @@ public record RegistryLogin(
         return files;
     }
 
-    /** Podman's place for users without a folder of their own in {@code /run}, such as by sudo. */
+    /** For Podman's fallback path when XDG_RUNTIME_DIR is not set, as under sudo. */
     private static String userNumber() {
         try {
             return String.valueOf(Files.getAttribute(Path.of("/proc/self"), "unix:uid"));
@@ -113,7 +113,7 @@ public record RegistryLogin(
             }
             trouble = login.trouble;
         }
-        // Podman has logins for parts of a registry, too; the narrowest counts.
+        // Podman also has logins for paths within a registry; the most specific one wins.
         String place = image.registry() + "/" + image.repository();
         while (true) {
             for (String key : all.get("auths").names()) {
@@ -130,7 +130,7 @@ public record RegistryLogin(
         }
     }
 
-    /** The name of a registry by the key of a login: older tools wrote addresses. */
+    /** Extracts the registry name from a login's key; older tools wrote URLs. */
     public static String registry(String key) {
         String name = key.replaceFirst("^https?://", "").replaceFirst("/+$", "");
         name = name.replaceFirst("/v[12]$", "");
@@ -174,7 +174,7 @@ public record RegistryLogin(
                 String key = registry.equals(DOCKER_HUB) ? DOCKER_HUB_KEY : registry;
                 in.write(key.getBytes(StandardCharsets.UTF_8));
             } catch (IOException e) {
-                // It has ended already; what it has printed counts.
+                // It has already exited; its output still counts.
             }
             Thread limit =
                     Thread.ofVirtual()
@@ -192,7 +192,7 @@ public record RegistryLogin(
             int status = process.waitFor();
             limit.interrupt();
             if (status != 0) {
-                // Most have no login for this registry, and say so in a sentence of their own.
+                // Usually the helper has no login for this registry; each words that differently.
                 return NONE;
             }
             JsonDocument answer = JsonDocument.parse(printed);
@@ -208,7 +208,7 @@ public record RegistryLogin(
             Thread.currentThread().interrupt();
             return trouble(helper, "was interrupted");
         } catch (IOException e) {
-            return trouble(helper, "gives no login");
+            return trouble(helper, "returned no login");
         }
     }
 
@@ -217,7 +217,7 @@ public record RegistryLogin(
                 null,
                 "",
                 "",
-                "the login is kept by docker-credential-%s, which %s"
+                "the login is stored in docker-credential-%s, which %s"
                         .formatted(helper.replaceAll("[^ -~]", "?"), what));
     }
 

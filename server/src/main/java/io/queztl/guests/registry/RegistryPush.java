@@ -24,8 +24,8 @@ import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Writes to one repository of a registry (OCI distribution specification, "Push"). What breaks goes
- * on where it stopped, and what a server takes only in parts is sent in parts.
+ * Writes to one repository of a registry (OCI distribution specification, "Push"). Broken uploads
+ * resume, and blobs are sent in chunks if the server limits the request size.
  */
 public final class RegistryPush implements AutoCloseable {
     private static final String BYTES = "application/octet-stream";
@@ -34,7 +34,9 @@ public final class RegistryPush implements AutoCloseable {
     private static final int TOO_LARGE = 413;
     private static final int BAD_RANGE = 416;
 
-    /** What servers take that refuse larger requests; the least that is tried. */
+    /**
+     * The first chunk size for servers that refuse larger requests, and the smallest that is tried.
+     */
     private static final long PART = 16L << 20;
 
     private static final long LEAST_PART = 512L << 10;
@@ -46,26 +48,25 @@ public final class RegistryPush implements AutoCloseable {
     private final RegistryClient client;
     private final RegistryAccess access;
 
-    /** The most that is sent at once. */
+    /** The current maximum chunk size. */
     private long part = Long.MAX_VALUE;
 
-    /** False once the registry has refused or dropped a part: blobs then go in one piece. */
+    /** False once the registry has refused or dropped a chunk: blobs are then sent in one piece. */
     private boolean takesParts = true;
 
     /**
-     * @param home of the node: proxies, and where the user's logins are
-     * @param login null for one of those
-     * @param progress told why something is tried again
+     * @param login null for the user's stored login
+     * @param progress receives the reason for each retry
      */
     public RegistryPush(
             ImageReference image,
             Home home,
             @Nullable RegistryLogin login,
-            RetryPolicy patience,
+            RetryPolicy retryPolicy,
             Consumer<String> progress) {
         this.image = image;
-        base = Registry.place(image);
-        client = new RegistryClient(home, patience, progress);
+        base = Registry.baseUri(image);
+        client = new RegistryClient(home, retryPolicy, progress);
         access = new RegistryAccess(image, base, "pull,push", client, home, login);
     }
 
@@ -73,51 +74,52 @@ public final class RegistryPush implements AutoCloseable {
         return base.resolve("/v2/" + image.repository() + "/" + path);
     }
 
-    /** A request that can be made again. */
+    /** A repeatable request. */
     private interface Request {
         HttpRequest.Builder make() throws IOException;
     }
 
     private HttpResponse<InputStream> send(URI uri, LongSupplier sent, Request request)
             throws IOException {
-        HttpResponse<InputStream> answer = client.send(built(uri, request), sent);
-        if (answer.statusCode() == 401) {
-            RegistryClient.close(answer);
+        HttpResponse<InputStream> response = client.send(built(uri, request), sent);
+        if (response.statusCode() == 401) {
+            RegistryClient.close(response);
             try {
-                access.authorize(answer);
+                access.authorize(response);
             } catch (RegistryAccess.UnknownUserException e) {
-                throw new IOException(wantsLogin(), e);
+                throw new IOException(loginRequired(), e);
             }
-            answer = client.send(built(uri, request), sent);
+            response = client.send(built(uri, request), sent);
         }
-        return answer;
+        return response;
     }
 
     private HttpRequest built(URI uri, Request request) throws IOException {
         HttpRequest.Builder builder = request.make();
-        String who = access.authorization();
-        // An upload may lead to another server, which the token is not for.
-        if (who != null && uri.getAuthority().equals(base.getAuthority())) {
-            builder.header("Authorization", who);
+        String authorization = access.authorization();
+        // An upload may be redirected to another server, which must not receive the token.
+        if (authorization != null && uri.getAuthority().equals(base.getAuthority())) {
+            builder.header("Authorization", authorization);
         }
         return builder.build();
     }
 
-    /** Whether a blob is there already. */
+    /** Whether the registry already has a blob. */
     public boolean has(String digest) throws IOException {
         URI uri = uri("blobs/" + digest);
-        return client.patiently(moved -> {
-            HttpResponse<InputStream> answer = send(uri, () -> 0, () -> client.request(uri).HEAD());
-            RegistryClient.close(answer);
-            int status = answer.statusCode();
+        return client.withRetries(onProgress -> {
+            HttpResponse<InputStream> response =
+                    send(uri, () -> 0, () -> client.request(uri).HEAD());
+            RegistryClient.close(response);
+            int status = response.statusCode();
             if (status != 404 && status >= 400) {
-                throw refusal(answer);
+                throw refusal(response);
             }
             return status / 100 == 2 || status / 100 == 3;
         });
     }
 
-    /** Has the registry take a blob from another repository of its own, if it can. */
+    /** Tries to mount a blob from another repository of the same registry. */
     public boolean mount(String digest, String from) throws IOException {
         try {
             access.alsoPull(from);
@@ -125,61 +127,62 @@ public final class RegistryPush implements AutoCloseable {
         } catch (TransientException e) {
             throw e;
         } catch (IOException e) {
-            // This user may not read the source. If they may not write either, the upload says so.
+            // This user may not read the source. If they may not write either, the upload reports
+            // it.
             access.alsoPull(null);
             return false;
         }
     }
 
-    /** Begins an upload: where to; null if there is nothing to send any more. */
+    /** Starts an upload and returns its URI; null if there is nothing to send. */
     private @Nullable URI begin(String query) throws IOException {
         URI uri = uri("blobs/uploads/" + query);
-        return client.patiently(moved -> {
-            HttpResponse<InputStream> answer =
+        return client.withRetries(onProgress -> {
+            HttpResponse<InputStream> response =
                     send(
                             uri,
                             () -> 0,
                             () -> client.request(uri).POST(HttpRequest.BodyPublishers.noBody()));
-            if (answer.statusCode() == CREATED) {
-                RegistryClient.close(answer);
+            if (response.statusCode() == CREATED) {
+                RegistryClient.close(response);
                 return null;
             }
-            return next(uri, answer);
+            return next(uri, response);
         });
     }
 
     /** Where an upload continues. Registries differ in their 2xx status: ECR has 201, Pulp 204. */
-    private URI next(URI from, HttpResponse<InputStream> answer) throws IOException {
-        if (answer.statusCode() / 100 != 2) {
-            throw refusal(answer);
+    private URI next(URI from, HttpResponse<InputStream> response) throws IOException {
+        if (response.statusCode() / 100 != 2) {
+            throw refusal(response);
         }
-        RegistryClient.close(answer);
+        RegistryClient.close(response);
         return RegistryClient.redirect(
-                from, answer.headers().firstValue("Location").orElse(from.toString()), 0);
+                from, response.headers().firstValue("Location").orElse(from.toString()), 0);
     }
 
-    /** An upload at work. */
+    /** An upload in progress. */
     private static final class Upload {
         private @Nullable URI place;
         private long done;
     }
 
     /**
-     * Sends a blob.
+     * Uploads a blob.
      *
-     * @param sent told how many bytes have gone, now and then
+     * @param sent periodically receives the number of bytes sent
      */
     public void upload(String digest, Path file, long size, LongConsumer sent) throws IOException {
         Upload upload = new Upload();
         URI _ =
-                client.patiently(moved -> {
+                client.withRetries(onProgress -> {
                     URI place = upload.place;
                     long before = upload.done;
                     if (place != null) {
                         place = takesParts ? resumed(upload, place) : null;
                     }
                     if (upload.done > before) {
-                        moved.run();
+                        onProgress.run();
                     }
                     if (place == null) {
                         upload.done = 0;
@@ -187,23 +190,24 @@ public final class RegistryPush implements AutoCloseable {
                     }
                     while (place != null && upload.done < size) {
                         place = sendPart(upload, place, file, size, sent);
-                        moved.run();
+                        onProgress.run();
                     }
                     return place == null ? base : finish(place, digest);
                 });
     }
 
-    /** How far an upload has come whose connection broke; null if it must begin anew. */
+    /** Queries the progress of a broken upload; returns null if it must restart. */
     private @Nullable URI resumed(Upload upload, URI place) throws IOException {
-        HttpResponse<InputStream> answer = send(place, () -> 0, () -> client.request(place).GET());
-        RegistryClient.close(answer);
-        Matcher range = RANGE.matcher(answer.headers().firstValue("Range").orElse(""));
-        if (answer.statusCode() != NO_CONTENT || !range.matches()) {
+        HttpResponse<InputStream> response =
+                send(place, () -> 0, () -> client.request(place).GET());
+        RegistryClient.close(response);
+        Matcher range = RANGE.matcher(response.headers().firstValue("Range").orElse(""));
+        if (response.statusCode() != NO_CONTENT || !range.matches()) {
             return null;
         }
         long end = Long.parseLong(range.group(1));
-        upload.done = end == 0 ? 0 : end + 1; // "0-0" is also said of nothing
-        return next(place, answer);
+        upload.done = end == 0 ? 0 : end + 1; // "0-0" can also mean no bytes
+        return next(place, response);
     }
 
     private @Nullable URI sendPart(
@@ -212,9 +216,9 @@ public final class RegistryPush implements AutoCloseable {
         long from = upload.done;
         long length = takesParts ? Math.min(part, size - from) : size;
         AtomicLong gone = new AtomicLong();
-        HttpResponse<InputStream> answer;
+        HttpResponse<InputStream> response;
         try {
-            answer =
+            response =
                     send(
                             place,
                             gone::get,
@@ -242,32 +246,34 @@ public final class RegistryPush implements AutoCloseable {
                             });
         } catch (TransientException e) {
             if (length > PART) {
-                part = PART; // as servers do it that have a limit and do not say so
+                part = PART; // servers with an unannounced limit just drop the connection
             }
             throw e;
         }
-        if (answer.statusCode() == TOO_LARGE && length > LEAST_PART && takesParts) {
-            RegistryClient.close(answer);
+        if (response.statusCode() == TOO_LARGE && length > LEAST_PART && takesParts) {
+            RegistryClient.close(response);
             part = Math.max(LEAST_PART, Math.min(PART, length / 4));
             return place;
         }
-        if (length < size && isDropped(answer, from + length)) {
-            RegistryClient.close(answer);
+        if (length < size && isDropped(response, from + length)) {
+            RegistryClient.close(response);
             takesParts = false;
             upload.done = 0;
             return begin("");
         }
-        URI next = next(place, answer);
+        URI next = next(place, response);
         upload.done = from + length;
         upload.place = next;
         return next;
     }
 
-    /** Whether a part that ends at {@code end} was refused as a part, or accepted and not kept. */
-    private static boolean isDropped(HttpResponse<?> answer, long end) {
-        Matcher range = RANGE.matcher(answer.headers().firstValue("Range").orElse(""));
-        return answer.statusCode() == BAD_RANGE
-                || answer.statusCode() / 100 == 2
+    /**
+     * Whether a chunk that ends at {@code end} was refused as a chunk, or accepted but not stored.
+     */
+    private static boolean isDropped(HttpResponse<?> response, long end) {
+        Matcher range = RANGE.matcher(response.headers().firstValue("Range").orElse(""));
+        return response.statusCode() == BAD_RANGE
+                || response.statusCode() / 100 == 2
                         && range.matches()
                         && Long.parseLong(range.group(1)) + 1 < end;
     }
@@ -287,7 +293,7 @@ public final class RegistryPush implements AutoCloseable {
         URI whole =
                 URI.create(
                         text + (text.indexOf('?') < 0 ? '?' : '&') + "digest=" + encoded(digest));
-        HttpResponse<InputStream> answer =
+        HttpResponse<InputStream> response =
                 send(
                         whole,
                         () -> 0,
@@ -295,23 +301,23 @@ public final class RegistryPush implements AutoCloseable {
                                 client.request(whole)
                                         .header("Content-Type", BYTES)
                                         .PUT(HttpRequest.BodyPublishers.noBody()));
-        if (answer.statusCode() / 100 != 2) {
-            throw refusal(answer);
+        if (response.statusCode() / 100 != 2) {
+            throw refusal(response);
         }
-        RegistryClient.close(answer);
+        RegistryClient.close(response);
         return whole;
     }
 
     /**
-     * Puts a manifest there.
+     * Uploads a manifest.
      *
      * @param version a tag or a digest
-     * @return false if the registry does not take one of this type
+     * @return false if the registry does not accept this media type
      */
     public boolean manifest(String version, String type, byte[] document) throws IOException {
         URI uri = uri("manifests/" + version);
-        return client.patiently(moved -> {
-            HttpResponse<InputStream> answer =
+        return client.withRetries(onProgress -> {
+            HttpResponse<InputStream> response =
                     send(
                             uri,
                             () -> 0,
@@ -319,15 +325,15 @@ public final class RegistryPush implements AutoCloseable {
                                     client.request(uri)
                                             .header("Content-Type", type)
                                             .PUT(HttpRequest.BodyPublishers.ofByteArray(document)));
-            int status = answer.statusCode();
+            int status = response.statusCode();
             if (status == 415 || status == 400) {
-                RegistryClient.close(answer);
+                RegistryClient.close(response);
                 return false;
             }
             if (status / 100 != 2) {
-                throw refusal(answer);
+                throw refusal(response);
             }
-            RegistryClient.close(answer);
+            RegistryClient.close(response);
             return true;
         });
     }
@@ -336,33 +342,36 @@ public final class RegistryPush implements AutoCloseable {
         return URLEncoder.encode(text, StandardCharsets.UTF_8);
     }
 
-    private String wantsLogin() {
-        return "the registry wants a login that may write to %s; 'docker login %s' leaves one"
+    private String loginRequired() {
+        return "the registry requires a login with write access to %s; run 'docker login %s'"
                 .formatted(image.repository(), image.registry());
     }
 
-    /** What an answer that is none says to who wants to write. */
-    private IOException refusal(HttpResponse<InputStream> answer) {
+    /** Converts an error response during a push to an exception for the user. */
+    private IOException refusal(HttpResponse<InputStream> response) {
         String login = "'docker login %s'".formatted(image.registry());
         String text =
-                switch (answer.statusCode()) {
-                    case 401 -> wantsLogin();
+                switch (response.statusCode()) {
+                    case 401 -> loginRequired();
                     case 403 ->
-                            "the registry does not let this user write to %s; ask its owner, or log in as somebody else with %s"
+                            "the registry denied write access to %s; ask its owner, or log in as another user with %s"
                                     .formatted(image.repository(), login);
                     case 404, 405 ->
-                            "the registry takes no images for %s; look whether the name is right"
+                            "the registry does not accept images for %s; check the name"
                                     .formatted(image.repository());
                     case TOO_LARGE ->
-                            "the registry, or a proxy before it, takes no requests of %d KiB; raise its limit"
+                            "the registry, or a proxy in front of it, rejects requests of %d KiB; raise its limit"
                                     .formatted(LEAST_PART >> 10);
                     default -> "";
                 };
         if (text.isEmpty()) {
-            return client.refusal(answer, image.registry());
+            return client.refusal(response, image.registry());
         }
-        String words = client.words(answer);
-        return new IOException(words.isEmpty() ? text : text + " (it says: " + words + ")");
+        String serverMessage = client.serverMessage(response);
+        return new IOException(
+                serverMessage.isEmpty()
+                        ? text
+                        : text + " (registry message: " + serverMessage + ")");
     }
 
     @Override
@@ -370,7 +379,7 @@ public final class RegistryPush implements AutoCloseable {
         client.close();
     }
 
-    /** Some bytes of a file, counted. */
+    /** A range of a file that reports how much has been read. */
     private static final class Part extends FilterInputStream {
         private final long length;
         private final LongConsumer read;

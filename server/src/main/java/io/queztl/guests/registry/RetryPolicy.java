@@ -3,16 +3,16 @@ package io.queztl.guests.registry;
 import java.time.Duration;
 
 /**
- * How long a registry is waited for.
+ * Timeouts and retries for a registry.
  *
- * @param silence after which a connection counts as broken: without an answer, or without a byte of
- *     one that has begun
- * @param pause before the second try; twice as long before each further one
- * @param most the longest that a registry may ask to be left alone; beyond it the user decides
- * @param tries in a row that may fail
+ * @param silence how long a connection may go without a response, or without a byte of its body,
+ *     before it counts as broken
+ * @param pause the delay before the second attempt; it doubles for each further one
+ * @param most the longest delay that a registry may request; a longer one is reported to the user
+ * @param tries how many consecutive attempts may fail
  */
 public record RetryPolicy(Duration silence, Duration pause, Duration most, int tries) {
-    /** For people who wait. */
-    public static final RetryPolicy USUAL =
+    /** For interactive use. */
+    public static final RetryPolicy DEFAULT =
             new RetryPolicy(Duration.ofMinutes(1), Duration.ofSeconds(1), Duration.ofMinutes(2), 6);
 }

@@ -18,9 +18,9 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
 /**
- * Leads Java's HTTP client, which knows HTTP proxies only, through a SOCKS proxy (RFC 1928, 1929):
- * an HTTP proxy for CONNECT on the loopback address, for nobody who does not have its {@link
- * #login}. Names are looked up by the SOCKS proxy.
+ * Connects Java's HTTP client, which supports only HTTP proxies, to a SOCKS proxy (RFC 1928, 1929).
+ * It is an HTTP CONNECT proxy on the loopback address that requires its {@link #login}. The SOCKS
+ * proxy resolves names.
  */
 final class SocksRelay implements AutoCloseable {
     private static final int MAX_HEAD_BYTES = 1 << 14;
@@ -38,9 +38,9 @@ final class SocksRelay implements AutoCloseable {
     private volatile String trouble = "";
 
     /**
-     * Starts it.
+     * Starts the relay.
      *
-     * @param user for the SOCKS proxy; empty if it is to know none
+     * @param user for the SOCKS proxy; empty for no authentication
      */
     SocksRelay(InetSocketAddress proxy, String user, String password) throws IOException {
         this.proxy = proxy;
@@ -48,7 +48,7 @@ final class SocksRelay implements AutoCloseable {
         this.password = password.getBytes(StandardCharsets.UTF_8);
         if (Math.max(this.user.length, this.password.length) > MAX_LOGIN_BYTES) {
             throw new IOException(
-                    "a SOCKS proxy takes names and passwords of up to %d bytes"
+                    "a SOCKS proxy's user name and password are limited to %d bytes each"
                             .formatted(MAX_LOGIN_BYTES));
         }
         byte[] secret = new byte[24];
@@ -58,17 +58,17 @@ final class SocksRelay implements AutoCloseable {
         Thread.ofVirtual().start(this::accept);
     }
 
-    /** Where it listens. */
+    /** Returns the listening address. */
     InetSocketAddress address() {
         return (InetSocketAddress) server.getLocalSocketAddress();
     }
 
-    /** What it wants to find in {@code Proxy-Authorization}. */
+    /** Returns the required {@code Proxy-Authorization} value. */
     String login() {
         return login;
     }
 
-    /** Why the last connection could not be made; empty if there is no such reason. */
+    /** Returns why the last connection failed; empty if unknown. */
     String trouble() {
         return trouble;
     }
@@ -87,9 +87,9 @@ final class SocksRelay implements AutoCloseable {
 
     private void serve(Socket client) {
         try (client;
-                Socket there = new Socket()) {
+                Socket upstream = new Socket()) {
             sockets.add(client);
-            sockets.add(there);
+            sockets.add(upstream);
             if (server.isClosed()) {
                 return;
             }
@@ -101,18 +101,18 @@ final class SocksRelay implements AutoCloseable {
                 return;
             }
             try {
-                connect(there, to.group(1), Integer.parseInt(to.group(2)));
+                connect(upstream, to.group(1), Integer.parseInt(to.group(2)));
             } catch (IOException e) {
                 trouble = String.valueOf(e.getMessage());
                 answer(client, "502 Bad Gateway");
                 return;
             }
             answer(client, "200 Connected");
-            Thread back = Thread.ofVirtual().start(() -> carry(there, client));
-            carry(client, there);
+            Thread back = Thread.ofVirtual().start(() -> relay(upstream, client));
+            relay(client, upstream);
             back.join();
         } catch (IOException e) {
-            // Whoever has called sees that the connection is gone.
+            // The client sees the closed connection.
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
         } finally {
@@ -137,7 +137,7 @@ final class SocksRelay implements AutoCloseable {
                 .write(("HTTP/1.1 " + status + end).getBytes(StandardCharsets.US_ASCII));
     }
 
-    private static void carry(Socket from, Socket to) {
+    private static void relay(Socket from, Socket to) {
         try {
             from.getInputStream().transferTo(to.getOutputStream());
             to.shutdownOutput();
@@ -151,16 +151,14 @@ final class SocksRelay implements AutoCloseable {
         try {
             socket.close();
         } catch (IOException e) {
-            // It is of no more use.
+            // The socket is no longer needed.
         }
     }
 
     private void connect(Socket socket, String host, int port) throws IOException {
         String name = "the SOCKS proxy %s:%d".formatted(proxy.getHostString(), proxy.getPort());
         if (proxy.isUnresolved()) {
-            throw new IOException(
-                    "the name of the proxy, %s, is known to no name server"
-                            .formatted(proxy.getHostString()));
+            throw new IOException("cannot resolve the proxy %s".formatted(proxy.getHostString()));
         }
         try {
             socket.connect(proxy, CONNECT_MILLIS);
@@ -177,7 +175,7 @@ final class SocksRelay implements AutoCloseable {
             int reason = in.readUnsignedByte();
             if (reason != 0) {
                 throw new RefusedException(
-                        "%s does not connect to %s:%d: %s"
+                        "%s could not connect to %s:%d: %s"
                                 .formatted(name, host, port, shown(reason)));
             }
             in.readByte();
@@ -193,16 +191,16 @@ final class SocksRelay implements AutoCloseable {
         } catch (RefusedException e) {
             throw e;
         } catch (IOException e) {
-            throw new IOException(name + " does not answer as one", e);
+            throw new IOException(name + " did not send a valid SOCKS reply", e);
         }
     }
 
     private void logIn(DataInputStream in, OutputStream out, String name) throws IOException {
-        // The ways to say who one is: not at all, by name and password.
+        // Offer authentication methods: none, and user name with password.
         out.write(user.length == 0 ? new byte[] {5, 1, 0} : new byte[] {5, 2, 0, 2});
         expect(in, 5, name);
-        int way = in.readUnsignedByte();
-        if (way == 2 && user.length > 0) {
+        int method = in.readUnsignedByte();
+        if (method == 2 && user.length > 0) {
             out.write(
                     ByteBuffer.allocate(3 + user.length + password.length)
                             .put((byte) 1)
@@ -213,19 +211,19 @@ final class SocksRelay implements AutoCloseable {
                             .array());
             expect(in, 1, name);
             if (in.readUnsignedByte() != 0) {
-                throw new RefusedException(name + " refuses the name and password in https_proxy");
+                throw new RefusedException(
+                        name + " rejected the user name and password in https_proxy");
             }
-        } else if (way != 0) {
+        } else if (method != 0) {
             throw new RefusedException(
                     name
-                            + " wants a name and password; put them into https_proxy, as in"
-                            + " socks5://NAME:PASSWORD@HOST:PORT");
+                            + " requires a user name and password; put them in https_proxy, as in socks5://NAME:PASSWORD@HOST:PORT");
         }
     }
 
     private static void expect(DataInputStream in, int version, String name) throws IOException {
         if (in.readUnsignedByte() != version) {
-            throw new RefusedException(name + " is none of version 5");
+            throw new RefusedException(name + " does not speak SOCKS version 5");
         }
     }
 
@@ -250,13 +248,13 @@ final class SocksRelay implements AutoCloseable {
     private static String shown(int reason) {
         return switch (reason) {
             case 2 -> "its rules forbid it";
-            case 3, 4, 6 -> "there is no way there";
-            case 5 -> "nobody listens there";
-            default -> "it fails with number " + reason;
+            case 3, 4, 6 -> "host unreachable";
+            case 5 -> "connection refused";
+            default -> "error code " + reason;
         };
     }
 
-    /** An answer that is clear. */
+    /** An explicit refusal by the proxy. */
     private static final class RefusedException extends IOException {
         private static final long serialVersionUID = 1;
 
@@ -270,7 +268,7 @@ final class SocksRelay implements AutoCloseable {
         try {
             server.close();
         } catch (IOException e) {
-            // It is of no more use.
+            // The socket is no longer needed.
         }
         sockets.forEach(SocksRelay::close);
     }

@@ -7,9 +7,9 @@ import java.time.Duration;
 import java.util.concurrent.atomic.AtomicLong;
 
 /**
- * What a server sends, closed when nothing of it comes any more, so that nobody waits for good. A
- * request's own timeout does not do: it ends with the headers up to JDK 25, and with the last byte
- * from JDK 26 on, however steadily the bytes come.
+ * A response body that is closed when no data arrives for too long, so that reads never hang. A
+ * request's own timeout is unsuitable: it covers only the headers up to JDK 25, and the whole body
+ * from JDK 26 on, however steadily the bytes arrive.
  */
 final class StallGuard extends FilterInputStream {
     private final Duration silence;
@@ -35,7 +35,7 @@ final class StallGuard extends FilterInputStream {
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
         } catch (IOException e) {
-            // The reader sees it.
+            // The reader gets the error.
         }
     }
 
@@ -60,7 +60,7 @@ final class StallGuard extends FilterInputStream {
             }
         }
         throw new TransientException(
-                "nothing came from its registry for %d s".formatted(silence.toSeconds()),
+                "its registry sent nothing for %d s".formatted(silence.toSeconds()),
                 Duration.ZERO,
                 null);
     }

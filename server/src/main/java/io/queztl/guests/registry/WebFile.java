@@ -24,9 +24,9 @@ import javax.net.ssl.SSLSocketFactory;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Fetches a file of the web that a guest is to have. Who names it may be a stranger, so it comes
- * from where the guest itself could go: the address that is connected to is the one that was looked
- * at, which Java's own clients do not promise.
+ * Downloads a file for a guest. The URL may be untrusted, so only addresses that the guest itself
+ * could reach are allowed. The address that is checked is the one that is connected to, which
+ * Java's own clients do not guarantee.
  */
 public final class WebFile {
     private static final int CONNECT_MILLIS = 20_000;
@@ -38,9 +38,9 @@ public final class WebFile {
     private WebFile() {}
 
     /**
-     * Fetches one.
+     * Downloads a file.
      *
-     * @throws IOException if it does not come: the end of a sentence that says why
+     * @throws IOException if the download fails; the message is a clause that callers complete
      */
     public static void fetch(URI uri, Path target) throws IOException {
         fetch(uri, target, new UsualReach()::has);
@@ -53,7 +53,7 @@ public final class WebFile {
         }
     }
 
-    /** Asks one server; where that sends to, or null once the file is there. */
+    /** Sends one request; returns the redirect target, or null once the file is written. */
     private static @Nullable URI step(
             URI uri, Path target, Predicate<InetAddress> reached, int redirects)
             throws IOException {
@@ -69,14 +69,14 @@ public final class WebFile {
             String[] status = line(in).split(" ", 3);
             Map<String, String> headers = headers(in);
             if (status.length < 2 || !status[1].matches("[0-9]{3}")) {
-                throw new IOException("%s answers with no HTTP".formatted(uri.getHost()));
+                throw new IOException("%s did not send an HTTP response".formatted(uri.getHost()));
             }
             if (status[1].matches("30[12378]") && redirects < MAX_REDIRECTS) {
                 return RegistryClient.redirect(uri, headers.getOrDefault("location", ""), 0);
             }
             if (!status[1].equals("200")) {
                 throw new IOException(
-                        "%s answers with HTTP status %s".formatted(uri.getHost(), status[1]));
+                        "%s returned HTTP status %s".formatted(uri.getHost(), status[1]));
             }
             try (OutputStream out = Files.newOutputStream(target)) {
                 body(in, headers, out);
@@ -89,18 +89,18 @@ public final class WebFile {
         String host = uri.getHost();
         boolean secure = "https".equalsIgnoreCase(uri.getScheme());
         if (host == null || !secure && !"http".equalsIgnoreCase(uri.getScheme())) {
-            throw new IOException("'%s' is no address of the web".formatted(uri));
+            throw new IOException("'%s' is not an HTTP or HTTPS URL".formatted(uri));
         }
         InetAddress[] addresses;
         try {
             addresses = InetAddress.getAllByName(host);
         } catch (UnknownHostException e) {
-            throw new IOException("the name %s is known to no name server".formatted(host), e);
+            throw new IOException("cannot resolve %s".formatted(host), e);
         }
         int port = uri.getPort() < 0 ? secure ? 443 : 80 : uri.getPort();
         IOException failure =
                 new IOException(
-                        "%s is this host, or another place that guests do not reach"
+                        "%s is this host, or another address that guests may not reach"
                                 .formatted(host));
         for (InetAddress address : addresses) {
             if (!reached.test(address)) {
@@ -135,7 +135,7 @@ public final class WebFile {
         StringBuilder line = new StringBuilder();
         for (int c = in.read(); c != '\n'; c = in.read()) {
             if (c < 0 || line.length() == MAX_LINE) {
-                throw new EOFException("the answer ends before it has begun");
+                throw new EOFException("the response headers are truncated or too long");
             }
             line.append((char) c);
         }
@@ -156,7 +156,7 @@ public final class WebFile {
                         line.substring(colon + 1).strip());
             }
         }
-        throw new IOException("the answer has too many headers");
+        throw new IOException("the response has too many headers");
     }
 
     /** A body of a known length, in chunks, or until the end (RFC 9112, 6). */
@@ -180,7 +180,7 @@ public final class WebFile {
     private static long chunk(InputStream in) throws IOException {
         String size = line(in).replaceFirst("[; ].*", "");
         if (!size.matches("[0-9A-Fa-f]{1,15}")) {
-            throw new IOException("the answer has a chunk without a size");
+            throw new IOException("the response has an invalid chunk size");
         }
         return Long.parseLong(size, 16);
     }
@@ -190,7 +190,7 @@ public final class WebFile {
         for (long left = bytes; left > 0; ) {
             int n = in.read(buffer, 0, (int) Math.min(buffer.length, left));
             if (n < 0) {
-                throw new EOFException("the connection broke within the file");
+                throw new EOFException("the connection broke during the download");
             }
             out.write(buffer, 0, n);
             left -= n;

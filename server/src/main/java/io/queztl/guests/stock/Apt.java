@@ -15,8 +15,8 @@ import java.util.regex.Pattern;
 import java.util.stream.Stream;
 
 /**
- * The host's apt, with its own state in a folder of ours, so that it works without root and changes
- * nothing on the host. Sources and keys are the host's: what is downloaded is checked against them.
+ * Runs the host's apt with a private state folder, so that it needs no root and changes nothing on
+ * the host. Downloads are verified against the host's sources and keys.
  */
 public final class Apt {
     private static final Pattern DEPENDS = Pattern.compile("(?m)^Depends: (.*)$");
@@ -44,21 +44,21 @@ public final class Apt {
         Files.createDirectories(folder.resolve("lists/partial"));
         Files.createDirectories(folder.resolve("cache/archives/partial"));
         Files.createDirectories(folder.resolve("download"));
-        // Nothing is installed as far as this apt knows.
+        // An empty status file: to this apt, nothing is installed.
         Files.write(folder.resolve("status"), new byte[0]);
     }
 
-    /** Fetches the package lists; returns what apt says went wrong, or an empty string. */
+    /** Fetches the package lists; returns apt's first error or warning, or an empty string. */
     public String update() throws IOException {
-        return AptTrouble.first(run(List.of("apt-get", "-q", "update")).output);
+        return AptErrors.first(run(List.of("apt-get", "-q", "update")).output);
     }
 
     /**
-     * Fetches the package lists and chooses among packages that do the same.
+     * Fetches the package lists and picks one of several equivalent packages.
      *
-     * @param names in the order of preference
-     * @return the first that there is
-     * @throws AptException if there is none
+     * @param names in order of preference
+     * @return the first that is available
+     * @throws AptException if none is available
      */
     public String update(List<String> names) throws IOException {
         Result result = run(List.of("apt-get", "-q", "update"));
@@ -71,13 +71,16 @@ public final class Apt {
         AptException unknown =
                 none
                         ? new AptException(
-                                "this host's apt has no sources of packages",
-                                "add Debian's to /etc/apt, or name a file of them in "
-                                        + AptSources.VARIABLE)
+                                "this host's apt has no package sources",
+                                "add Debian's to /etc/apt, or set "
+                                        + AptSources.VARIABLE
+                                        + " to a sources file")
                         : new AptException(
-                                "no source of this host's apt has the package " + names.getFirst(),
-                                "name a file with Debian's sources in " + AptSources.VARIABLE);
-        throw AptTrouble.of(result.output, folder, unknown);
+                                "package "
+                                        + names.getFirst()
+                                        + " was not found in this host's apt sources",
+                                "set " + AptSources.VARIABLE + " to a file with Debian's sources");
+        throw AptErrors.of(result.output, folder, unknown);
     }
 
     /** A package's version, or an empty string if no list has it. */
@@ -88,7 +91,7 @@ public final class Apt {
         return file.find() && version.find() ? version.group(1) : "";
     }
 
-    /** The packages that {@code packageName} cannot do without; the first of alternatives. */
+    /** Returns the dependencies of a package; of alternatives, the first. */
     public List<String> dependencies(String packageName) throws IOException {
         Matcher m = DEPENDS.matcher(show(packageName));
         return m.find()
@@ -98,7 +101,7 @@ public final class Apt {
                 : List.of();
     }
 
-    /** Downloads one package file, checked by apt. */
+    /** Downloads one package file, which apt verifies. */
     Path download(String packageName) throws IOException {
         Path target = Files.createTempDirectory(folder.resolve("download"), "deb");
         Result result = run(target, List.of("apt-get", "-q", "download", packageName));
@@ -114,16 +117,16 @@ public final class Apt {
     private AptException failed(Result result) {
         AptException silent =
                 new AptException(
-                        "apt-get ended with status " + result.status,
-                        "see whether 'apt-get update' works");
-        return AptTrouble.of(result.output, folder, silent);
+                        "apt-get exited with status " + result.status,
+                        "check that 'apt-get update' works");
+        return AptErrors.of(result.output, folder, silent);
     }
 
     /**
-     * Downloads packages and all that they depend on, as for a system that has none yet.
+     * Downloads packages and all their dependencies, as for an empty system.
      *
-     * @return the package files, in the cache of this apt
-     * @throws AptException if a package is not to be had
+     * @return the package files, in this apt's cache
+     * @throws AptException if a package is unavailable
      */
     public List<Path> downloadAll(List<String> packageNames) throws IOException {
         List<String> line = new ArrayList<>();
@@ -140,9 +143,9 @@ public final class Apt {
     }
 
     /**
-     * Downloads a package and takes one regular file out of it.
+     * Downloads a package and extracts one regular file.
      *
-     * @param file its path in the package, without a slash in front
+     * @param file its path in the package, without a leading slash
      */
     public void extract(String packageName, String file, Path target) throws IOException {
         new DebArchive(download(packageName)).extract(file::equals, file, target);
@@ -169,7 +172,7 @@ public final class Apt {
                         "Dir::State::status=" + folder.resolve("status"),
                         "Dir::Cache=" + folder.resolve("cache"),
                         "Debug::NoLocking=1",
-                        // As root apt would download as a user who may not enter the folder.
+                        // As root, apt would download as a user without access to the folder.
                         "APT::Sandbox::User=root",
                         "APT::Architecture=amd64",
                         "APT::Architectures=amd64",
@@ -191,16 +194,16 @@ public final class Apt {
         try {
             process = builder.start();
         } catch (IOException e) {
-            throw new AptException("there is no apt-get on this host", "install apt");
+            throw new AptException("apt-get was not found on this host", "install apt");
         }
         try (ProcessGuard guard = new ProcessGuard(process, "apt", folder)) {
             String output =
                     new String(process.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
             if (!process.waitFor(10, TimeUnit.MINUTES)) {
-                throw new IOException("apt-get does not end");
+                throw new IOException("apt-get timed out");
             }
             if (guard.full()) {
-                throw AptTrouble.full(folder);
+                throw AptErrors.full(folder);
             }
             return new Result(process.exitValue(), output);
         } catch (InterruptedException e) {

@@ -12,21 +12,20 @@ import java.util.zip.CRC32;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Where apt looks for packages: the host's own sources, or those of a file that {@code
- * QUEZTL_APT_SOURCES} names, for hosts whose distribution is another or whose sources are not to be
- * asked.
+ * Where apt looks for packages: the host's sources, or the file named by {@code
+ * QUEZTL_APT_SOURCES}, for hosts that run another distribution or whose sources should not be used.
  *
- * @param file in one of apt's formats (sources.list(5)), or null for the host's
- * @param key differs for different contents of such a file; empty for the host's
+ * @param file in one of apt's formats (sources.list(5)), or null for the host's sources
+ * @param key a cache key derived from the file's contents; empty for the host's sources
  */
 public record AptSources(@Nullable Path file, String key) {
-    /** The variable that names a file. */
+    /** The environment variable that names the file. */
     public static final String VARIABLE = "QUEZTL_APT_SOURCES";
 
     /**
-     * What the environment says.
+     * Returns the sources that the environment selects.
      *
-     * @throws CommandException if it names no file of sources
+     * @throws CommandException if the variable does not name a readable sources file
      */
     public static AptSources of(Home home) {
         String name = home.environment().getOrDefault(VARIABLE, "");
@@ -37,7 +36,7 @@ public record AptSources(@Nullable Path file, String key) {
         if (!name.endsWith(".list") && !name.endsWith(".sources")) {
             throw new CommandException(
                     ErrorCode.INVALID_ARGUMENT,
-                    "%s names %s; apt wants the format in the name: .list or .sources."
+                    "invalid %s file %s: apt requires a name that ends in .list or .sources."
                             .formatted(VARIABLE, name));
         }
         try {
@@ -47,13 +46,13 @@ public record AptSources(@Nullable Path file, String key) {
         } catch (IOException e) {
             throw new CommandException(
                     ErrorCode.INVALID_ARGUMENT,
-                    "%s names %s, which cannot be read (%s)."
+                    "cannot read the %s file %s (%s)."
                             .formatted(VARIABLE, name, CacheFolder.reason(e)),
                     e);
         }
     }
 
-    /** Options of apt that say so. */
+    /** Returns the apt options that select these sources. */
     List<String> options() {
         return file == null
                 ? List.of()

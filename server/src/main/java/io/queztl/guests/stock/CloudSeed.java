@@ -22,22 +22,22 @@ import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What cloud-init in a guest is told: a small disk of the name {@code cidata} with the files of its
- * data source NoCloud. What is written is JSON, which is YAML too, so that no value has to be
- * quoted by other rules.
+ * The seed disk for cloud-init: a small volume labelled {@code cidata} with the files of the
+ * NoCloud data source. They are written as JSON, which is valid YAML and avoids YAML's quoting
+ * rules.
  *
- * <p>Its instance has an id that is made of all that is said: a disk is set up once with the same
- * options, and again with others.
+ * <p>The instance id is a hash of the configuration, so a disk is set up once for the same options,
+ * and again when they change.
  *
- * @param firstBoot keys and name
- * @param user an account to make, or null: then keys are for the account that the image makes
- * @param commands lines for the guest's shell, which root runs at the end of the first boot
- * @param userData what the user has written for cloud-init, in place of all but the guest's name;
- *     empty if nothing
+ * @param firstBoot SSH keys and host name
+ * @param user an account to create, or null to give the keys to the image's default account
+ * @param commands shell commands that root runs at the end of the first boot
+ * @param userData the user's own cloud-init data, which replaces everything but the host name;
+ *     empty if there is none
  */
 public record CloudSeed(
         FirstBoot firstBoot, @Nullable String user, List<String> commands, byte[] userData) {
-    /** The name of the volume, by which cloud-init finds it. */
+    /** The volume label that cloud-init looks for. */
     static final String VOLUME = "cidata";
 
     private static final int ID_LETTERS = 16;
@@ -45,7 +45,7 @@ public record CloudSeed(
     private static final byte[] GZIP = {0x1f, (byte) 0x8b};
     private static final int MIME_BYTES = 4096;
 
-    /** First lines that cloud-init knows (its manual, "User data formats"). */
+    /** First lines that cloud-init recognizes (its manual, "User data formats"). */
     private static final List<String> USER_DATA_STARTS =
             List.of(
                     "#cloud-config",
@@ -62,7 +62,7 @@ public record CloudSeed(
         userData = unmarked(userData);
     }
 
-    /** Without the mark that editors of Windows put first, which cloud-init does not expect. */
+    /** Strips the byte order mark that Windows editors add, which cloud-init does not expect. */
     private static byte[] unmarked(byte[] data) {
         int marks = Arrays.mismatch(data, MARK);
         return marks == MARK.length ? Arrays.copyOfRange(data, marks, data.length) : data;
@@ -88,7 +88,7 @@ public record CloudSeed(
         } catch (IOException e) {
             throw new CommandException(
                     ErrorCode.HOST_FAILURE,
-                    "the disk for cloud-init cannot be written: %s.".formatted(e.getMessage()),
+                    "cannot write the cloud-init disk: %s.".formatted(e.getMessage()),
                     e);
         }
     }
@@ -106,15 +106,16 @@ public record CloudSeed(
         boolean own = userData.length == 0 && user != null;
         files.put("user-data", own ? configuration(adaptation()) : data);
         if (firstBoot.hostName() != null) {
-            // Beside the user data, which may be anything: without it sudo cannot find the host.
+            // Separate from the user data, which may be anything. Without it, sudo cannot resolve
+            // the host name.
             files.put("vendor-data", utf8("#cloud-config\n{\"manage_etc_hosts\":\"localhost\"}\n"));
         }
         return files;
     }
 
     /**
-     * Whether cloud-init takes user data for what they are: by what they start with, after blanks.
-     * It ignores all others without a word.
+     * Whether cloud-init recognizes the user data, which it decides by the first non-blank text. It
+     * silently ignores all other data.
      */
     public static boolean isUserData(byte[] data) {
         if (data.length > 1 && data[0] == GZIP[0] && data[1] == GZIP[1]) {
@@ -127,7 +128,10 @@ public record CloudSeed(
                 || head.contains("mime-version:");
     }
 
-    /** What a new account needs where there is no bash, or doas in place of sudo: Alpine. */
+    /**
+     * A script that adapts the new account to systems without bash, or with doas instead of sudo,
+     * such as Alpine.
+     */
     private String adaptation() {
         return """
         [ -x /bin/bash ] || sed -i 's#^\\(%1$s:.*\\):/bin/bash$#\\1:/bin/sh#' /etc/passwd
@@ -140,10 +144,10 @@ public record CloudSeed(
     }
 
     /**
-     * The user data that follow from the options.
+     * Generates user data from the options.
      *
-     * @param before a script that runs before the user's commands, or empty; it is no part of what
-     *     the instance's id is made of, so that a new one does not set disks up again
+     * @param before a script that runs before the user's commands, or empty; it is not part of the
+     *     instance id, so that changing it does not set disks up again
      */
     private byte[] configuration(String before) {
         Map<String, Object> all = new LinkedHashMap<>();
@@ -159,7 +163,7 @@ public record CloudSeed(
             all.put("ssh_authorized_keys", firstBoot.keys());
         }
         if (!commands.isEmpty() || !before.isEmpty()) {
-            // As a list: a line that is given as it is may be taken for something else by YAML 1.1.
+            // Each command is a list: YAML 1.1 may read a plain string as another type.
             List<Object> lines = new ArrayList<>();
             if (!before.isEmpty()) {
                 lines.add(List.of("sh", "-c", before));

@@ -29,27 +29,27 @@ final class DebArchive {
     }
 
     /**
-     * Writes the first regular file whose name in the package (without {@code ./}) is wanted to
-     * {@code target}: whole or not at all.
+     * Atomically writes to {@code target} the first regular file whose name in the package (without
+     * {@code ./}) matches.
      *
      * @throws IOException if the package is damaged or has no such file
      */
-    void extract(Predicate<String> wanted, String what, Path target) throws IOException {
+    void extract(Predicate<String> filter, String what, Path target) throws IOException {
         boolean[] found = new boolean[1];
         visit((name, content) -> {
-            if (wanted.test(name)) {
+            if (filter.test(name)) {
                 write(content, target);
                 found[0] = true;
             }
             return !found[0];
         });
         if (!found[0]) {
-            throw new IOException(file.getFileName() + " holds no " + what);
+            throw new IOException(file.getFileName() + " does not contain " + what);
         }
     }
 
     /**
-     * Writes the regular files that {@code target} gives a path for, each whole or not at all.
+     * Extracts, each atomically, the regular files for which {@code target} returns a path.
      *
      * @throws IOException if the package is damaged
      */
@@ -63,21 +63,21 @@ final class DebArchive {
         });
     }
 
-    /** Told of a package's files. */
+    /** Receives the files of a package. */
     @FunctionalInterface
     interface Visitor {
         /**
-         * One regular file.
+         * Receives one regular file.
          *
          * @param name in the package, without {@code ./}
          * @param content may be left unread
-         * @return whether to go on
+         * @return whether to continue
          */
         boolean file(String name, InputStream content) throws IOException;
     }
 
     /**
-     * Goes through the regular files in their order.
+     * Visits the regular files in archive order.
      *
      * @throws IOException if the package is damaged
      */
@@ -87,7 +87,7 @@ final class DebArchive {
             ArArchiveEntry member;
             while ((member = ar.getNextEntry()) != null) {
                 if (member.getName().startsWith("data.tar")) {
-                    // Not closed: the ar stream under it is.
+                    // Not closed here: the underlying ar stream is.
                     TarArchiveInputStream tar =
                             new TarArchiveInputStream(uncompressed(member.getName(), ar));
                     TarArchiveEntry entry;
@@ -106,14 +106,14 @@ final class DebArchive {
         throw new IOException(file.getFileName() + " has no data.tar");
     }
 
-    /** What a file holds that is compressed as the end of its name says. */
+    /** Decompresses a stream according to the extension of its file name. */
     static InputStream uncompressed(String name, InputStream in) throws IOException {
         return switch (name.substring(name.lastIndexOf('.') + 1)) {
             case "xz" -> new XZInputStream(in);
             case "zst" -> new ZstdInputStream(in);
             case "gz" -> new GZIPInputStream(in);
             case "tar", "ko" -> in;
-            default -> throw new IOException("compressed in an unknown way: " + name);
+            default -> throw new IOException("unknown compression format: " + name);
         };
     }
 

@@ -16,12 +16,12 @@ import java.util.Map;
 import java.util.Set;
 
 /**
- * The modules of a kernel that is on a disk, found by the lists that depmod(8) has made: {@code
- * modules.dep} has a line {@code PATH: PATHS} for each, with all that it needs, what is loaded last
- * first; {@code modules.builtin} names what is part of the kernel. Nothing of the disk is trusted.
+ * The modules of a kernel on a disk, found through depmod(8)'s lists. {@code modules.dep} has a
+ * line {@code PATH: PATHS} per module, with its dependencies in reverse load order; {@code
+ * modules.builtin} lists the built-in drivers. The disk's contents are untrusted.
  */
 public final class DiskModules {
-    private static final int MOST_BYTES = 32 << 20;
+    private static final int MAX_BYTES = 32 << 20;
     private static final String SUFFIX = ".ko";
 
     private final DiskFiles files;
@@ -29,14 +29,14 @@ public final class DiskModules {
     private final Map<String, String> lines = new HashMap<>();
     private final Set<String> builtIn = new HashSet<>();
 
-    /** How many bytes all modules may still have. */
-    private int left = MOST_BYTES;
+    /** The remaining size budget for all modules, in bytes. */
+    private int left = MAX_BYTES;
 
     /**
      * Reads the lists.
      *
-     * @param release what {@code uname -r} says under that kernel
-     * @throws DiskFormatException if they are not there
+     * @param release the kernel's {@code uname -r}
+     * @throws DiskFormatException if they are missing
      */
     public DiskModules(DiskFiles files, String release) throws IOException {
         this.files = files;
@@ -54,14 +54,14 @@ public final class DiskModules {
     }
 
     private byte[] read(String path) throws IOException {
-        byte[] content = files.read(path, MOST_BYTES);
+        byte[] content = files.read(path, MAX_BYTES);
         if (content == null) {
             throw new DiskFormatException("it has no %s", path);
         }
         return content;
     }
 
-    /** The kernel takes a dash for an underscore. */
+    /** The kernel treats a dash in a module name as an underscore. */
     private static String name(String path) {
         String file = path.substring(path.lastIndexOf('/') + 1);
         int end = file.indexOf(SUFFIX);
@@ -69,10 +69,10 @@ public final class DiskModules {
     }
 
     /**
-     * The modules for some drivers by name, in the order in which they are to be loaded.
+     * Returns the modules for the given drivers, by name, in load order.
      *
-     * @param drivers names; what is built in needs no module
-     * @throws DiskFormatException if the kernel has not got one of them
+     * @param drivers driver names; built-in drivers need no module
+     * @throws DiskFormatException if the kernel lacks one of them
      */
     public Map<String, byte[]> of(Collection<String> drivers) throws IOException {
         Map<String, byte[]> modules = new LinkedHashMap<>();
@@ -96,7 +96,7 @@ public final class DiskModules {
             byte[] content = in.readNBytes(left + 1);
             if (content.length > left) {
                 throw new DiskFormatException(
-                        "the drivers that it boots with have more than %d bytes", MOST_BYTES);
+                        "its boot drivers are larger than %d bytes", MAX_BYTES);
             }
             left -= content.length;
             return content;

@@ -19,9 +19,9 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Takes a kernel and the modules of {@link StockModules} out of the packages of a distribution:
- * Debian has both in one, Ubuntu in several. Modules may be compressed; they say themselves which
- * others they need, and the file {@code modules.builtin} says what is part of the kernel.
+ * Extracts a kernel and the modules of {@link StockModules} from a distribution's packages: Debian
+ * ships them in one package, Ubuntu in several. Modules may be compressed. Each declares its
+ * dependencies, and {@code modules.builtin} lists the built-in drivers.
  */
 final class KernelPackages {
     private static final Pattern MODULE =
@@ -30,8 +30,8 @@ final class KernelPackages {
             Pattern.compile("(?:usr/)?lib/modules/[^/]+/modules\\.builtin");
 
     /**
-     * What drivers are known to need: looked for at once, since going through a package takes
-     * seconds. What is missing here costs another round, no more.
+     * Known dependencies of the drivers, extracted in the first pass because each pass over a
+     * package takes seconds. A name missing here only costs another pass.
      */
     private static final List<String> LIKELY =
             List.of(
@@ -56,7 +56,7 @@ final class KernelPackages {
     private final Path folder;
     private final Set<String> builtIn = new HashSet<>();
 
-    /** Modules that are in the folder, and what they need. */
+    /** The extracted modules and their dependencies. */
     private final Map<String, List<String>> needs = new HashMap<>();
 
     private KernelPackages(Path folder) {
@@ -64,7 +64,7 @@ final class KernelPackages {
     }
 
     /**
-     * Does it.
+     * Extracts the kernel and its modules.
      *
      * @param packages package files
      * @param kernel where the bzImage goes
@@ -73,35 +73,35 @@ final class KernelPackages {
     static void unpack(List<Path> packages, Path kernel, Path modules) throws IOException {
         Files.deleteIfExists(kernel);
         KernelPackages work = new KernelPackages(modules);
-        Set<String> wanted = new HashSet<>(StockModules.drivers());
-        wanted.addAll(LIKELY);
+        Set<String> requested = new HashSet<>(StockModules.drivers());
+        requested.addAll(LIKELY);
         Set<String> sought = new HashSet<>();
-        while (sought.addAll(wanted)) {
+        while (sought.addAll(requested)) {
             for (Path file : packages) {
                 new DebArchive(file)
                         .visit((name, content) -> {
                             if (name.startsWith("boot/vmlinuz-") && Files.notExists(kernel)) {
                                 Files.copy(content, kernel);
                             } else {
-                                work.visit(name, content, wanted);
+                                work.visit(name, content, requested);
                             }
                             return true;
                         });
             }
-            work.needs.values().forEach(wanted::addAll);
-            wanted.removeAll(work.builtIn);
+            work.needs.values().forEach(requested::addAll);
+            requested.removeAll(work.builtIn);
         }
         if (Files.notExists(kernel)) {
-            throw new IOException(packages.getFirst().getFileName() + " holds no kernel");
+            throw new IOException(packages.getFirst().getFileName() + " does not contain a kernel");
         }
         work.write(work.index());
     }
 
     /**
-     * Makes the index of modules that Queztl fetched before there was one. It kept those of Debian
-     * 12 only, and not what the file system of a disk needs, which the cloud kernel has built in.
-     * What is missing is left out of the index, which makes it {@linkplain StockModules#complete
-     * incomplete}.
+     * Indexes modules that an earlier version cached without an index. That version supported only
+     * Debian 12, and did not extract the file system modules, which are built into the cloud
+     * kernel. Missing drivers are left out of the index, which makes it {@linkplain
+     * StockModules#complete incomplete}.
      */
     static void adopt(Path modules, boolean cloud) throws IOException {
         KernelPackages work = new KernelPackages(modules);
@@ -125,9 +125,9 @@ final class KernelPackages {
     }
 
     /**
-     * Makes the index of a kernel that has no modules.
+     * Writes the index for a kernel without modules.
      *
-     * @param builtIn the lines of its file {@code modules.builtin}; null if all drivers are in it
+     * @param builtIn the lines of its {@code modules.builtin}; null if all drivers are built in
      */
     static void index(Path folder, @Nullable List<String> builtIn) throws IOException {
         KernelPackages work = new KernelPackages(folder);
@@ -144,11 +144,11 @@ final class KernelPackages {
         builtIn.add(name(line.substring(line.lastIndexOf('/') + 1).replace(".ko", "")));
     }
 
-    private void visit(String path, InputStream content, Set<String> wanted) throws IOException {
+    private void visit(String path, InputStream content, Set<String> requested) throws IOException {
         Matcher m = MODULE.matcher(path);
         if (m.matches()) {
             String name = name(m.group(1));
-            if (wanted.contains(name) && !needs.containsKey(name)) {
+            if (requested.contains(name) && !needs.containsKey(name)) {
                 keep(name, DebArchive.uncompressed(path, content).readAllBytes());
             }
         } else if (BUILT_IN.matcher(path).matches()) {
@@ -163,7 +163,7 @@ final class KernelPackages {
         needs.put(name, ModuleFile.depends(module).stream().map(KernelPackages::name).toList());
     }
 
-    /** The kernel takes a dash for an underscore. */
+    /** The kernel treats a dash in a module name as an underscore. */
     private static String name(String text) {
         return text.replace('-', '_');
     }
@@ -184,7 +184,7 @@ final class KernelPackages {
         }
     }
 
-    /** Adds what a module needs, then itself; false if some of it is not there. */
+    /** Adds a module after its dependencies; returns false if any is missing. */
     private boolean add(String name, Set<String> files, Set<String> seen) {
         if (builtIn.contains(name) || !seen.add(name)) {
             return true;

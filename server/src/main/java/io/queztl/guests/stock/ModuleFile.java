@@ -8,8 +8,8 @@ import java.nio.ByteOrder;
 import java.util.List;
 
 /**
- * A module of Linux: a relocatable ELF file whose section {@code .modinfo} has texts {@code
- * name=value}, each with a NUL behind it.
+ * A Linux kernel module: a relocatable ELF file whose {@code .modinfo} section holds NUL-terminated
+ * {@code name=value} strings.
  */
 final class ModuleFile {
     private static final int ELF_MAGIC = 0x464c457f;
@@ -38,7 +38,7 @@ final class ModuleFile {
 
     private static List<String> section(ByteBuffer elf) throws IOException {
         if (elf.getInt(0) != ELF_MAGIC) {
-            throw new IOException("a kernel module is no ELF file");
+            throw new IOException("a kernel module is not an ELF file");
         }
         int table = (int) elf.getLong(SECTIONS_AT);
         int bytes = Short.toUnsignedInt(elf.getShort(SECTION_BYTES_AT));

@@ -15,24 +15,24 @@ import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What takes the stock kernel from its start to a root file system on the first disk: busybox, the
- * modules of the devices, and two scripts. The first mounts the disk and hands over: either to the
- * disk's own init, or to the second, which runs one command as a container would and powers off.
- * What is needed then lies in {@code /dev/.queztl}, so that nothing of ours is on the disk.
+ * The initramfs that boots the stock kernel into a root file system on the first disk: busybox, the
+ * device modules and two scripts. The first script mounts the disk and starts either the disk's own
+ * init or the second script, which runs one command as a container would and powers off. Its tools
+ * then live in {@code /dev/.queztl}, so that none of Queztl's files is written to the disk.
  */
 public final class RootInitramfs {
     private static final String HOME = "etc/queztl/";
 
-    /** The particulars of a guest that has not heard its own yet. */
+    /** The settings of a pre-booted guest, which receives its real settings later. */
     private static final String WAITS = "WAITS=1 VERBOSE= CONSOLE=ttyS0\n";
 
     private RootInitramfs() {}
 
     /**
-     * What is run on the disk.
+     * What the guest runs from the disk.
      *
-     * @param init the disk's own init, or empty for {@code command}
-     * @param command lines of a shell: variables and functions for the second script
+     * @param init the disk's own init, or empty to run {@code command}
+     * @param command shell code: variables and functions for the second script
      */
     public record Start(String init, String command) {
         /** The disk's own init. */
@@ -42,11 +42,11 @@ public final class RootInitramfs {
     }
 
     /**
-     * What the scripts are told of this run: lines of a shell.
+     * Returns the settings of this run, as shell code for the guest's scripts.
      *
      * @param settings further variables, as for {@link StockInitramfs}
-     * @param terminal the size of the terminal that the guest's console is on; null if it is none
-     * @param verbose keep the kernel's last messages, too
+     * @param terminal the size of the console's terminal, or null if there is none
+     * @param verbose also show the kernel's last messages
      */
     public static byte[] particulars(
             Map<String, String> settings,
@@ -63,10 +63,10 @@ public final class RootInitramfs {
      * Writes the archive.
      *
      * @param target the file to write
-     * @param guest where busybox and the kernel's modules are
-     * @param modules names of modules, as {@link StockModules} lists them
-     * @param particulars null for a guest that hears them from its agent: then the archive, and so
-     *     the guest up to that moment, is the same for all runs with these modules
+     * @param guest provides busybox and the kernel's modules
+     * @param modules module names, as {@link StockModules} lists them
+     * @param particulars null for a guest that receives its settings from the agent; the archive,
+     *     and so the guest up to that point, is then identical for all runs with these modules
      */
     public static void write(
             Path target,

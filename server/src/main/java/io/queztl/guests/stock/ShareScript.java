@@ -13,14 +13,20 @@ import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
 
-/** What the guest's script {@code shares} is told: which volumes to fill, and what to mount. */
+/**
+ * Generates the input of the guest's {@code shares} script: which volumes to populate, and what to
+ * mount.
+ */
 public final class ShareScript {
-    /** The script's folders in a volume: while it copies, and while it moves the copy in place. */
+    /**
+     * The script's working folders in a volume: one while it copies, one while it moves the copy
+     * into place.
+     */
     private static final String COPYING = ".queztl-copying", COPIED = ".queztl-copied";
 
     private ShareScript() {}
 
-    /** Whether it is a volume that is empty, or that a VM has begun to fill. */
+    /** Whether the share is a volume that is empty, or that a VM has only partly populated. */
     public static boolean needsFilling(ShareConfig share) {
         if (share.fill() == ShareConfig.Fill.NEVER || !VolumeStore.isVolume(share.folder())) {
             return false;
@@ -38,10 +44,10 @@ public final class ShareScript {
     }
 
     /**
-     * The lines. All volumes are filled before a mount can hide what they are filled from, and a
-     * folder is mounted before those beneath it.
+     * Returns the script's input. All volumes are populated before a mount can hide their source,
+     * and a folder is mounted before those beneath it.
      *
-     * @param paths where the guest has them, by tag; the others are at {@code /mnt/TAG}
+     * @param paths mount points by tag; the default is {@code /mnt/TAG}
      */
     public static String lines(List<ShareConfig> shares, Map<String, String> paths) {
         if (shares.isEmpty()) {

@@ -14,19 +14,18 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The firmware of Debian's packages: what the host has installed, or what is fetched once with its
- * apt and kept in the user's cache folder.
+ * Firmware from Debian's packages: installed on the host, or else fetched once with apt and cached.
  *
- * @param rom the code
- * @param variables what its flash for variables holds at first, or null
+ * @param rom the firmware code
+ * @param variables the initial contents of its variable store, or null
  */
 public record StockFirmware(Path rom, @Nullable Path variables) {
     private static final Path HOST = Path.of("/");
 
-    /** A package and the files of it that make a firmware, without the leading slash. */
+    /** A package and its firmware files, without the leading slash. */
     private record Source(String packageName, List<String> files) {}
 
-    /** In the order in which they are looked for; none needs system management mode. */
+    /** In search order; none needs system management mode. */
     private static final List<Source> OVMF =
             List.of(
                     new Source(
@@ -42,16 +41,16 @@ public record StockFirmware(Path rom, @Nullable Path variables) {
             List.of(new Source("seabios", List.of("usr/share/seabios/bios-256k.bin")));
 
     /**
-     * Finds SeaBIOS, or fetches it.
+     * Finds or fetches SeaBIOS.
      *
-     * @param progress told what takes long, a line each
-     * @throws CommandException if it is not to be had
+     * @param progress receives a line for each slow step
+     * @throws CommandException if it is unavailable
      */
     public static StockFirmware seabios(CacheFolder cache, Consumer<String> progress) {
         return obtain(SEABIOS, cache, progress);
     }
 
-    /** Finds OVMF, UEFI firmware, or fetches it; as {@link #seabios}. */
+    /** Finds or fetches OVMF, the UEFI firmware, like {@link #seabios}. */
     public static StockFirmware ovmf(CacheFolder cache, Consumer<String> progress) {
         return obtain(OVMF, cache, progress);
     }
@@ -81,8 +80,8 @@ public record StockFirmware(Path rom, @Nullable Path variables) {
         } catch (IOException e) {
             throw new CommandException(
                     ErrorCode.HOST_FAILURE,
-                    "Debian's package %s cannot be fetched: %s, or name a file with --firmware."
-                            .formatted(name, AptException.sentence(e)),
+                    "cannot fetch Debian's package %s: %s, or name a file with --firmware."
+                            .formatted(name, AptException.describe(e)),
                     e);
         }
     }
@@ -108,20 +107,20 @@ public record StockFirmware(Path rom, @Nullable Path variables) {
         Path work = WorkFolder.make(folder, "apt");
         try {
             Apt apt = new Apt(work, home);
-            progress.accept("fetching the package lists of this host's apt sources");
+            progress.accept("updating apt's package lists");
             progress.accept("downloading " + apt.update(List.of(name)) + " " + apt.version(name));
             Path unpacked = Files.createDirectory(work.resolve("unpacked"));
-            List<String> wanted = sources.stream().flatMap(s -> s.files.stream()).toList();
-            for (String file : wanted) {
+            List<String> requested = sources.stream().flatMap(s -> s.files.stream()).toList();
+            for (String file : requested) {
                 Files.createDirectories(unpacked.resolve(file).getParent());
             }
             new DebArchive(apt.download(name))
-                    .extractAll(n -> wanted.contains(n) ? unpacked.resolve(n) : null);
+                    .extractAll(n -> requested.contains(n) ? unpacked.resolve(n) : null);
             StockFirmware found = find(sources, unpacked);
             if (found == null) {
                 throw new IOException("the package has no " + sources.getFirst().files.getFirst());
             }
-            // The code last: where it is, everything is.
+            // Publish the code last: its presence marks the set as complete.
             Path variables = found.variables;
             if (variables != null) {
                 keep(variables, unpacked, folder);
@@ -132,7 +131,7 @@ public record StockFirmware(Path rom, @Nullable Path variables) {
         }
         StockFirmware kept = find(sources, folder);
         if (kept == null) {
-            throw new IOException("the cache folder " + folder + " loses files");
+            throw new IOException("files disappeared from the cache folder " + folder);
         }
         return kept;
     }

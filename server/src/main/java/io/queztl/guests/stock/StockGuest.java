@@ -19,16 +19,16 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Debian's stock kernel and busybox, fetched once with the host's apt and kept in the user's cache
- * folder. {@code stock.properties} is written last: where it is, everything is.
+ * Debian's stock kernel and busybox, fetched once with the host's apt and cached. {@code
+ * stock.properties} is written last and marks the set as complete.
  *
  * @param kernel the bzImage
  * @param busybox the statically linked busybox
- * @param release what {@code uname -r} says in the guest
+ * @param release the guest's {@code uname -r}
  * @param modules folder of the kernel's modules for {@link StockModules}
  */
 public record StockGuest(Path kernel, Path busybox, String release, Path modules) {
-    /** Which of Debian's kernels. */
+    /** The variants of Debian's kernel. */
     public enum Flavour {
         /**
          * With the drivers of virtual machines only: a third of the size, and quicker to boot. It
@@ -51,7 +51,7 @@ public record StockGuest(Path kernel, Path busybox, String release, Path modules
         }
     }
 
-    /** The same busybox with another kernel, whose modules are in {@code folder}. */
+    /** Returns this guest with another kernel, whose modules are in {@code folder}. */
     public StockGuest with(Path otherKernel, String otherRelease, Path folder) {
         return new StockGuest(otherKernel, busybox, otherRelease, folder);
     }
@@ -69,20 +69,23 @@ public record StockGuest(Path kernel, Path busybox, String release, Path modules
      * Finds the files in the cache, or fetches them.
      *
      * @param flavour which kernel
-     * @param progress told what takes long, a line each
-     * @throws CommandException if there is no apt, no network or no such package
+     * @param progress receives a line for each slow step
+     * @throws CommandException if apt, the network or the package is unavailable
      */
     public static StockGuest obtain(CacheFolder cache, Flavour flavour, Consumer<String> progress) {
         return obtain(cache, AptSources.of(cache.home()), flavour, progress);
     }
 
-    /** The same, but fetches again what an earlier version has unpacked without virtio-fs. */
+    /**
+     * Like {@link #obtain}, but fetches again if an earlier version cached the kernel without
+     * virtio-fs.
+     */
     public static StockGuest obtainWithVirtioFs(
             CacheFolder cache, Flavour flavour, Consumer<String> progress) {
         return obtain(cache, AptSources.of(cache.home()), flavour, true, progress);
     }
 
-    /** The same with packages from certain sources. */
+    /** Finds or fetches the files, using the given apt sources. */
     static StockGuest obtain(
             CacheFolder cache, AptSources sources, Flavour flavour, Consumer<String> progress) {
         return obtain(cache, sources, flavour, false, progress);
@@ -117,7 +120,7 @@ public record StockGuest(Path kernel, Path busybox, String release, Path modules
                                 throw e;
                             }
                             progress.accept(
-                                    "no newer kernel (%s); going on with the one from before"
+                                    "cannot fetch a newer kernel (%s); using the cached one"
                                             .formatted(CacheFolder.reason(e)));
                             return old;
                         }
@@ -125,16 +128,16 @@ public record StockGuest(Path kernel, Path busybox, String release, Path modules
         } catch (IOException e) {
             throw new CommandException(
                     ErrorCode.HOST_FAILURE,
-                    "Debian's kernel cannot be fetched: %s, or name a kernel with --kernel."
-                            .formatted(AptException.sentence(e)),
+                    "cannot fetch Debian's kernel: %s, or name a kernel with --kernel."
+                            .formatted(AptException.describe(e)),
                     e);
         }
     }
 
     /**
-     * A text that differs if one of the files of {@link #obtain} does, found without reading them.
+     * Returns a fingerprint of the files of {@link #obtain}, without reading them.
      *
-     * @return null if they are not here
+     * @return null if they are not cached
      */
     public static @Nullable String identity(CacheFolder cache, Flavour flavour) {
         Path folder = cache.folder(flavour.folder + AptSources.of(cache.home()).key());
@@ -156,8 +159,8 @@ public record StockGuest(Path kernel, Path busybox, String release, Path modules
     }
 
     /**
-     * What an earlier version fetched, which may lack modules that this one would have: better than
-     * nothing where nothing can be fetched.
+     * Returns what an earlier version cached. It may lack modules, but is a fallback if nothing can
+     * be fetched.
      */
     private static @Nullable StockGuest adopted(Path folder, Flavour flavour) throws IOException {
         StockGuest guest = read(folder);
@@ -190,7 +193,7 @@ public record StockGuest(Path kernel, Path busybox, String release, Path modules
         }
     }
 
-    /** The package with the kernel, then those with its modules if there are such. */
+    /** Returns the kernel's package, followed by any packages with its modules. */
     private static List<String> kernelPackages(Apt apt, String newest) throws IOException {
         List<String> names = new ArrayList<>();
         List<String> beside = apt.dependencies(newest);
@@ -202,7 +205,7 @@ public record StockGuest(Path kernel, Path busybox, String release, Path modules
             }
         }
         if (names.isEmpty()) {
-            throw new IOException("the package %s names no kernel".formatted(newest));
+            throw new IOException("package %s does not depend on a kernel".formatted(newest));
         }
         names.addAll(beside);
         String kernel = names.getFirst();
@@ -216,7 +219,7 @@ public record StockGuest(Path kernel, Path busybox, String release, Path modules
         Path work = WorkFolder.make(folder, "apt");
         try {
             Apt apt = new Apt(work, sources, home);
-            progress.accept("fetching the package lists of this host's apt sources");
+            progress.accept("updating apt's package lists");
             List<String> names = kernelPackages(apt, apt.update(flavour.packages));
             String release = names.getFirst().replaceFirst("^linux-image-(unsigned-)?", "");
             List<Path> files = new ArrayList<>();

@@ -15,8 +15,9 @@ import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The stock guest's root: busybox, an init of ours, and what this run asks of it. A command goes in
- * as a file, so that no quoting and no length of the kernel command line comes between.
+ * The stock guest's root file system: busybox, Queztl's init and the settings of this run. The
+ * command is passed as a file, which avoids the quoting and length limits of the kernel command
+ * line.
  */
 public final class StockInitramfs {
     private StockInitramfs() {}
@@ -27,10 +28,10 @@ public final class StockInitramfs {
      * @param target the file to write
      * @param busybox a statically linked busybox
      * @param command run by the guest's shell instead of a greeting; null for none
-     * @param modules kernel modules to load, in this order
-     * @param settings further shell variables of the init: names and values
-     * @param terminal the size of the terminal that the guest's console is on; null if it is none
-     * @param verbose keep the kernel's last messages, too
+     * @param modules kernel modules, in load order
+     * @param settings further shell variables for init
+     * @param terminal the size of the console's terminal, or null if there is none
+     * @param verbose also show the kernel's last messages
      */
     public static void write(
             Path target,
@@ -48,7 +49,7 @@ public final class StockInitramfs {
             }
             cpio.directory("root", 0700);
             cpio.directory("tmp", 01777);
-            // The kernel opens it for the first process, before that has mounted anything.
+            // The kernel opens it for init, before anything is mounted.
             cpio.characterDevice("dev/console", 0600, 5, 1);
             cpio.file("init", 0755, resource("init"));
             cpio.file(
@@ -81,7 +82,7 @@ public final class StockInitramfs {
         }
     }
 
-    /** What the scripts of a guest are told of a run: variables of a shell, a line each. */
+    /** Returns the settings of a run as shell variables, one per line. */
     static String environment(
             Map<String, String> settings, Terminal.@Nullable Size terminal, boolean verbose) {
         StringBuilder text = new StringBuilder();
@@ -96,12 +97,12 @@ public final class StockInitramfs {
         return text.toString();
     }
 
-    /** The program of Queztl's agent, for guests of other kinds, too. */
+    /** Returns the agent's binary, which other kinds of guest use too. */
     public static byte[] agent() throws IOException {
         return resource("agent");
     }
 
-    /** The script that mounts shared folders, for guests of other kinds, too. */
+    /** Returns the script that mounts shared folders, which other kinds of guest use too. */
     public static byte[] shares() throws IOException {
         return resource("shares");
     }

@@ -14,56 +14,58 @@ import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The modules that the guest loads for its devices. The lists name drivers, the device's own first;
- * what a driver needs is found in the kernel's packages ({@link KernelPackages}), and what a kernel
- * has built in needs no module. There is no modprobe in the guest: the file {@code load.properties}
- * beside the modules has, for each driver, the files to load in their order.
+ * The modules that a guest loads for its devices. Each list names drivers, the device's own first.
+ * Their dependencies come from the kernel's packages ({@link KernelPackages}), and built-in drivers
+ * need no module. The guest has no modprobe: {@code load.properties}, next to the modules, lists
+ * each driver's files in load order.
  */
 public final class StockModules {
-    /** Names of drivers: nothing if it is built in, {@link #NONE} if the kernel has not got it. */
+    /**
+     * Maps a driver to its files: empty if it is built in, {@link #NONE} if the kernel lacks it.
+     */
     static final String INDEX = "load.properties";
 
     static final String NONE = "-";
 
-    /** What each VirtIO device needs. */
+    /** Drivers for every VirtIO device. */
     public static final List<String> BUS = List.of("virtio_pci");
 
     static final List<String> FILE_SYSTEM = List.of("crc32c_generic", "ext4");
 
-    /** What a disk needs, and the file system on it. */
+    /** Drivers for a disk and its file system. */
     public static final List<String> DISK =
             List.of("virtio_blk", FILE_SYSTEM.getFirst(), FILE_SYSTEM.getLast());
 
-    /** What a network interface needs. */
+    /** Drivers for a network interface. */
     public static final List<String> NETWORK = List.of("virtio_net");
 
-    /** What the entropy device needs. */
+    /** Drivers for the entropy device. */
     public static final List<String> ENTROPY = List.of("virtio_rng");
 
-    /** What the multiport console needs. */
+    /** Drivers for the multiport console. */
     public static final List<String> CONSOLE = List.of("virtio_console");
 
-    /** What the balloon needs. */
+    /** Drivers for the balloon. */
     public static final List<String> BALLOON = List.of("virtio_balloon");
 
-    /** What host sockets need. */
+    /** Drivers for vsock. */
     public static final List<String> SOCKETS = List.of("vmw_vsock_virtio_transport");
 
-    /** What a folder that is shared by virtio-fs needs. */
+    /** Drivers for a virtio-fs share. */
     public static final List<String> VIRTIO_FS = List.of("virtiofs");
 
-    /** What one that is shared by 9P needs; Debian's cloud kernel has none of it. */
+    /** Drivers for a 9P share; Debian's cloud kernel has none of them. */
     public static final List<String> SHARE = List.of("9p", "9pnet_virtio");
 
-    /** What the watchdog needs. */
+    /** Drivers for the watchdog. */
     public static final List<String> WATCHDOG = List.of("wdat_wdt");
 
-    /** What the panic port needs. */
+    /** Drivers for pvpanic. */
     public static final List<String> PANIC = List.of("pvpanic_mmio");
 
     private StockModules() {}
 
-    /** Every driver that a guest may ask for. */
+    /** Returns every driver that a guest may need. */
     static Set<String> drivers() {
         Set<String> names = new LinkedHashSet<>(BUS);
         for (List<String> more :
@@ -75,7 +77,7 @@ public final class StockModules {
         return names;
     }
 
-    /** Whether a kernel is known to have a driver: one of the lists of this class. */
+    /** Whether the kernel is known to have a driver, given as one of this class's lists. */
     public static boolean has(Path folder, List<String> kind) {
         try {
             return !NONE.equals(index(folder).getProperty(kind.getFirst(), NONE));
@@ -85,9 +87,9 @@ public final class StockModules {
     }
 
     /**
-     * True if the folder has all that a kernel's packages have for all drivers.
+     * Whether the folder holds every driver's modules, as far as the kernel's packages have them.
      *
-     * @param virtioFs whether that driver counts, which earlier versions did not unpack
+     * @param virtioFs whether to require that driver, which earlier versions did not extract
      */
     static boolean complete(Path folder, boolean virtioFs) {
         try {
@@ -106,11 +108,11 @@ public final class StockModules {
     }
 
     /**
-     * The files to load for some kinds of devices.
+     * Returns the files to load for some kinds of device.
      *
      * @param folder {@link StockGuest#modules}
      * @param kinds lists of this class
-     * @return empty if there are no kinds
+     * @return empty if {@code kinds} is empty
      * @throws CommandException if the kernel has no driver for one of them
      */
     public static List<Path> files(Path folder, List<List<String>> kinds) {
@@ -123,7 +125,7 @@ public final class StockModules {
         } catch (IOException e) {
             throw new CommandException(
                     ErrorCode.HOST_FAILURE,
-                    "the kernel's modules are gone from %s; run it again to fetch them."
+                    "the kernel's modules are missing from %s; run the command again to fetch them."
                             .formatted(folder),
                     e);
         }
@@ -135,9 +137,9 @@ public final class StockModules {
             if (NONE.equals(index.getProperty(kind.getFirst(), NONE))) {
                 throw new CommandException(
                         ErrorCode.HOST_FAILURE,
-                        "the guest's kernel has no driver %s, which a device of this VM needs; leave"
+                        "the guest's kernel lacks the driver %s, which a device of this VM needs; remove"
                                         .formatted(kind.getFirst())
-                                + " the device out or name a kernel with --kernel.");
+                                + " the device or name a kernel with --kernel.");
             }
             kind.forEach(driver -> names.addAll(load(index, driver)));
         }
@@ -145,10 +147,10 @@ public final class StockModules {
     }
 
     /**
-     * Writes the index of a kernel without modules.
+     * Writes the index for a kernel without modules.
      *
      * @param folder where {@link #files} looks for it
-     * @param builtIn the lines of its file {@code modules.builtin}; null if all drivers are in it
+     * @param builtIn the lines of its {@code modules.builtin}; null if all drivers are built in
      */
     public static void allBuiltIn(Path folder, @Nullable List<String> builtIn) throws IOException {
         KernelPackages.index(folder, builtIn);

@@ -262,7 +262,7 @@ class VmSpecJsonTest {
             delimiter = '|',
             quoteCharacter = '`',
             value = {
-                "\"cpu\": 1 | 'cpu' means nothing here",
+                "\"cpu\": 1 | unknown field 'cpu'",
                 "\"cpus\": \"2\" | 'cpus' must be a whole number",
                 "\"cpus\": 4294967297 | 'cpus' must be a whole number",
                 "\"memoryBytes\": 1.5 | 'memoryBytes' must be a whole",
@@ -282,8 +282,8 @@ class VmSpecJsonTest {
                 "\"devices\": [{\"kind\": \"net\", \"mac\": \"x\", \"link\": {\"kind\": \"tap\"}}] | 'devices[0].mac' cannot be 'x'",
                 "\"inspection\": {\"gdb\": 65536} | not 65536",
                 "\"mounts\": {\"a\": 1} | 'mounts.a' must be a string",
-                "\"inspection\": {\"kind\": \"x\"} | 'inspection.kind' means nothing here",
-                "\"kind\": \"vm\" | 'kind' means nothing here",
+                "\"inspection\": {\"kind\": \"x\"} | unknown field 'inspection.kind'",
+                "\"kind\": \"vm\" | unknown field 'kind'",
                 "\"mounts\": {\"src\": \"/src\"} | 'mounts' names 'src', which no shared folder is",
                 "\"guest\": {\"kind\": \"image\", \"image\": \"a\", \"init\": true, \"command\": [\"ls\"]} | leave 'command'",
             })
@@ -324,7 +324,7 @@ class VmSpecJsonTest {
         Path file = folder.resolve("spec.json");
         assertThatExceptionOfType(CommandException.class)
                 .isThrownBy(() -> VmSpecJson.read(file))
-                .withMessageContaining("there is no such file");
+                .withMessageContaining("no such file");
         Files.write(file, new byte[] {'"', (byte) 0xff, '"'});
         assertThatExceptionOfType(CommandException.class)
                 .isThrownBy(() -> VmSpecJson.read(file))

@@ -49,7 +49,10 @@ class DiskBootOptionsTest {
         assertThat(refused(4, "run", "--boot", "disk", "--disk", none)).contains("does not exist");
         Path empty = Files.write(folder.resolve("empty"), new byte[1 << 20]);
         assertThat(refused(3, "run", "--boot", "disk", "--disk", empty + ",format=raw"))
-                .contains("no kernel is found", "the whole disk is of no known kind", "--firmware");
+                .contains(
+                        "no kernel found",
+                        "the whole disk has an unknown file system",
+                        "--firmware");
         assertThat(refused(2, "run", "--boot", "disk", "--disk", empty.toString()))
                 .contains("format");
     }

@@ -157,20 +157,20 @@ class KernelBuildTest {
     @CsvSource(
             delimiter = '|',
             value = {
-                "as: can't write: No space left on device      | there is no room left in",
+                "as: can't write: No space left on device      | no space left in",
                 "gcc: fatal error: Killed signal terminated program cc1 | --jobs 1",
                 "mm/one.c:1:2: error: no such thing            | mm/one.c:1:2: error: no such thing",
                 "mm/one.c:1:2: fatal error: a.h: No such file or directory | the file a.h is missing",
                 "/bin/sh: 1: perl: not found                   | the program perl is missing",
                 "*** The source tree is not clean, please run  | 'make mrproper'",
-                "ld: undefined reference to x                  | cannot be linked",
+                "ld: undefined reference to x                  | linking failed",
             })
     void troubleOfTheCompiler_isOneSentence(String said, String told) throws IOException {
         Path source = source("linux");
         Files.writeString(source.resolve("trouble"), "something\n" + said + "\nand more\n");
         assertThatThrownBy(() -> build(source, null))
                 .isInstanceOf(CommandException.class)
-                .hasMessageStartingWith("the kernel cannot be built: ")
+                .hasMessageStartingWith("cannot build the kernel: ")
                 .hasMessageContaining(told)
                 .hasMessageContaining("queztl.log")
                 .message()
@@ -195,7 +195,7 @@ class KernelBuildTest {
         Path config = Files.writeString(folder.resolve("my.config"), "CONFIG_UNKNOWN=y\n");
         assertThatThrownBy(() -> build(source("linux"), config))
                 .isInstanceOf(CommandException.class)
-                .hasMessageContaining("is without CONFIG_PRINTK");
+                .hasMessageContaining("lacks CONFIG_PRINTK");
         assertThat(build(source("linux"), config, Fragment.BASE).name()).isEqualTo("9.9-custom");
         assertThat(progress).anyMatch(line -> line.endsWith("does not have: CONFIG_UNKNOWN"));
     }
@@ -204,7 +204,7 @@ class KernelBuildTest {
     void folderWithoutLinux_isNoSource() {
         assertThatThrownBy(() -> build(folder, null))
                 .isInstanceOf(CommandException.class)
-                .hasMessageContaining("is no source of Linux");
+                .hasMessageContaining("is not a Linux source tree");
     }
 
     @Test
@@ -215,8 +215,9 @@ class KernelBuildTest {
         store.choose(kernel.name());
         assertThat(store.find(null)).isEqualTo(kernel);
         assertThat(store.find("stock")).isNull();
-        assertThatThrownBy(() -> store.choose("none")).hasMessageContaining("no kernel 'none'");
-        assertThatThrownBy(() -> store.choose("../x")).hasMessageContaining("no kernel");
+        assertThatThrownBy(() -> store.choose("none"))
+                .hasMessageContaining("kernel 'none' not found");
+        assertThatThrownBy(() -> store.choose("../x")).hasMessageContaining("not found");
         store.remove(kernel.name());
         assertThat(store.chosen()).isEqualTo(KernelStore.STOCK);
         assertThat(store.all()).isEmpty();
@@ -230,7 +231,7 @@ class KernelBuildTest {
         assertThat(added.kernel()).hasSameBinaryContentAs(kernel);
         assertThat(StockModules.files(added.folder(), List.of(StockModules.SHARE))).isEmpty();
         Path text = Files.writeString(folder.resolve("text"), "text");
-        assertThatThrownBy(() -> store().add(text)).hasMessageContaining("is no Linux kernel");
+        assertThatThrownBy(() -> store().add(text)).hasMessageContaining("is not a Linux kernel");
     }
 
     /** By the host's apt, from a repository in a folder. */

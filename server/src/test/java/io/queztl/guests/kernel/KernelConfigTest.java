@@ -54,7 +54,7 @@ class KernelConfigTest {
         Path file = Files.writeString(folder.resolve("my.config"), "# mine\n\n" + line + "\n");
         assertThatThrownBy(() -> new KernelConfig().add(file))
                 .isInstanceOf(CommandException.class)
-                .hasMessageStartingWith("line 3 of " + file + " sets no option: ")
+                .hasMessageStartingWith("invalid line 3 of " + file + ": ")
                 .hasMessageMatching("[ -~]*");
     }
 
@@ -62,7 +62,7 @@ class KernelConfigTest {
     void fileThatIsNotThere_isNamed() {
         assertThatThrownBy(() -> new KernelConfig().add(folder.resolve("none")))
                 .isInstanceOf(CommandException.class)
-                .hasMessageContaining("none cannot be read");
+                .hasMessageContaining("cannot read the configuration");
     }
 
     @ParameterizedTest

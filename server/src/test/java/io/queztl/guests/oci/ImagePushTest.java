@@ -154,7 +154,7 @@ class ImagePushTest {
     void brokenConnection_goesOnWhereItStopped() throws Exception {
         registry.cutAfter = 1 << 20;
         assertPulled("app", push("app"));
-        assertThat(told).anyMatch(line -> line.contains("trying again"));
+        assertThat(told).anyMatch(line -> line.contains("retrying"));
         long sent =
                 registry.requests.stream()
                         .filter(each -> each.startsWith("PATCH"))
@@ -232,16 +232,16 @@ class ImagePushTest {
 
     @ParameterizedTest
     @CsvSource({
-        "401 Who, wants a login",
-        "403 No, does not let this user write",
-        "404 None, takes no images for app",
+        "401 Who, requires a login",
+        "403 No, denied write access",
+        "404 None, does not accept images for app",
         "500 Broken, HTTP status 500"
     })
     void refusals_areASentence(String status, String sentence) {
         registry.refusal = status;
         assertThatThrownBy(() -> push("app"))
                 .isInstanceOf(CommandException.class)
-                .hasMessageStartingWith("the image " + reference("app") + " cannot be pushed: ")
+                .hasMessageStartingWith("cannot push image " + reference("app") + ": ")
                 .hasMessageContaining(sentence)
                 .hasMessageEndingWith(".");
     }

@@ -64,7 +64,7 @@ class ImageStoreTest {
     private void assertRefused(String part) throws IOException {
         assertThatThrownBy(() -> store.pull(images.name()))
                 .isInstanceOf(CommandException.class)
-                .hasMessageStartingWith("the image " + images.name() + " cannot be used: ")
+                .hasMessageStartingWith("cannot use image " + images.name() + ": ")
                 .hasMessageContaining(part)
                 .hasMessageEndingWith(".");
         try (var files = Files.walk(folder)) {
@@ -136,7 +136,7 @@ class ImageStoreTest {
         images.manifest(
                 "{\"manifests\":[{\"digest\":\"x\",\"platform\":{\"os\":\"linux\",\"architecture\":\"arm64\"}}]}");
         assertThatThrownBy(() -> store.pull(images.name()))
-                .hasMessageContaining("nothing for linux/amd64, only for linux/arm64");
+                .hasMessageContaining("not available for linux/amd64, only for linux/arm64");
     }
 
     @Test
@@ -165,23 +165,23 @@ class ImageStoreTest {
         byte[] bad = gzip(tar("x", "y"));
         bad[bad.length - 9] ^= 1;
         registry.bodies.put("app/blobs/" + layer, bad);
-        assertRefused("another digest");
+        assertRefused("not match");
         registry.bodies.put("app/blobs/" + layer, Arrays.copyOf(bad, bad.length - 1));
-        assertRefused("the registry sends %d".formatted(bad.length - 1));
+        assertRefused("the registry sent %d".formatted(bad.length - 1));
         registry.bodies.put("app/blobs/" + layer, Arrays.copyOf(bad, bad.length + 1));
-        assertRefused("the registry sends more");
+        assertRefused("the registry sent more");
         registry.bodies.put("app/manifests/" + digest, new byte[] {'{', '}'});
         assertThatThrownBy(
                         () -> store.pull(ImageReference.parse(registry.host() + "/app@" + digest)))
-                .hasMessageContaining("another digest");
+                .hasMessageContaining("not match");
     }
 
     @Test
     void hostileLayers_areRefused() throws Exception {
         images.publish("", GZIP, tar("../../x", "y"));
-        assertRefused("its layer 1 is bad: the path ../../x leads out of it");
+        assertRefused("its layer 1 is invalid: the path ../../x points outside its root");
         images.publish("", "application/x-secret", tar("x", "y"));
-        assertRefused("is of the kind 'application/x-secret', which is not supported");
+        assertRefused("has the unsupported media type 'application/x-secret'");
         byte[] half = Arrays.copyOf(gzip(tar("x", "y".repeat(5000))), 40);
         images.manifest(
                 """
@@ -196,7 +196,7 @@ class ImageStoreTest {
                                                 .getBytes(StandardCharsets.UTF_8)),
                                 GZIP,
                                 images.blob(half)));
-        assertRefused("its layer 1 is bad: its compressed data is damaged");
+        assertRefused("its layer 1 is invalid: its compressed data is damaged");
     }
 
     @Test
@@ -204,15 +204,15 @@ class ImageStoreTest {
         images.manifest("<html>");
         assertRefused("no JSON");
         images.manifest("{}");
-        assertRefused("its manifest is none of an image");
+        assertRefused("its manifest is not an image manifest");
         images.manifest("x".repeat(5 << 20));
-        assertRefused("more than 4 MiB");
+        assertRefused("larger than 4 MiB");
         registry.bodies.clear();
         assertRefused("the registry has no such image");
         registry.redirects.put("app/manifests/1", "/v2/app/manifests/1");
-        assertRefused("redirects");
+        assertRefused("redirected");
         registry.redirects.put("app/manifests/1", "file:///etc/passwd");
-        assertRefused("redirects");
+        assertRefused("redirected");
     }
 
     @Test

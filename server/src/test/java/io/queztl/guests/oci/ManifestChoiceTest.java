@@ -97,14 +97,14 @@ class ManifestChoiceTest {
         assertThat(store.pull(images.name()).digest()).isEqualTo(right);
         index(entry(artifact, ""), entry(arm, ""), NOTE);
         assertThatThrownBy(() -> store.pull(images.name()))
-                .hasMessageContaining("nothing for linux/amd64, only for linux/arm64.");
+                .hasMessageContaining("not available for linux/amd64, only for linux/arm64.");
         // An index that is its own entry cannot be made, but one of many levels can.
         String level = right;
         for (int i = 0; i < 20; i++) {
             level = index(entry(level, ""));
         }
         assertThatThrownBy(() -> store.pull(images.name()))
-                .hasMessageContaining("nothing for linux/amd64");
+                .hasMessageContaining("not available for linux/amd64");
     }
 
     @Test
@@ -117,10 +117,10 @@ class ManifestChoiceTest {
                 """);
         assertThatThrownBy(() -> store.pull(images.name()))
                 .hasMessageContaining(
-                        "it is no image, but an artifact of the type 'application/vnd.example.sbom'");
+                        "it is not an image, but an artifact of type 'application/vnd.example.sbom'");
         images.manifest("{\"schemaVersion\":1,\"fsLayers\":[]}");
         assertThatThrownBy(() -> store.pull(images.name()))
-                .hasMessageContaining("Docker's first version");
+                .hasMessageContaining("Docker's obsolete schema 1");
     }
 
     /** Tools leave out whatever they do not need, and some write null for nothing. */
@@ -164,6 +164,6 @@ class ManifestChoiceTest {
         assertThat(store.pull(images.name()).bytes()).isEqualTo(131);
         images.publish("", GZIP, Collections.nCopies(1025, layers[0]).toArray(byte[][]::new));
         assertThatThrownBy(() -> store.pull(images.name()))
-                .hasMessageContaining("it has 1025 layers, and 1024 are the most");
+                .hasMessageContaining("it has 1025 layers, and the limit is 1024");
     }
 }

@@ -109,8 +109,7 @@ class PullFaultsTest {
         assertThat(store.pull(images.name()).disk()).isRegularFile();
         assertThat(told)
                 .anyMatch(line ->
-                        line.matches(
-                                "the registry answers with HTTP status 503 .*trying again in 1 s"));
+                        line.matches("the registry returned HTTP status 503 .*retrying in 1 s"));
     }
 
     @Test
@@ -134,7 +133,7 @@ class PullFaultsTest {
         fail(layerPath, Fault.stallAfter(100_000));
         assertThat(store(Duration.ofMillis(1500)).pull(images.name()).disk()).isRegularFile();
         assertThat(parts()).startsWith("", "bytes=100000-");
-        assertThat(told).anyMatch(line -> line.startsWith("nothing came from its registry for"));
+        assertThat(told).anyMatch(line -> line.startsWith("its registry sent nothing for"));
     }
 
     @Test
@@ -169,8 +168,9 @@ class PullFaultsTest {
         byte[] archive = tar("x", Base64.getEncoder().encodeToString(new byte[LAYER_BYTES]));
         images.publish("", GZIP, tar("../x", "hostile"), archive);
         fail("app/blobs/" + Digest.of(gzip(archive)), Fault.stallAfter(100));
-        assertThatThrownBy(() -> store.pull(images.name())).hasMessageContaining("leads out of it");
-        assertThat(told).noneMatch(line -> line.startsWith("nothing came"));
+        assertThatThrownBy(() -> store.pull(images.name()))
+                .hasMessageContaining("points outside its root");
+        assertThat(told).noneMatch(line -> line.startsWith("sent nothing"));
     }
 
     @Test
@@ -179,21 +179,22 @@ class PullFaultsTest {
         Map<String, String> sentences =
                 Map.of(
                         "429 Slow\nRetry-After: 3600",
-                        "wants fewer requests; try again in 60 minutes, or log in with 'docker login "
+                        "rate limit was reached; try again in 60 minutes, or log in with 'docker login "
                                 + host,
                         "403 No",
-                        "does not let this user read it; ask its owner",
+                        "denied read access; ask the image's owner",
                         "404 None",
                         "the registry has no such image (it says: no? luck)",
                         "418 Teapot",
-                        "the registry answers with HTTP status 418");
+                        "the registry returned HTTP status 418");
         sentences.forEach((status, sentence) -> {
             fail("app/manifests/1", Fault.status(status));
             assertThatThrownBy(() -> store.pull(images.name())).hasMessageContaining(sentence);
         });
         fail("app/manifests/1", Fault.status("401 Who?"), Fault.status("401 Who?"));
         assertThatThrownBy(() -> store.pull(images.name()))
-                .hasMessageContaining("the registry wants a login; 'docker login " + host + "'");
-        assertThat(told).noneMatch(line -> line.contains("trying again"));
+                .hasMessageContaining(
+                        "the registry requires a login; run 'docker login " + host + "'");
+        assertThat(told).noneMatch(line -> line.contains("retrying"));
     }
 }

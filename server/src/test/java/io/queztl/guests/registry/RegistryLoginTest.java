@@ -78,7 +78,8 @@ class RegistryLoginTest {
         environment.put("REGISTRY_AUTH_FILE", folder.resolve("own.json").toString());
         assertThat(login("r.example/a").basic()).isEqualTo(encoded("other:one"));
         write("own.json", "{{");
-        assertThat(login("r.example/a").trouble()).contains("own.json cannot be read");
+        assertThat(login("r.example/a").trouble())
+                .contains("cannot read the logins in", "own.json");
     }
 
     private void helper(String name, String script) throws IOException {
@@ -109,7 +110,7 @@ class RegistryLoginTest {
         assertThat(login("r.example/a").identityToken()).isEqualTo("id-r.example");
         assertThat(login("n.example/a").basic()).isEqualTo(ME);
         assertThat(login("g.example/a").trouble())
-                .isEqualTo("the login is kept by docker-credential-gone, which is not installed");
+                .isEqualTo("the login is stored in docker-credential-gone, which is not installed");
         assertThat(login("x.example/a").trouble()).endsWith("is not installed");
     }
 
@@ -150,9 +151,10 @@ class RegistryLoginTest {
         try (FakeRegistry proxy = new FakeRegistry(false)) {
             Map<String, String> sentences =
                     Map.of(
-                            "", "the proxy wants a name and password; put them into https_proxy",
+                            "",
+                                    "the proxy requires a user name and password; put them in https_proxy",
                             "me:p%40ss@",
-                                    "the proxy refuses to connect to r.invalid (HTTP status 403)");
+                                    "the proxy refused to connect to r.invalid (HTTP status 403)");
             for (var each : sentences.entrySet()) {
                 ImageStore store =
                         new ImageStore(

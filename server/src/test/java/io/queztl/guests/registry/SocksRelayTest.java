@@ -119,10 +119,10 @@ class SocksRelayTest {
     @Test
     void pull_asksTheProxy_whoseAnswersAreSentences() throws Exception {
         reason = 5;
-        assertPull("a:b%3Ac@", "does not connect to r.invalid:443: nobody listens there");
+        assertPull("a:b%3Ac@", "could not connect to r.invalid:443: connection refused");
         assertThat(asked).isEqualTo("r.invalid:443");
-        assertPull("a:wrong@", "refuses the name and password in https_proxy");
-        assertPull("", "wants a name and password; put them into https_proxy");
+        assertPull("a:wrong@", "rejected the user name and password in https_proxy");
+        assertPull("", "requires a user name and password; put them in https_proxy");
         proxy.close();
         assertPull(
                 "",

@@ -56,7 +56,7 @@ class WebFileTest {
     @Test
     void placesThatGuestsDoNotReach_areNotAsked() {
         assertThatThrownBy(() -> WebFile.fetch(uri("file"), file))
-                .hasMessageContaining("that guests do not reach");
+                .hasMessageContaining("that guests may not reach");
         assertThat(server.requests).isEmpty();
     }
 }

@@ -35,7 +35,7 @@ class DebArchiveTest {
         DebArchive archive = new DebArchive(deb());
         assertThatThrownBy(() -> archive.extract("x"::equals, "kernel", folder.resolve("k")))
                 .isInstanceOf(IOException.class)
-                .hasMessage("test.deb holds no kernel");
+                .hasMessage("test.deb does not contain kernel");
         assertThat(folder).isDirectoryNotContaining(p -> !p.toString().endsWith(".deb"));
     }
 

@@ -120,6 +120,6 @@ class DiskModulesTest {
         DiskModules modules = new DiskModules(files, "6.1");
         assertThatThrownBy(() -> modules.of(List.of("ext4")))
                 .isInstanceOf(DiskFormatException.class)
-                .hasMessageContaining("more than");
+                .hasMessageContaining("larger than");
     }
 }

@@ -109,7 +109,7 @@ class StockGuestTest {
 
         // Its kernel has the file system of disks as a module, which was not kept.
         StockGuest generic = earlier(StockGuest.Flavour.GENERIC, "debian-generic");
-        assertThat(progress).last().asString().contains("going on with the one from before");
+        assertThat(progress).last().asString().contains("using the cached one");
         assertThat(names(generic, StockModules.SHARE)).endsWith("9p.ko", "9pnet_virtio.ko");
         publishBusybox();
         publish("linux-image-amd64", "linux-image-6.1.0-10-amd64 (= 1)", "", Map.of());
@@ -213,8 +213,6 @@ class StockGuestTest {
         assertThatThrownBy(() -> obtain(StockGuest.Flavour.CLOUD))
                 .isInstanceOf(CommandException.class)
                 .hasMessage(
-                        "Debian's kernel cannot be fetched: no source of this host's apt has the"
-                                + " package linux-image-cloud-amd64; name a file with Debian's"
-                                + " sources in QUEZTL_APT_SOURCES, or name a kernel with --kernel.");
+                        "cannot fetch Debian's kernel: package linux-image-cloud-amd64 was not found in this host's apt sources; set QUEZTL_APT_SOURCES to a file with Debian's sources, or name a kernel with --kernel.");
     }
 }

@@ -60,7 +60,7 @@ class EphemeralDisksTest {
         DiskConfig disk = DiskConfig.parse(hostile + ",format=qcow2,snapshot");
         try (TempFiles files = files()) {
             assertThatThrownBy(() -> EphemeralDisks.complete(List.of(disk), null, files))
-                    .hasMessageContaining("followed only when asked for");
+                    .hasMessageContaining("opened only on request");
         }
     }
 

@@ -64,9 +64,9 @@ class NetworkStoreTest {
                     """
                     user | 10.1.0.0/24    |            | is reserved
                     a/b  | 10.1.0.0/24    |            | invalid network name
-                    a    | 10.1.0.0       |            | no block of IPv4 addresses
-                    a    | 10.1.0.256/24  |            | no IPv4 address
-                    a    | fd00::/64      |            | no block of IPv4 addresses
+                    a    | 10.1.0.0       |            | not an IPv4 subnet
+                    a    | 10.1.0.256/24  |            | not an IPv4 address
+                    a    | fd00::/64      |            | not an IPv4 subnet
                     a    | 10.1.0.0/31    |            | 8 to 30 bits
                     a    | 10.1.0.0/24    | 10.1.1.1   | is not a host address of 10.1.0.0/24
                     a    | 10.1.0.0/24    | 10.1.0.255 | is not a host address of 10.1.0.0/24

@@ -48,7 +48,7 @@ final class BootFile {
                 if (n <= 0) {
                     throw new BootException(
                             Code.UNREADABLE,
-                            "%s %s became shorter while it was read: try again",
+                            "%s %s was truncated while it was being read: try again",
                             role,
                             file);
                 }
@@ -85,9 +85,13 @@ final class BootFile {
         }
         if (e instanceof AccessDeniedException) {
             return new BootException(
-                    e, Code.UNREADABLE, "%s %s may not be read: check its permissions", role, file);
+                    e,
+                    Code.UNREADABLE,
+                    "cannot read %s %s: permission denied; check its permissions",
+                    role,
+                    file);
         }
         return new BootException(
-                e, Code.UNREADABLE, "%s %s cannot be read (%s): check it", role, file, e);
+                e, Code.UNREADABLE, "cannot read %s %s (%s): check the file", role, file, e);
     }
 }

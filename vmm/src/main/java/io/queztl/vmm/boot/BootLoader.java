@@ -39,7 +39,7 @@ public final class BootLoader {
             throw new BootException(
                     e,
                     Code.UNREADABLE,
-                    "kernel %s could not be read to its end: check the file and its disk",
+                    "cannot read kernel %s completely: check the file and its disk",
                     request.kernel());
         }
     }
@@ -95,7 +95,7 @@ public final class BootLoader {
         if (wanted != Protocol.AUTO && wanted != only) {
             throw new BootException(
                     Code.KERNEL_FORMAT,
-                    "kernel %s is %s, which cannot be booted by %s: leave the protocol out",
+                    "kernel %s is %s, which cannot be booted by %s: omit the protocol",
                     name,
                     what,
                     wanted);
@@ -111,7 +111,7 @@ public final class BootLoader {
             encoded.get(bytes, 0, bytes.length - 1);
         } catch (CharacterCodingException e) {
             throw new BootException(
-                    e, Code.COMMAND_LINE, "the kernel command line is not text: write it anew");
+                    e, Code.COMMAND_LINE, "the kernel command line is not valid text: retype it");
         }
         for (int i = 0; i < bytes.length - 1; i++) {
             if (bytes[i] == 0) {
@@ -125,7 +125,7 @@ public final class BootLoader {
         if (bytes.length - 1 > limit) {
             throw new BootException(
                     Code.COMMAND_LINE,
-                    "the kernel command line has %d bytes, this kernel takes %d: shorten it",
+                    "the kernel command line has %d bytes, but this kernel accepts at most %d: shorten it",
                     bytes.length - 1,
                     limit);
         }

@@ -111,14 +111,13 @@ final class BzImage {
             if (!version.isEmpty() && !Character.isDigit(version.charAt(0))) {
                 throw new BootException(
                         Code.KERNEL_FORMAT,
-                        "kernel %s has the form of Linux but is %s: put it on a disk with a boot"
-                                + " loader and boot that with --firmware",
+                        "kernel %s has a Linux boot header but is %s: put it on a disk with a boot loader and boot that with --firmware",
                         name,
                         version);
             }
             throw new BootException(
                     Code.KERNEL_FORMAT,
-                    "kernel %s has a payload in no known compression: give its vmlinux instead",
+                    "kernel %s has a payload in an unknown compression format: use its vmlinux instead",
                     name);
         }
         long packed = compression == Compression.GZIP ? bytes : Math.max(0, bytes - SIZE_TRAILER);
@@ -181,12 +180,15 @@ final class BzImage {
     private BootException notElf() {
         return new BootException(
                 Code.KERNEL_DAMAGED,
-                "kernel %s has a payload that is not an ELF file: get it again",
+                "kernel %s has a payload that is not an ELF file: download or copy it again",
                 name);
     }
 
     private BootException damaged(String what) {
         return new BootException(
-                Code.KERNEL_DAMAGED, "kernel %s is damaged (%s): get it again", name, what);
+                Code.KERNEL_DAMAGED,
+                "kernel %s is damaged (%s): download or copy it again",
+                name,
+                what);
     }
 }

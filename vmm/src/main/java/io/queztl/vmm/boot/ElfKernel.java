@@ -126,7 +126,7 @@ final class ElfKernel {
             throw new BootException(
                     e,
                     Code.KERNEL_DAMAGED,
-                    "kernel %s is a truncated ELF file (%s): get it again",
+                    "kernel %s is a truncated ELF file (%s): download or copy it again",
                     name,
                     e.reason());
         }
@@ -241,7 +241,7 @@ final class ElfKernel {
     private BootException damaged(String format, Object... arguments) {
         return new BootException(
                 Code.KERNEL_DAMAGED,
-                "kernel %s %s: get it again or rebuild it",
+                "kernel %s %s: download it again or rebuild it",
                 name,
                 format.formatted(arguments));
     }
@@ -309,7 +309,8 @@ final class ElfKernel {
         for (Segment s : segments) {
             if (s.physical < Layout.SEGMENT_MINIMUM) {
                 throw damaged(
-                        "wants to be loaded at 0x%x, below 1 MiB, where boot data is", s.physical);
+                        "has a load address of 0x%x, below 1 MiB, which is reserved for boot data",
+                        s.physical);
             }
             if (!memory.isRam(s.physical, s.memoryBytes)) {
                 throw BootException.noRam(name, s.physical, s.end());

@@ -63,7 +63,7 @@ final class LinuxLoader {
         if (!request.modules().isEmpty()) {
             throw new BootException(
                     Code.KERNEL_FORMAT,
-                    "kernel %s is Linux, which takes no modules from a boot loader: use an initrd",
+                    "kernel %s is Linux, which does not accept boot loader modules: use an initrd",
                     request.kernel());
         }
         long entry = elf.entry();

@@ -39,7 +39,7 @@ final class Modules {
             if (bytes > end - at) {
                 throw new BootException(
                         Code.MEMORY_TOO_SMALL,
-                        "module %s takes %d bytes but %d are left: give the guest more memory",
+                        "module %s needs %d bytes, but only %d are left: give the guest more memory",
                         module.file(),
                         bytes,
                         Math.max(0, end - at));
@@ -54,7 +54,7 @@ final class Modules {
     static BootException tooMany(int count) {
         return new BootException(
                 Code.TOO_MANY,
-                "%d modules and their strings do not fit the area for them: give fewer",
+                "%d modules and their strings do not fit into the boot information: use fewer",
                 count);
     }
 }

@@ -58,15 +58,14 @@ final class MultibootLoader {
         if (header < 0) {
             throw new BootException(
                     Code.KERNEL_FORMAT,
-                    "kernel %s has no multiboot header: boot it by another protocol",
+                    "kernel %s has no multiboot header: use another boot protocol",
                     name);
         }
         int flags = file.i32(header + 4);
         if ((flags & FLAGS_REQUIRED & ~(FLAGS_SUPPORTED | FLAG_VIDEO)) != 0) {
             throw new BootException(
                     Code.KERNEL_FORMAT,
-                    "kernel %s asks for multiboot features 0x%x that are not supported: build it"
-                            + " without them",
+                    "kernel %s requires unsupported multiboot features 0x%x: build it without them",
                     name,
                     flags & FLAGS_REQUIRED);
         }
@@ -86,8 +85,7 @@ final class MultibootLoader {
         } else {
             throw new BootException(
                     Code.KERNEL_FORMAT,
-                    "kernel %s has a multiboot header without addresses and is no ELF file: link it"
-                            + " as ELF",
+                    "kernel %s has a multiboot header without addresses and is not an ELF file: link it as ELF",
                     name);
         }
         memory.write(Layout.COMMAND_LINE, commandLine);
@@ -194,7 +192,8 @@ final class MultibootLoader {
 
         void load(String name, Bytes file, GuestMemory memory) {
             if (load < Layout.SEGMENT_MINIMUM) {
-                throw damaged(name, "it wants to be loaded below 1 MiB, where boot data is");
+                throw damaged(
+                        name, "its load address is below 1 MiB, which is reserved for boot data");
             }
             if (!memory.isRam(load, memoryBytes)) {
                 throw BootException.noRam(name, load, end());

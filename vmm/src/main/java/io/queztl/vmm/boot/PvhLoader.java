@@ -22,7 +22,7 @@ final class PvhLoader {
         if (!elf.hasPvhEntry()) {
             throw new BootException(
                     Code.KERNEL_FORMAT,
-                    "kernel %s has no PVH entry point: boot it by another protocol",
+                    "kernel %s has no PVH entry point: use another boot protocol",
                     name);
         }
         long entry = elf.pvhEntry();

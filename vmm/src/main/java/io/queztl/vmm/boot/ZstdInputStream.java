@@ -209,7 +209,7 @@ final class ZstdInputStream extends BlockInputStream {
             block = Arrays.copyOf(block, bytes);
         } catch (OutOfMemoryError e) {
             throw new IOException(
-                    "there is no memory for its zstd window of %d MiB"
+                    "not enough memory for its zstd window of %d MiB"
                             .formatted(declaredWindow >> 20),
                     e);
         }
@@ -275,7 +275,7 @@ final class ZstdInputStream extends BlockInputStream {
             at += tree.described;
         }
         if (tree == null) {
-            throw new IOException("zstd block refers to a Huffman tree that is not there");
+            throw new IOException("zstd block refers to a missing Huffman tree");
         }
         if (format == 0) {
             tree.decode(source, at, next, literals, 0, count);
@@ -449,7 +449,7 @@ final class ZstdInputStream extends BlockInputStream {
     private ZstdFse table(int kind) throws IOException {
         ZstdFse table = tables[kind];
         if (table == null) {
-            throw new IOException("zstd block refers to a table that is not there");
+            throw new IOException("zstd block refers to a missing table");
         }
         return table;
     }

@@ -155,7 +155,7 @@ final class Board {
         }
         throw new VmException(
                 VmException.Code.HOST,
-                "the machine cannot be saved while so much is sent to it; try again.");
+                "cannot save the VM while it is receiving so much input; try again.");
     }
 
     /**

@@ -32,7 +32,7 @@ final class ConsoleDevices {
     void addTerminal(OutputStream out) {
         if (board.peripherals.console() != null) {
             throw new VmException(
-                    VmException.Code.CONFIGURATION, "a VM has one VirtIO console at most.");
+                    VmException.Code.CONFIGURATION, "a VM can have only one VirtIO console.");
         }
         OutputBuffer output = board.closer.add(new OutputBuffer("hvc0", out));
         ConsolePort port = ConsolePort.console();
@@ -47,7 +47,8 @@ final class ConsoleDevices {
     void addAgent() {
         if (board.peripherals.agent() != null) {
             throw new VmException(
-                    VmException.Code.CONFIGURATION, "a VM has one agent; ask for it once.");
+                    VmException.Code.CONFIGURATION,
+                    "a VM can have only one agent; request it once.");
         }
         ConsolePort port = ConsolePort.named(AGENT);
         board.peripherals.agent(port);
@@ -64,7 +65,7 @@ final class ConsoleDevices {
         if (twice || ports.size() > VirtioConsole.MAX_PORT_COUNT) {
             throw new VmException(
                     VmException.Code.CONFIGURATION,
-                    "a VM has at most %d ports, each with another name; leave one '%s' out."
+                    "a VM can have at most %d ports, with unique names; remove one '%s'."
                             .formatted(VirtioConsole.MAX_PORT_COUNT, port.name()));
         }
     }
@@ -88,7 +89,7 @@ final class ConsoleDevices {
             } catch (IOException e) {
                 throw new VmException(
                         VmException.Code.HOST,
-                        "port %s cannot have the socket %s: %s."
+                        "port %s cannot listen on the socket %s: %s."
                                 .formatted(port.name(), path, FileFailure.reason(e)),
                         e);
             }

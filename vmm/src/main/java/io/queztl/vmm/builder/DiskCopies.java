@@ -36,7 +36,7 @@ final class DiskCopies implements AutoCloseable {
             if (image.remote()) {
                 throw new VmException(
                         VmException.Code.CONFIGURATION,
-                        "the machine cannot be saved, because its disk %s is on a server; with 'ro' behind it, it could be."
+                        "cannot save the VM: its disk %s is a writable disk on a server; attach it with 'ro' to allow saving."
                                 .formatted(config.location()));
             }
             try {
@@ -89,7 +89,7 @@ final class DiskCopies implements AutoCloseable {
     }
 
     private static String sentence(DiskConfig disk, ImageException e) {
-        return "the disk %s cannot be saved: %s".formatted(disk.location(), e.getMessage());
+        return "cannot save the disk %s: %s".formatted(disk.location(), e.getMessage());
     }
 
     /** Gives up what is not whole. */

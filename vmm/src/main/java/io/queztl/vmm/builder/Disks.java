@@ -63,7 +63,7 @@ final class Disks {
         } catch (IOException e) {
             throw new VmException(
                     VmException.Code.HOST,
-                    "what the guest wrote to the disk %s since its last flush is lost: %s."
+                    "the guest's writes to the disk %s since its last flush are lost: %s."
                             .formatted(disk.location(), e.getMessage()),
                     e);
         }
@@ -71,7 +71,7 @@ final class Disks {
 
     private static DiskImage open(DiskConfig disk) {
         if (disk.snapshot()) {
-            throw new IllegalStateException("nobody has made an overlay of " + disk.location());
+            throw new IllegalStateException("no overlay was created for " + disk.location());
         }
         try {
             return Images.open(
@@ -81,8 +81,7 @@ final class Disks {
         } catch (IOException e) {
             throw new VmException(
                     VmException.Code.HOST,
-                    FileFailure.sentence(
-                            "the disk %s cannot be opened".formatted(disk.location()), e),
+                    FileFailure.sentence("cannot open the disk %s".formatted(disk.location()), e),
                     e);
         }
     }

@@ -24,13 +24,13 @@ final class FirmwareFile {
         } catch (IOException e) {
             throw new VmException(
                     VmException.Code.HOST,
-                    "firmware %s cannot be read: %s.".formatted(file, FileFailure.reason(e)),
+                    "cannot read firmware %s: %s.".formatted(file, FileFailure.reason(e)),
                     e);
         }
         if (bytes.length > limit) {
             throw new VmException(
                     VmException.Code.CONFIGURATION,
-                    "firmware %s is too large: ROM and variables have %d MiB together."
+                    "firmware %s is too large: the limit for ROM and variables together is %d MiB."
                             .formatted(file, 16));
         }
         return bytes;

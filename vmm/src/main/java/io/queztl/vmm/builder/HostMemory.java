@@ -66,9 +66,7 @@ record HostMemory(long bytes, boolean limited) {
         if (!limited || guest <= bytes - OWN) {
             return "";
         }
-        return ("a guest of %s and the %dM that Queztl itself may take are more than the %dM of this"
-                        + " control group, or container; a guest that uses all is killed, so give it"
-                        + " less with -m.")
+        return ("a guest of %s plus up to %dM for Queztl itself exceeds the %dM limit of this control group or container; the VM is killed if the guest uses all its memory, so give it less with -m.")
                 .formatted(MemorySize.format(guest), OWN >> 20, bytes >> 20);
     }
 

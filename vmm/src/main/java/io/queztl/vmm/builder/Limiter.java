@@ -68,7 +68,7 @@ final class Limiter {
         } catch (LinuxException e) {
             throw new VmException(
                     VmException.Code.HOST,
-                    "only root can give a VM more shares of the CPU than it has, or than 1024.",
+                    "only root can raise a VM's CPU shares above their current value or above 1024.",
                     e);
         }
     }

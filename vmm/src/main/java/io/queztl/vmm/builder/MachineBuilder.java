@@ -117,7 +117,7 @@ public final class MachineBuilder {
             List<String> models = accelerator.cpuModels().stream().map(CpuModel::name).toList();
             throw new VmException(
                     VmException.Code.CONFIGURATION,
-                    "there is no CPU model '%s'; choose one of %s with --cpu."
+                    "unknown CPU model '%s'; choose one of %s with --cpu."
                             .formatted(config.cpuModel(), String.join(", ", models)),
                     e);
         }
@@ -126,10 +126,10 @@ public final class MachineBuilder {
         if (config.memoryBytes() > host.bytes()) {
             throw new VmException(
                     VmException.Code.HOST,
-                    "%s %dM of memory, a guest of %s does not fit; give it less."
+                    "%s %dM of memory, so a guest of %s does not fit; give it less."
                             .formatted(
                                     host.limited()
-                                            ? "this process's control group, or container, may use"
+                                            ? "this process's control group or container is limited to"
                                             : "the host has",
                                     host.bytes() >> 20,
                                     MemorySize.format(config.memoryBytes())));
@@ -163,8 +163,7 @@ public final class MachineBuilder {
                     (limited
                                     ? "a guest of %s needs a larger 'ulimit -f'; raise it, or give"
                                             + " the guest less."
-                                    : "the host has not enough memory left for a guest of %s; give"
-                                            + " it less.")
+                                    : "the host does not have enough free memory for a guest of %s; give it less.")
                             .formatted(MemorySize.format(config.memoryBytes())),
                     e);
         } catch (RuntimeException e) {

@@ -65,7 +65,7 @@ final class NetworkDevices {
 
     static VmException failed(IOException e) {
         return new VmException(
-                VmException.Code.HOST, "there is no network: " + e.getMessage() + ".", e);
+                VmException.Code.HOST, "cannot set up the network: " + e.getMessage() + ".", e);
     }
 
     private NetworkBackend open(NetConfig config) throws IOException {
@@ -84,8 +84,7 @@ final class NetworkDevices {
             return new CapturingNetwork(backend, file);
         } catch (IOException e) {
             backend.close();
-            throw new IOException(
-                    "packets cannot be captured in %s, which cannot be written".formatted(file), e);
+            throw new IOException("cannot write the packet capture file %s".formatted(file), e);
         }
     }
 }

@@ -10,7 +10,7 @@ public interface NetworkFinder {
     /** For a VM that is in none. */
     NetworkFinder NONE =
             wanted -> {
-                throw new IOException("there is no network '%s'".formatted(wanted.network()));
+                throw new IOException("network '%s' not found".formatted(wanted.network()));
             };
 
     /**

@@ -61,7 +61,7 @@ final class OptionalDevices {
         if (config.devices(kind).size() > 1) {
             throw new VmException(
                     VmException.Code.CONFIGURATION,
-                    "a VM has one %s at most; leave the others out.".formatted(what));
+                    "a VM can have only one %s; remove the others.".formatted(what));
         }
     }
 
@@ -101,7 +101,7 @@ final class OptionalDevices {
         } catch (IOException e) {
             throw new VmException(
                     VmException.Code.HOST,
-                    "--vsock cannot have the socket %s: %s."
+                    "--vsock cannot listen on the socket %s: %s."
                             .formatted(config.socket(), FileFailure.reason(e)),
                     e);
         }
@@ -111,7 +111,7 @@ final class OptionalDevices {
         if (config.target() >= board.memory.ram().byteSize()) {
             throw new VmException(
                     VmException.Code.CONFIGURATION,
-                    "the balloon is to take all of the guest's memory; give --balloon less.");
+                    "the balloon would take all of the guest's memory; use a smaller --balloon.");
         }
         VirtioBalloon device = new VirtioBalloon("balloon", board.memory);
         slots.add(device, VirtioBalloon.PCI_CLASS).target(config.target());

@@ -25,7 +25,7 @@ final class Parts {
 
     <P extends Snapshottable<?>> P add(String name, P part) {
         if (all.putIfAbsent(name, part) != null) {
-            throw new IllegalStateException("two parts are called " + name);
+            throw new IllegalStateException("duplicate part name " + name);
         }
         return part;
     }
@@ -69,7 +69,7 @@ final class Parts {
         all.forEach((name, part) -> {
             Record state = states.get(name);
             if (state == null) {
-                throw new IllegalArgumentException("there is no state for " + name);
+                throw new IllegalArgumentException("the state of " + name + " is missing");
             }
             restore(name, part, state);
         });
@@ -95,7 +95,7 @@ final class Parts {
         } catch (RuntimeException e) {
             // States come from files: whatever is wrong in one shows only here.
             throw new IllegalArgumentException(
-                    "the state of %s makes no sense (%s)".formatted(name, e.getMessage()), e);
+                    "the state of %s is invalid (%s)".formatted(name, e.getMessage()), e);
         }
     }
 }

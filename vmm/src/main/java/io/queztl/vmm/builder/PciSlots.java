@@ -30,7 +30,7 @@ final class PciSlots implements StandardDevices.Slots {
         if (next > Layout.PCI_LAST_SLOT) {
             throw new VmException(
                     VmException.Code.CONFIGURATION,
-                    "a VM has room for %d PCI devices; leave some out."
+                    "a VM can have at most %d PCI devices; remove some."
                             .formatted(Layout.PCI_LAST_SLOT - Layout.PCI_FIRST_SLOT + 1));
         }
         int slot = next++;

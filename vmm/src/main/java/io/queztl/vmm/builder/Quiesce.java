@@ -59,8 +59,7 @@ final class Quiesce implements AutoCloseable {
             if (System.nanoTime() - start > nanos) {
                 throw new VmException(
                         VmException.Code.HOST,
-                        "the machine cannot be saved while %s is at work; try again."
-                                .formatted(busy.name()));
+                        "cannot save the VM while %s is busy; try again.".formatted(busy.name()));
             }
             TimeUnit.NANOSECONDS.sleep(patience);
         }

@@ -92,8 +92,7 @@ final class Saver {
             throws IOException, InterruptedException {
         RamFile ram = board.memory.file();
         if (ram == null) {
-            throw new VmException(
-                    VmException.Code.HOST, "a machine can be saved on a Linux host only.");
+            throw new VmException(VmException.Code.HOST, "VMs can be saved only on a Linux host.");
         }
         saving.lockInterruptibly();
         try (SavedMachine.Draft draft = beginning.draft();
@@ -161,8 +160,7 @@ final class Saver {
     private void checkNotEnded() {
         if (machine.ended()) {
             throw new VmException(
-                    VmException.Code.CONFIGURATION,
-                    "the machine has ended: it has no state to save.");
+                    VmException.Code.CONFIGURATION, "cannot save the VM: it has already exited.");
         }
     }
 

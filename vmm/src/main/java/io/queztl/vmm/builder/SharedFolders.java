@@ -25,7 +25,7 @@ final class SharedFolders {
      */
     static void add(ShareConfig config, @Nullable SavedMachine saved, Board board, PciSlots slots) {
         if (!HostFolder.available()) {
-            throw cannot(config, "that needs Linux");
+            throw cannot(config, "sharing requires a Linux host");
         }
         Share share;
         try {
@@ -64,7 +64,7 @@ final class SharedFolders {
             return HostFolder.ofFile(path);
         }
         if (!Files.isDirectory(config.folder())) {
-            throw cannot(config, "there is no such folder");
+            throw cannot(config, "no such folder");
         }
         if (config.subpath() == null) {
             return HostFolder.open(path);
@@ -82,11 +82,11 @@ final class SharedFolders {
             Path root = config.folder().toRealPath();
             Path target = config.target().toRealPath();
             if (!target.startsWith(root)) {
-                throw cannot(config, "a symbolic link in the subpath leads out of the volume");
+                throw cannot(config, "a symbolic link in the subpath points outside the volume");
             }
             return root.relativize(target);
         } catch (IOException e) {
-            throw cannot(config, "the volume has no such subpath; make it first");
+            throw cannot(config, "the volume has no such subpath; create it first");
         }
     }
 
@@ -97,6 +97,6 @@ final class SharedFolders {
     private static VmException cannot(ShareConfig share, @Nullable String why) {
         return new VmException(
                 VmException.Code.HOST,
-                "the folder %s cannot be shared: %s.".formatted(share.target(), why));
+                "cannot share the folder %s: %s.".formatted(share.target(), why));
     }
 }

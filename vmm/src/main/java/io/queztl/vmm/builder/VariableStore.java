@@ -46,7 +46,7 @@ final class VariableStore implements Pflash.Store, AutoCloseable {
         if (fresh.length == 0 || fresh.length % Pflash.BLOCK != 0) {
             throw new VmException(
                     VmException.Code.CONFIGURATION,
-                    "variables %s have %d bytes, which is no multiple of 4 KiB."
+                    "the variables file %s has %d bytes, which is not a multiple of 4 KiB."
                             .formatted(template, fresh.length));
         }
         Path file = config.keep();
@@ -63,7 +63,7 @@ final class VariableStore implements Pflash.Store, AutoCloseable {
                 if (channel.size() != fresh.length) {
                     throw new VmException(
                             VmException.Code.CONFIGURATION,
-                            "variables %s have %d bytes, this firmware's have %d; name another file."
+                            "the variables file %s has %d bytes, but this firmware needs %d; name another file."
                                     .formatted(file, channel.size(), fresh.length));
                 }
                 ByteBuffer bytes = ByteBuffer.allocate(fresh.length);
@@ -76,7 +76,7 @@ final class VariableStore implements Pflash.Store, AutoCloseable {
         } catch (IOException e) {
             throw new VmException(
                     VmException.Code.HOST,
-                    "variables %s cannot be opened: %s.".formatted(file, FileFailure.reason(e)),
+                    "cannot open the variables file %s: %s.".formatted(file, FileFailure.reason(e)),
                     e);
         }
     }
@@ -99,7 +99,7 @@ final class VariableStore implements Pflash.Store, AutoCloseable {
         if (lock == null) {
             throw new VmException(
                     VmException.Code.HOST,
-                    "variables %s are in use by another VM; give each its own file."
+                    "the variables file %s is in use by another VM; give each VM its own file."
                             .formatted(file));
         }
     }
@@ -133,7 +133,7 @@ final class VariableStore implements Pflash.Store, AutoCloseable {
             if (told != null) {
                 told.failed(
                         new IOException(
-                                "variables %s cannot be written: %s"
+                                "cannot write the variables file %s: %s"
                                         .formatted(file, FileFailure.reason(e)),
                                 e));
             }

@@ -178,7 +178,7 @@ public final class VirtualMachine implements AutoCloseable {
                 restarting.set(false);
             });
         } catch (InterruptedException | RuntimeException e) {
-            board.end(new Outcome.Failed("the machine cannot be reset: " + e));
+            board.end(new Outcome.Failed("cannot reset the VM: " + e));
         }
     }
 
@@ -513,7 +513,8 @@ public final class VirtualMachine implements AutoCloseable {
         if (index < 0 || index >= disks) {
             throw new VmException(
                     VmException.Code.CONFIGURATION,
-                    "there is no disk %d: the VM has %d, counted from 0.".formatted(index, disks));
+                    "disk %d does not exist: the VM has %d, numbered from 0."
+                            .formatted(index, disks));
         }
     }
 
@@ -532,7 +533,7 @@ public final class VirtualMachine implements AutoCloseable {
         } catch (IOException e) {
             throw new VmException(
                     VmException.Code.HOST,
-                    "disk %d cannot be resized: %s.".formatted(index, e.getMessage()),
+                    "cannot resize disk %d: %s.".formatted(index, e.getMessage()),
                     e);
         }
     }

@@ -78,13 +78,13 @@ public final class VmNetworks {
         if (interfaces.isEmpty()) {
             throw new VmException(
                     VmException.Code.CONFIGURATION,
-                    "the VM has no interface of user mode; start it with '--network %s'."
+                    "the VM has no user-mode network interface; start it with '--network %s'."
                             .formatted(wanted.network()));
         }
         if (find(wanted.network()) != null) {
             throw new VmException(
                     VmException.Code.CONFIGURATION,
-                    "the VM is in the network '%s' already.".formatted(wanted.network()));
+                    "the VM is already connected to network '%s'.".formatted(wanted.network()));
         }
         try {
             Endpoint endpoint = finder.join(wanted);
@@ -104,7 +104,7 @@ public final class VmNetworks {
         if (interfaces.isEmpty()) {
             throw new VmException(
                     VmException.Code.CONFIGURATION,
-                    "the VM has no interface of user mode for its ports; add --net user.");
+                    "the VM has no user-mode network interface to publish ports on; add --net user.");
         }
         try {
             interfaces.getFirst().forward(ports);
@@ -123,7 +123,7 @@ public final class VmNetworks {
         if (endpoint == null) {
             throw new VmException(
                     VmException.Code.CONFIGURATION,
-                    "the VM is not in the network '%s'.".formatted(name));
+                    "the VM is not connected to network '%s'.".formatted(name));
         }
         for (UserNetwork each : interfaces) {
             if (each.networks().contains(endpoint)) {

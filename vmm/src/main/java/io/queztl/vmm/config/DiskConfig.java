@@ -83,19 +83,19 @@ public record DiskConfig(
                 writeThrough = true;
             } else {
                 throw invalid(
-                        "--disk takes %s, and no '%s' as in '%s'; a comma in PATH is written ',,'."
+                        "--disk expects %s; '%s' in '%s' is not valid there; write a comma in PATH as ',,'."
                                 .formatted(SYNTAX, part, text));
             }
         }
         if (location.isEmpty()) {
-            throw invalid("--disk '%s' names no image; it takes %s.".formatted(text, SYNTAX));
+            throw invalid("--disk '%s' names no image; expected %s.".formatted(text, SYNTAX));
         }
         if (format == null) {
             format = find(location);
         }
         if (Images.isNbd(location) != (format == ImageFormat.NBD)) {
             throw invalid(
-                    "disk '%s': the format nbd goes with a URI nbd:// or nbd+unix://, and only it."
+                    "disk '%s': an nbd:// or nbd+unix:// URI needs the format nbd, and that format needs such a URI."
                             .formatted(location));
         }
         return new DiskConfig(location, format, readOnly, serial, writeThrough, backing, snapshot);
@@ -131,7 +131,7 @@ public record DiskConfig(
         }
         if (format == null) {
             throw invalid(
-                    "the format of disk '%s' must be stated: --disk PATH,format=raw or format=qcow2%s."
+                    "the format of disk '%s' must be specified: --disk PATH,format=raw or format=qcow2%s."
                             .formatted(location, why));
         }
         return format;

@@ -12,8 +12,8 @@ public final class FileFailure {
     /** Why, as the end of a sentence. */
     public static String reason(IOException e) {
         return switch (e) {
-            case NoSuchFileException n -> "there is no such file";
-            case AccessDeniedException a -> "this user may not";
+            case NoSuchFileException n -> "no such file";
+            case AccessDeniedException a -> "permission denied";
             default -> String.valueOf(e.getMessage());
         };
     }

@@ -19,7 +19,7 @@ public record FirmwareConfig(
         if (keep != null && variables == null) {
             throw new VmException(
                     VmException.Code.CONFIGURATION,
-                    "firmware %s has no variables to keep; leave their file out.".formatted(rom));
+                    "firmware %s has no variable store; omit the variables file.".formatted(rom));
         }
     }
 }

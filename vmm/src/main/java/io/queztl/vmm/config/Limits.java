@@ -27,11 +27,11 @@ public record Limits(
     /** Refuses what is less than nothing. */
     public Limits {
         if (cpuPercent < 0 || diskBytes < 0 || diskOperations < 0 || netBytes < 0) {
-            throw wrong("a limit is 0 or more.");
+            throw wrong("a limit must not be negative.");
         }
         if (cpuShares != 0 && (cpuShares < LEAST_SHARES || cpuShares > MOST_SHARES)) {
             throw wrong(
-                    "shares of the CPU are %d to %d, not %d."
+                    "CPU shares must be %d to %d, not %d."
                             .formatted(LEAST_SHARES, MOST_SHARES, cpuShares));
         }
     }
@@ -60,7 +60,7 @@ public record Limits(
                         case "shares" -> now.withShares(count("shares", value));
                         default ->
                                 throw wrong(
-                                        "limits are written as %s, not '%s'."
+                                        "limits must have the form %s, not '%s'."
                                                 .formatted(SYNTAX, part));
                     };
         }
@@ -84,7 +84,7 @@ public record Limits(
     private static long percent(String cores) {
         if (!cores.matches("[0-9]{1,4}(\\.[0-9]{1,6})?")) {
             throw wrong(
-                    "a limit of the CPU is a number of cores, such as 0.5, not '%s'."
+                    "a CPU limit must be a number of cores, such as 0.5, not '%s'."
                             .formatted(cores));
         }
         double value = Double.parseDouble(cores);
@@ -93,7 +93,7 @@ public record Limits(
 
     private static long count(String name, String text) {
         if (!text.matches("[0-9]{1,12}")) {
-            throw wrong("'%s' is a whole number, not '%s'.".formatted(name, text));
+            throw wrong("'%s' must be a whole number, not '%s'.".formatted(name, text));
         }
         return Long.parseLong(text);
     }

@@ -24,7 +24,7 @@ public record Membership(
             if (!NetworkMember.NAME.matcher(alias).matches()) {
                 throw new VmException(
                         VmException.Code.CONFIGURATION,
-                        "'%s' is no name for a VM on a network: letters, digits, '.', '_' and '-'."
+                        "invalid network alias '%s': use letters, digits, '.', '_' and '-'."
                                 .formatted(alias));
             }
         }

@@ -25,7 +25,7 @@ public final class MemorySize {
         if (!m.matches()) {
             throw new VmException(
                     VmException.Code.CONFIGURATION,
-                    "'%s' is not a size of memory; write a number and K, M, G or T, such as 512M."
+                    "invalid memory size '%s': use a number followed by K, M, G or T, such as 512M."
                             .formatted(text));
         }
         String suffix = m.group(3).isEmpty() ? "M" : m.group(3);

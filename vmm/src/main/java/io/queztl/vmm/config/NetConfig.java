@@ -88,7 +88,7 @@ public record NetConfig(Link link, @Nullable MacAddress mac, int mtu, @Nullable 
     public NetConfig {
         if (mtu != 0 && (mtu < VirtioNet.MIN_MTU || mtu > VirtioNet.MAX_MTU)) {
             throw invalid(
-                    "an MTU has %d to %d bytes, not %d."
+                    "the MTU must be %d to %d bytes, not %d."
                             .formatted(VirtioNet.MIN_MTU, VirtioNet.MAX_MTU, mtu));
         }
     }
@@ -154,14 +154,15 @@ public record NetConfig(Link link, @Nullable MacAddress mac, int mtu, @Nullable 
                 address = parts[i].substring(ADDRESS.length());
             } else if (parts[i].startsWith("net=")) {
                 throw invalid(
-                        "--net %s: the network has its addresses; leave net= out.".formatted(text));
+                        "--net %s: a named network has its own addresses; omit net=."
+                                .formatted(text));
             } else {
                 user.append(',').append(parts[i]);
             }
         }
         NetConfig plain = parse(user.toString(), () -> Path.of(""));
         if (plain == null || !(plain.link instanceof UserLink link)) {
-            throw new IllegalStateException("a user network is one");
+            throw new IllegalStateException("expected a user-mode network");
         }
         return plain.in(List.of(new Membership(parts[0], aliases, address)));
     }
@@ -221,8 +222,7 @@ public record NetConfig(Link link, @Nullable MacAddress mac, int mtu, @Nullable 
     public NetConfig reaching(List<String> places) {
         if (!(link instanceof UserLink user)) {
             throw invalid(
-                    "--allow is for networks in user mode; leave other interfaces out, or have"
-                            + " their firewall do it.");
+                    "--allow works only with user-mode networks; remove the other interfaces, or restrict them with a firewall.");
         }
         try {
             return new NetConfig(
@@ -249,9 +249,9 @@ public record NetConfig(Link link, @Nullable MacAddress mac, int mtu, @Nullable 
         }
         if (!name.matches("[A-Za-z0-9][A-Za-z0-9_.-]{0,30}")) {
             throw invalid(
-                    "--net switch: '%s' is no name for a switch: letters, digits, '.', '_' and"
+                    "--net switch: invalid switch name '%s': use at most 31 letters, digits, '.', '_' and"
                                     .formatted(name)
-                            + " '-', at most 31, a letter or digit first.");
+                            + " '-', starting with a letter or digit.");
         }
         return name;
     }
@@ -286,7 +286,7 @@ public record NetConfig(Link link, @Nullable MacAddress mac, int mtu, @Nullable 
             String name = values.remove(key);
             if (name != null && !name.matches("[!-~&&[^/:]]{1," + Tap.MAX_NAME + "}")) {
                 throw invalid(
-                        "--net %s: '%s' is no name of an interface; it has at most %d characters."
+                        "--net %s: invalid interface name '%s': use at most %d characters, without spaces, '/' or ':'."
                                 .formatted(text, name, Tap.MAX_NAME));
             }
             return name;
@@ -295,7 +295,7 @@ public record NetConfig(Link link, @Nullable MacAddress mac, int mtu, @Nullable 
         Path path(String key) {
             String path = values.remove(key);
             if (path == null || path.isEmpty()) {
-                throw invalid("--net %s lacks a path: %s=PATH.".formatted(text, key));
+                throw invalid("--net %s needs a path: %s=PATH.".formatted(text, key));
             }
             return Path.of(path);
         }
@@ -312,7 +312,8 @@ public record NetConfig(Link link, @Nullable MacAddress mac, int mtu, @Nullable 
                 }
             }
             throw invalid(
-                    "--net %s: %s is a number from %d to %d.".formatted(text, key, least, most));
+                    "--net %s: %s must be a number from %d to %d."
+                            .formatted(text, key, least, most));
         }
 
         void end() {

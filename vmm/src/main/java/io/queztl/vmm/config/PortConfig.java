@@ -16,7 +16,7 @@ public record PortConfig(String name, Path socket) implements DeviceConfig {
         if (!name.matches(NAME)) {
             throw new VmException(
                     VmException.Code.CONFIGURATION,
-                    "the name of a port is 1 to 64 letters, digits, dots, dashes and underscores,"
+                    "a port name must be 1 to 64 letters, digits, dots, dashes and underscores,"
                             + " not '%s'.".formatted(name));
         }
     }

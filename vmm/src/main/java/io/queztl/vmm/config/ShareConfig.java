@@ -53,13 +53,13 @@ public record ShareConfig(
         if (!TAG.matcher(tag).matches() || tag.length() > Virtio9p.MAX_TAG) {
             throw new VmException(
                     VmException.Code.CONFIGURATION,
-                    "--share: '%s' is no tag: letters, digits, '_', '-' and '.', at most %d."
+                    "--share: invalid tag '%s': use at most %d letters, digits, '_', '-' and '.'."
                             .formatted(tag, Virtio9p.MAX_TAG));
         }
         if (subpath != null && !staysBeneath(subpath)) {
             throw new VmException(
                     VmException.Code.CONFIGURATION,
-                    "the subpath '%s' is not a relative path within its volume; name one that is."
+                    "invalid subpath '%s': it must be a relative path within its volume."
                             .formatted(subpath));
         }
     }
@@ -134,7 +134,7 @@ public record ShareConfig(
         } catch (InvalidPathException e) {
             throw new VmException(
                     VmException.Code.CONFIGURATION,
-                    "--share: '%s' is no path; name a folder.".formatted(rest),
+                    "--share: invalid path '%s'; name a folder.".formatted(rest),
                     e);
         }
     }

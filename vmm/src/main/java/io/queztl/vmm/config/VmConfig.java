@@ -54,7 +54,7 @@ public record VmConfig(
         devices = List.copyOf(devices);
         if (cpus < 1 || cpus > MAX_CPUS) {
             throw invalid(
-                    "a VM has 1 to %d vCPUs, not %d; say so with --cpus."
+                    "a VM must have 1 to %d vCPUs, not %d; set the number with --cpus."
                             .formatted(MAX_CPUS, cpus));
         }
         if (memoryBytes < Layout.MINIMUM_RAM) {
@@ -74,10 +74,10 @@ public record VmConfig(
         }
         if (firmware != null && (initrd != null || !commandLine.isEmpty())) {
             throw invalid(
-                    "firmware takes kernel, initrd and command line from the disk; leave them out.");
+                    "firmware loads the kernel, initrd and command line from the disk; omit them.");
         }
         if (commandLine.indexOf('\0') >= 0) {
-            throw invalid("the kernel command line has a NUL character; leave it out.");
+            throw invalid("the kernel command line has a NUL character; remove it.");
         }
     }
 

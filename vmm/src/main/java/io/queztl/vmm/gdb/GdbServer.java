@@ -202,7 +202,7 @@ public final class GdbServer implements AutoCloseable {
             int b;
             while ((b = in.read()) != '#') {
                 if (b < 0 || text.length() > PACKET_LIMIT) {
-                    throw new IOException("packet without end");
+                    throw new IOException("unterminated packet");
                 }
                 sum += b;
                 text.append((char) b);

@@ -174,17 +174,18 @@ final class MemoryChanges implements Backing.Changes {
         MemorySegment header = arena.allocate(HEADER);
         ByteBuffer in = header.asByteBuffer();
         if (file.readAll(0, header) < HEADER || in.getLong() != MAGIC) {
-            throw new IOException("it has no pages of a machine's memory");
+            throw new IOException("it is not a file of memory pages");
         }
         int version = in.getInt();
         if (version != VERSION) {
             throw new IOException(
-                    "it has format version %d, this Queztl knows %d".formatted(version, VERSION));
+                    "it has format version %d, but this Queztl supports %d"
+                            .formatted(version, VERSION));
         }
         long bytes = in.getInt() * (long) PageRuns.BYTES;
         long start = file.length() - bytes;
         if (bytes < 0 || start < PAGE || start % PAGE != 0) {
-            throw new IOException("it is cut off");
+            throw new IOException("it is truncated");
         }
         PageRuns runs = new PageRuns();
         CRC32C crc = new CRC32C();
@@ -199,7 +200,7 @@ final class MemoryChanges implements Backing.Changes {
             throw new IOException("it is damaged: its checksum is wrong");
         }
         if ((runs.stored() + 1L) * PAGE != start) {
-            throw new IOException("it has not the pages that it names");
+            throw new IOException("its size does not match its list of pages");
         }
         return runs;
     }
@@ -231,7 +232,7 @@ final class MemoryChanges implements Backing.Changes {
 
     private void read(long place, MemorySegment target) {
         if (file.readAll(place, target) < target.byteSize()) {
-            throw new IllegalArgumentException("a file of changed memory has become shorter");
+            throw new IllegalArgumentException("a file of memory changes was truncated");
         }
     }
 

@@ -51,7 +51,7 @@ final class MemoryFile {
 
     /** Why a file that is given up is not whole. */
     static InterruptedIOException stopped() {
-        return new InterruptedIOException("it was given up");
+        return new InterruptedIOException("it was cancelled");
     }
 
     /** The same with what was saved already. */

@@ -265,7 +265,7 @@ public final class SavedMachine {
         MachineState state = StateFile.read(folder.resolve(STATE), types);
         Object now = identity();
         if (opened != null && now != null && !opened.equals(now)) {
-            throw new IOException("another one has taken its place meanwhile; try again");
+            throw new IOException("it was replaced while it was being read; try again");
         }
         return state;
     }
@@ -377,7 +377,7 @@ public final class SavedMachine {
         try (SavedMemory memory = SavedMemory.open(folder, changes)) {
             if (memory.length() < memoryBytes) {
                 faults.add(
-                        "'memory' cannot be used: it has %d bytes, and not %d"
+                        "cannot use 'memory': it has %d bytes instead of %d"
                                 .formatted(memory.length(), memoryBytes));
             } else if (stated != null && stated != memory.checksum()) {
                 faults.add("'memory' is damaged: its checksum is wrong");
@@ -411,7 +411,7 @@ public final class SavedMachine {
         String name = String.valueOf(file.getFileName());
         return new IOException(
                 Files.exists(file)
-                        ? "'%s' cannot be used: %s".formatted(name, e.getMessage())
+                        ? "cannot use '%s': %s".formatted(name, e.getMessage())
                         : "'%s' is missing".formatted(name),
                 e);
     }
@@ -420,8 +420,7 @@ public final class SavedMachine {
     public VmException unusable(Exception reason) {
         return new VmException(
                 VmException.Code.HOST,
-                "the machine saved in %s cannot be restored: %s."
-                        .formatted(this, reason.getMessage()),
+                "cannot restore the VM saved in %s: %s.".formatted(this, reason.getMessage()),
                 reason);
     }
 

@@ -87,7 +87,7 @@ public final class SavedPowerOn {
         } catch (LinuxException e) {
             throw SavedMachine.fault(memory, e);
         }
-        throw SavedMachine.fault(memory, new IOException("it is of another machine"));
+        throw SavedMachine.fault(memory, new IOException("it belongs to another VM"));
     }
 
     /**

@@ -42,7 +42,7 @@ final class Scattered {
             long had = Math.clamp(read, 0, lengths[i]);
             MemorySegment rest = memory.asSlice(offsets[i] + had, lengths[i] - had);
             if (had < lengths[i] && file.readAll(position + had, rest) < rest.byteSize()) {
-                throw new IllegalArgumentException("a file of changed memory has become shorter");
+                throw new IllegalArgumentException("a file of memory changes was truncated");
             }
             read -= had;
             position += lengths[i];

@@ -33,7 +33,8 @@ final class StateBinder {
      */
     static <R extends Record> R record(Class<R> type, @Nullable Object value) {
         if (!(value instanceof Fields fields)) {
-            throw new IllegalArgumentException("a %s is no record".formatted(type.getSimpleName()));
+            throw new IllegalArgumentException(
+                    "a %s is not a record".formatted(type.getSimpleName()));
         }
         RecordComponent[] components = type.getRecordComponents();
         Class<?>[] types = new Class<?>[components.length];
@@ -74,7 +75,7 @@ final class StateBinder {
         if (type == Byte.class) {
             long n = (Long) value;
             if (n != (byte) n) {
-                throw new IllegalArgumentException(n + " is no byte");
+                throw new IllegalArgumentException(n + " does not fit in a byte");
             }
             return (byte) n;
         }
@@ -93,7 +94,7 @@ final class StateBinder {
         if (type.isRecord()) {
             return record(type.asSubclass(Record.class), value);
         }
-        throw new IllegalStateException("no state has a " + type);
+        throw new IllegalStateException("unsupported state type " + type);
     }
 
     private static Object constant(Class<?> type, String name) {
@@ -102,7 +103,7 @@ final class StateBinder {
                 return constant;
             }
         }
-        throw new IllegalArgumentException("there is no '%s'".formatted(name));
+        throw new IllegalArgumentException("unknown value '%s'".formatted(name));
     }
 
     private static @Nullable Integer integer(@Nullable Object value) {

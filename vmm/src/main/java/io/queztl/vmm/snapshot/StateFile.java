@@ -133,7 +133,7 @@ final class StateFile {
             }
             return new MachineState(nanos, parts);
         } catch (IllegalArgumentException | BufferUnderflowException e) {
-            throw new IOException("it makes no sense: " + e.getMessage(), e);
+            throw new IOException("it is invalid: " + e.getMessage(), e);
         }
     }
 
@@ -152,7 +152,7 @@ final class StateFile {
             }
             return false;
         } catch (IllegalArgumentException | BufferUnderflowException e) {
-            throw new IOException("it makes no sense: " + e.getMessage(), e);
+            throw new IOException("it is invalid: " + e.getMessage(), e);
         }
     }
 
@@ -185,7 +185,7 @@ final class StateFile {
             }
             return memory;
         } catch (IllegalArgumentException | BufferUnderflowException e) {
-            throw new IOException("it makes no sense: " + e.getMessage(), e);
+            throw new IOException("it is invalid: " + e.getMessage(), e);
         }
     }
 
@@ -203,16 +203,18 @@ final class StateFile {
 
     private static int changes(ByteBuffer in) throws IOException {
         if (in.remaining() < 2 * Long.BYTES || in.getLong() != MAGIC) {
-            throw new IOException("it is not a machine's state");
+            throw new IOException("it is not a VM state file");
         }
         int version = in.getInt();
         if (version != WHOLE && version != CHANGED) {
             throw new IOException(
-                    "it has format version %d, this Queztl knows %d".formatted(version, CHANGED));
+                    "it has format version %d, but this Queztl supports %d"
+                            .formatted(version, CHANGED));
         }
         int changes = version == WHOLE ? 0 : in.getInt();
         if (changes < 0 || changes > MAX_CHANGES) {
-            throw new IOException("it cannot have %d files of changes".formatted(changes));
+            throw new IOException(
+                    "it has an invalid number of change files (%d)".formatted(changes));
         }
         return changes;
     }
@@ -220,7 +222,7 @@ final class StateFile {
     /** What is between the numbers of the frame and the checksum, which is right. */
     private static ByteBuffer open(Path file) throws IOException {
         if (Files.size(file) > MAX_BYTES) {
-            throw new IOException("it is too large for a machine's state");
+            throw new IOException("it is too large for a VM state file");
         }
         ByteBuffer in = ByteBuffer.wrap(Files.readAllBytes(file));
         changes(in);

@@ -34,14 +34,14 @@ final class StateReader {
         StateReader reader = new StateReader(bytes);
         Object value = reader.value(0);
         if (bytes.hasRemaining()) {
-            throw new IllegalArgumentException(bytes.remaining() + " bytes too many");
+            throw new IllegalArgumentException(bytes.remaining() + " trailing bytes");
         }
         return value;
     }
 
     private @Nullable Object value(int depth) {
         if (depth > MAX_DEPTH) {
-            throw new IllegalArgumentException("values within values without end");
+            throw new IllegalArgumentException("values are nested too deeply");
         }
         int kind = next();
         return switch (kind) {
@@ -77,14 +77,14 @@ final class StateReader {
                 yield map;
             }
             case RECORD -> record(depth);
-            default -> throw new IllegalArgumentException("a value of kind " + kind);
+            default -> throw new IllegalArgumentException("unknown value kind " + kind);
         };
     }
 
     private Fields record(int depth) {
         long shape = number();
         if (shape < 0 || shape > shapes.size()) {
-            throw new IllegalArgumentException("a record of shape " + shape);
+            throw new IllegalArgumentException("unknown record shape " + shape);
         }
         if (shape == shapes.size()) {
             int count = count();
@@ -129,7 +129,7 @@ final class StateReader {
                 return value >>> 1 ^ -(value & 1);
             }
         }
-        throw new IllegalArgumentException("a number without an end");
+        throw new IllegalArgumentException("an unterminated number");
     }
 
     private int next() {

@@ -72,7 +72,9 @@ final class StateWriter {
                 });
             }
             case Record r -> record(r);
-            default -> throw new IllegalArgumentException("no state has a " + value.getClass());
+            default ->
+                    throw new IllegalArgumentException(
+                            "unsupported state type " + value.getClass());
         }
     }
 

@@ -277,7 +277,7 @@ class BootLoaderTest {
         b.putShort((b.get(0x1f1) + 1) * 512 + b.getInt(0x248), (short) 0);
         assertThatThrownBy(() -> load(kernel))
                 .isInstanceOf(BootException.class)
-                .hasMessageContaining("has the form of Linux but is Memtest86+ v6.10:");
+                .hasMessageContaining("has a Linux boot header but is Memtest86+ v6.10:");
     }
 
     // ---- PVH and multiboot

@@ -48,7 +48,7 @@ class SavedMachineTest {
             assertThat(machine.state(Map.of())).isEqualTo(at(1));
             Files.move(name, folder.resolve("old"));
             Files.move(folder.resolve("other"), name);
-            assertThatThrownBy(() -> machine.state(Map.of())).hasMessageContaining("meanwhile");
+            assertThatThrownBy(() -> machine.state(Map.of())).hasMessageContaining("was replaced");
         }
         assertThat(SavedMachine.in(name).state(Map.of())).isEqualTo(at(2));
     }
@@ -62,7 +62,7 @@ class SavedMachineTest {
                 SavedMachine.write(folder.resolve("changes"), SavedMachine.in(first));
         for (SavedMachine.Draft draft : new SavedMachine.Draft[] {whole, changes}) {
             draft.giveUp();
-            assertThatThrownBy(() -> save(draft, 2)).hasMessage("it was given up");
+            assertThatThrownBy(() -> save(draft, 2)).hasMessage("it was cancelled");
         }
         try (var files = Files.list(folder)) {
             assertThat(files).containsExactly(first);

@@ -12,7 +12,8 @@ record Cidr(IpAddress base, int bits) {
         int most = base.isV4() ? 32 : 128;
         if (bits < 0 || bits > most) {
             throw new IllegalArgumentException(
-                    "the prefix of %s has 0 to %d bits, not %d.".formatted(base, most, bits));
+                    "the prefix length of %s must be 0 to %d bits, not %d."
+                            .formatted(base, most, bits));
         }
         base = masked(base, bits);
     }
@@ -40,7 +41,7 @@ record Cidr(IpAddress base, int bits) {
             // Said below.
         }
         throw new IllegalArgumentException(
-                "'%s' is no block of addresses, such as 192.168.1.0/24.".formatted(text));
+                "'%s' is not a CIDR block, such as 192.168.1.0/24.".formatted(text));
     }
 
     boolean contains(IpAddress address) {

@@ -67,7 +67,7 @@ record Destination(@Nullable String name, @Nullable Cidr block, int first, int l
 
     private static IllegalArgumentException wrong(String text) {
         return new IllegalArgumentException(
-                "a place to go to is %s, such as example.org:443 or 10.0.0.0/8, not '%s'."
+                "a destination must be %s, such as example.org:443 or 10.0.0.0/8, not '%s'."
                         .formatted(SYNTAX, text));
     }
 

@@ -115,10 +115,12 @@ final class Destinations {
     void refused(String place) {
         if (told.size() < MOST_TOLD && told.add(place)) {
             listener.accept(
-                    "the guest may not reach %s, which no --allow names%s"
+                    "blocked the guest's access to %s, which no --allow permits%s"
                             .formatted(
                                     place,
-                                    told.size() < MOST_TOLD ? "" : "; nothing more is told"));
+                                    told.size() < MOST_TOLD
+                                            ? ""
+                                            : "; further ones are not reported"));
         }
     }
 
@@ -140,7 +142,7 @@ final class Destinations {
         for (String line : lines) {
             int space = line.indexOf(' ');
             if (space < 1) {
-                throw new IllegalArgumentException("no address and name: " + line);
+                throw new IllegalArgumentException("expected an address and a name: " + line);
             }
             learn(line.substring(space + 1), List.of(IpAddress.parse(line.substring(0, space))));
         }

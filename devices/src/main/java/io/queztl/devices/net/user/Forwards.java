@@ -53,7 +53,7 @@ final class Forwards {
                 bound.add(new PublishedPort(forward.udp(), host, forward.guestPort()));
             } catch (IOException e) {
                 throw new IOException(
-                        "port %d of %s cannot be forwarded: %s"
+                        "cannot publish port %d on %s: %s"
                                 .formatted(
                                         forward.host().getPort(),
                                         forward.host().getAddress().getHostAddress(),
@@ -66,13 +66,13 @@ final class Forwards {
     private static String reason(IOException e) {
         String message = String.valueOf(e.getMessage());
         if (message.contains("already in use")) {
-            return "another program has it; choose another one";
+            return "it is in use by another program; choose another port";
         }
         if (message.contains("assign requested address")) {
             return "this host does not have that address";
         }
         return message.contains("ermission denied")
-                ? "this user may not listen there; ports from 1024 on are free to all"
+                ? "permission denied; ports from 1024 up need no privileges"
                 : message;
     }
 

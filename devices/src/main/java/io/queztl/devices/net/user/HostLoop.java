@@ -121,7 +121,7 @@ final class HostLoop {
             }
             closeChannels();
         } catch (IOException e) {
-            LOG.log(System.Logger.Level.WARNING, "The user network has stopped.", e);
+            LOG.log(System.Logger.Level.WARNING, "The user-mode network has stopped.", e);
         }
     }
 
@@ -183,7 +183,7 @@ final class HostLoop {
      */
     void fault(RuntimeException e) {
         if (faults++ == 0) {
-            LOG.log(System.Logger.Level.WARNING, "A fault in the user network.", e);
+            LOG.log(System.Logger.Level.WARNING, "Internal error in the user-mode network.", e);
         }
     }
 
@@ -197,7 +197,7 @@ final class HostLoop {
         try {
             selector.close();
         } catch (IOException e) {
-            LOG.log(System.Logger.Level.DEBUG, "A selector cannot be closed.", e);
+            LOG.log(System.Logger.Level.DEBUG, "Cannot close a selector.", e);
         }
     }
 

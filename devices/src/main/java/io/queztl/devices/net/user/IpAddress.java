@@ -67,7 +67,7 @@ record IpAddress(long high, long low) {
         try {
             NetworkInterface there = NetworkInterface.getByName(zone);
             if (there == null && !zone.matches("[0-9]{1,9}")) {
-                throw new IllegalArgumentException("no interface " + zone);
+                throw new IllegalArgumentException("unknown interface " + zone);
             }
             int index = there == null ? Integer.parseInt(zone) : there.getIndex();
             byte[] address = InetAddress.ofLiteral(literal.substring(0, percent)).getAddress();

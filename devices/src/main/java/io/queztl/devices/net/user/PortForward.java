@@ -67,7 +67,7 @@ public record PortForward(boolean udp, InetSocketAddress host, int guestPort) {
                 boolean any = host.last == 0;
                 if (!any && host.size() != guest.size()) {
                     throw new IllegalArgumentException(
-                            "'%s' has %d ports of the host for %d of the guest; name as many of each."
+                            "'%s' maps %d host ports to %d guest ports; both ranges must have the same size."
                                     .formatted(text, host.size(), guest.size()));
                 }
                 boolean udp = "udp".equals(m.group("protocol"));
@@ -85,7 +85,7 @@ public record PortForward(boolean udp, InetSocketAddress host, int guestPort) {
             // Said below.
         }
         throw new IllegalArgumentException(
-                "a forwarded port is %s, such as 8080:80, not '%s'.".formatted(SYNTAX, text));
+                "a forwarded port must be %s, such as 8080:80, not '%s'.".formatted(SYNTAX, text));
     }
 
     /** Reads one that is no range; else like {@link #parseAll}. */

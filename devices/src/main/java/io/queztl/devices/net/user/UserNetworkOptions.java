@@ -72,17 +72,17 @@ public record UserNetworkOptions(
         Cidr network = Cidr.parse(subnet);
         if (!network.base().isV4() || network.bits() < 8 || network.bits() > 27) {
             throw new IllegalArgumentException(
-                    "the network of a guest is an IPv4 one of 8 to 27 bits, not '%s'."
+                    "a guest's network must be an IPv4 subnet with a prefix of 8 to 27 bits, not '%s'."
                             .formatted(subnet));
         }
         if (!hostname.matches("[A-Za-z0-9]([A-Za-z0-9-]{0,61}[A-Za-z0-9])?")) {
             throw new IllegalArgumentException(
-                    "the guest's name has 1 to 63 letters, digits and inner hyphens, not '%s'."
+                    "the guest's host name must be 1 to 63 letters, digits and inner hyphens, not '%s'."
                             .formatted(hostname));
         }
         if (mtu < MIN_MTU || mtu > MAX_MTU) {
             throw new IllegalArgumentException(
-                    "the MTU is %d to %d, not %d.".formatted(MIN_MTU, MAX_MTU, mtu));
+                    "the MTU must be %d to %d, not %d.".formatted(MIN_MTU, MAX_MTU, mtu));
         }
         for (String block : allowed) {
             Cidr.parse(block);
@@ -95,7 +95,7 @@ public record UserNetworkOptions(
         }
         if (restricted && !destinations.isEmpty()) {
             throw new IllegalArgumentException(
-                    "'restrict' keeps a guest from what --allow names; leave one of them out.");
+                    "'restrict' blocks what --allow permits; use only one of them.");
         }
         destinations = List.copyOf(destinations);
         resolvers = List.copyOf(resolvers);
@@ -217,7 +217,7 @@ public record UserNetworkOptions(
 
     private static IllegalArgumentException wrong(String text) {
         return new IllegalArgumentException(
-                "a user network is written %s, not '%s'.".formatted(SYNTAX, text));
+                "a user-mode network must have the form %s, not '%s'.".formatted(SYNTAX, text));
     }
 
     private static int number(String value, String text) {
@@ -258,7 +258,7 @@ public record UserNetworkOptions(
             return new InetSocketAddress(IpAddress.host(text), DNS_PORT);
         } catch (IllegalArgumentException e) {
             throw new IllegalArgumentException(
-                    "a DNS server is an address, or ADDRESS:PORT, not '%s'.".formatted(text), e);
+                    "a DNS server must be ADDRESS or ADDRESS:PORT, not '%s'.".formatted(text), e);
         }
     }
 }

@@ -187,7 +187,7 @@ public final class VirtioBalloon extends VirtioDevice implements Snapshottable<V
         if (memory.isRam(address, length)) {
             memory.discard(address, length);
         } else {
-            guestError("no RAM to give up at 0x%x".formatted(address));
+            guestError("no RAM to release at 0x%x".formatted(address));
         }
     }
 

@@ -271,7 +271,7 @@ public final class VirtioBlock extends VirtioDevice implements Snapshottable<Vir
         try {
             status = unlocked(queue, request);
         } catch (IOException e) {
-            guestError("input or output: " + e.getMessage());
+            guestError("I/O error: " + e.getMessage());
             status = S_IOERR;
         }
         chain.patch(writable - 1, status);

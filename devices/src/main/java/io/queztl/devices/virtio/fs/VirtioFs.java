@@ -172,7 +172,7 @@ public final class VirtioFs extends VirtioDevice implements Snapshottable<Virtio
     public void restore(VirtioFsState state) {
         if (state.waiting().size() > FuseLocks.MAX_WAITERS
                 || !state.waiting().stream().allMatch(waiter -> FuseLocks.isValid(waiter.lock()))) {
-            throw new IllegalArgumentException("the requests that wait for locks are impossible");
+            throw new IllegalArgumentException("the saved lock requests are invalid");
         }
         atRest(() -> {
             restoreCommon(state.common());
@@ -182,7 +182,8 @@ public final class VirtioFs extends VirtioDevice implements Snapshottable<Virtio
             try {
                 SessionSnapshot.restore(server.session, state);
             } catch (ShareException e) {
-                throw new IllegalArgumentException("a shared folder's files do not add up", e);
+                throw new IllegalArgumentException(
+                        "a shared folder's saved files are inconsistent", e);
             }
             server.locks.waiters.addAll(state.waiting());
             return true;

@@ -97,7 +97,7 @@ public final class Virtio9p extends VirtioDevice implements Snapshottable<Virtio
                     throw new IllegalStateException(e); // the server throws none
                 }
                 if (!answered) {
-                    throw new MalformedRingException("a request without room for its answer");
+                    throw new MalformedRingException("a request without room for its reply");
                 }
                 ring.push(chain, chain.written());
                 complete(queue, ring);

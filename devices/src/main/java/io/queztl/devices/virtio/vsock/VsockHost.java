@@ -93,7 +93,7 @@ final class VsockHost implements AutoCloseable {
             channel.configureBlocking(false);
             connected = channel.connect(UnixDomainSocketAddress.of(target));
             if (!connected) {
-                throw new IOException("too many wait at " + target);
+                throw new IOException("too many pending connections to " + target);
             }
             return channel;
         } finally {

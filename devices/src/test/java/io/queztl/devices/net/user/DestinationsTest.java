@@ -101,12 +101,13 @@ class DestinationsTest {
         all.refused(WEB, 25);
         all.refused(WEB, 25);
         assertThat(told)
-                .containsExactly("the guest may not reach 192.0.2.7:25, which no --allow names");
+                .containsExactly(
+                        "blocked the guest's access to 192.0.2.7:25, which no --allow permits");
         for (int i = 1; i < 10_000; i++) {
             all.refused(WEB, i);
         }
         assertThat(told).hasSize(200);
-        assertThat(told.getLast()).endsWith("nothing more is told");
+        assertThat(told.getLast()).endsWith("further ones are not reported");
     }
 
     @Test

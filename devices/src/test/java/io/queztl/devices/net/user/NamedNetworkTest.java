@@ -224,7 +224,7 @@ class NamedNetworkTest {
         }
         assertThatThrownBy(() -> Endpoint.join(lab(), "10.89.7.2", List.of()))
                 .hasMessage(
-                        "the network 'lab' cannot be joined: another VM has the address 10.89.7.2");
+                        "cannot join network 'lab': the address 10.89.7.2 is in use by another VM");
         Path dead = lab().folder().resolve("10.89.7.3.port");
         ServerSocketChannel server = ServerSocketChannel.open(StandardProtocolFamily.UNIX);
         server.bind(UnixDomainSocketAddress.of(dead)).close();

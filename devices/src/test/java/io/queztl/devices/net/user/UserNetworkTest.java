@@ -478,7 +478,7 @@ class UserNetworkTest {
             guest.udp(TestGuest.ADDRESS, 5353, TestGuest.DNS, 53, query("other.lan", 1));
             assertThat(guest.awaitIp(17).u16(10) & 0x800f).isEqualTo(0x8003);
             assertThat(refused.poll(20, TimeUnit.SECONDS))
-                    .isEqualTo("the guest may not reach other.lan, which no --allow names");
+                    .isEqualTo("blocked the guest's access to other.lan, which no --allow permits");
             assertThat(network.state().names()).containsExactly("192.0.2.7 printer.lan");
         }
     }

@@ -279,13 +279,13 @@ class VirtioConsoleTest extends VirtioDeviceContract {
         Path path = folder.resolve("s");
         try (PortSocket socket = new PortSocket(ConsolePort.named("x"), path)) {
             assertThat(socket).isNotNull();
-            assertThat(error(path)).contains("another process listens");
+            assertThat(error(path)).contains("another process is listening");
         }
         try (var dead = ServerSocketChannel.open(StandardProtocolFamily.UNIX)) {
             dead.bind(UnixDomainSocketAddress.of(path));
         }
         new PortSocket(ConsolePort.named("x"), path).close();
-        assertThat(error(folder.resolve("none").resolve("s"))).contains("no folder");
+        assertThat(error(folder.resolve("none").resolve("s"))).contains("does not exist");
         assertThat(error(folder.resolve("x".repeat(120)))).contains("107 bytes");
     }
 

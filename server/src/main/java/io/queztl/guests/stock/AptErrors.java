@@ -5,8 +5,8 @@ import java.util.List;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
-/** What apt's messages mean for somebody who has not called apt. */
-final class AptTrouble {
+/** Translates apt's output into errors for a user who did not run apt. */
+final class AptErrors {
     private static final Pattern MESSAGE = Pattern.compile("(?m)^(?:E|W|Err): ?(.*)$");
     private static final Pattern FULL =
             Pattern.compile("No space left on device|enough free space|Disk quota exceeded");
@@ -18,16 +18,16 @@ final class AptTrouble {
                             + "|Cannot initiate the connection to ([^ ]+)");
     private static final Pattern PROXY = Pattern.compile("\\b407 |Proxy Authentication|HTTP proxy");
 
-    private AptTrouble() {}
+    private AptErrors() {}
 
     /**
-     * The cause that helps most.
+     * Returns the most helpful cause.
      *
-     * @param output what apt printed, in English
+     * @param output apt's output, in English
      * @param folder where apt writes
-     * @param without what to say of an output without a message
+     * @param fallback returned if the output contains no message
      */
-    static AptException of(String output, Path folder, AptException without) {
+    static AptException of(String output, Path folder, AptException fallback) {
         List<String> messages = MESSAGE.matcher(output).results().map(m -> m.group(1)).toList();
         if (FULL.matcher(output).find()) {
             return full(folder);
@@ -40,24 +40,24 @@ final class AptTrouble {
                     host = m.group(i) == null ? host : m.group(i);
                 }
                 return new AptException(
-                        host.replaceFirst(":$", "") + " cannot be reached",
+                        "cannot reach " + host.replaceFirst(":$", ""),
                         "check the network and apt's proxy");
             }
         }
         for (String message : messages) {
             if (PROXY.matcher(message).find()) {
                 return new AptException(
-                        "apt's proxy refuses (" + message.strip() + ")",
+                        "apt's proxy refused the request (" + message.strip() + ")",
                         "check Acquire::http::Proxy in /etc/apt and http_proxy");
             }
         }
         String first = first(output);
         return first.isEmpty()
-                ? without
-                : new AptException("apt says: " + first, "see whether 'apt-get update' works");
+                ? fallback
+                : new AptException("apt failed: " + first, "check that 'apt-get update' works");
     }
 
-    /** What apt complains of first, errors before warnings; empty if of nothing. */
+    /** Returns apt's first error, else its first warning, else an empty string. */
     static String first(String output) {
         for (String kind : new String[] {"E:", "W:"}) {
             for (String line : output.lines().toList()) {
@@ -69,10 +69,10 @@ final class AptTrouble {
         return "";
     }
 
-    /** The folder has no room. */
+    /** The error for a full file system. */
     static AptException full(Path folder) {
         return new AptException(
-                "there is no room left in " + folder.getParent(),
-                "make some, or set XDG_CACHE_HOME to a folder that has it");
+                "no space left in " + folder.getParent(),
+                "free some, or set XDG_CACHE_HOME to a folder with more space");
     }
 }

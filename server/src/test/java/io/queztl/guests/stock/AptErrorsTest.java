@@ -7,7 +7,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
 /** What apt prints, and the cause and advice that are made of it. */
-class AptTroubleTest {
+class AptErrorsTest {
     private static final AptException SILENT = new AptException("silent", "nothing");
 
     @ParameterizedTest
@@ -16,22 +16,22 @@ class AptTroubleTest {
             quoteCharacter = '"',
             value = {
                 "W: Failed to fetch http://deb.debian.org/debian/dists/x/InRelease  Temporary failure"
-                        + " resolving 'deb.debian.org' | deb.debian.org cannot be reached",
+                        + " resolving 'deb.debian.org' | cannot reach deb.debian.org",
                 "E: Could not connect to mirror.example:80 (192.0.2.1), connection timed out"
-                        + " | mirror.example:80 cannot be reached",
+                        + " | cannot reach mirror.example:80",
                 "W: Failed to fetch http://x/  Unable to connect to proxy.example:3128:"
-                        + " | proxy.example:3128 cannot be reached",
+                        + " | cannot reach proxy.example:3128",
                 "E: Failed to fetch http://x/y.deb  407  Proxy Authentication Required"
-                        + " | apt's proxy refuses",
-                "E: You don't have enough free space in /c/q/apt1/. | there is no room left in /c/q",
+                        + " | apt's proxy refused",
+                "E: You don't have enough free space in /c/q/apt1/. | no space left in /c/q",
                 "W: Problem unlinking - write (28: No space left on device)"
-                        + " | there is no room left in /c/q",
+                        + " | no space left in /c/q",
                 "E: The repository 'http://x trixie InRelease' is not signed."
                         + " | apt says: The repository 'http://x trixie InRelease' is not signed.",
                 "Reading package lists... | silent",
             })
     void output_becomesACause(String output, String cause) {
         String text = "Get:1 http://x trixie InRelease\n" + output + "\nReading package lists...\n";
-        assertThat(AptTrouble.of(text, Path.of("/c/q/apt1"), SILENT)).hasMessageStartingWith(cause);
+        assertThat(AptErrors.of(text, Path.of("/c/q/apt1"), SILENT)).hasMessageStartingWith(cause);
     }
 }

@@ -7,29 +7,29 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
-/** What the messages of make and the compiler mean: the cause that helps most. */
-final class BuildTrouble {
-    /** Causes in the order in which they explain others, and what to do. */
+/** Finds the most helpful cause of a failed build in the output of make and the compiler. */
+final class BuildErrors {
+    /** Known causes with their remedies; an earlier one explains the later ones. */
     private enum Cause {
         FULL(
                 "No space left on device|Disk quota exceeded",
-                "there is no room left in %s; make some, and the same command goes on"),
+                "no space left in %s; free some and run the same command to resume"),
         KILLED(
                 "Killed signal terminated program|virtual memory exhausted|Cannot allocate memory",
-                "this host has too little memory for the compiler; repeat it with --jobs 1"),
+                "the compiler ran out of memory; retry with --jobs 1"),
         UNCLEAN(
                 "The source tree is not clean",
-                "somebody has built in the source's folder; run 'make mrproper' there"),
+                "the source folder has output from an earlier build; run 'make mrproper' there"),
         HEADER(
                 "fatal error: ([^ :]+): No such file or directory",
-                "the file %s is missing; install the package that has it"),
+                "the file %s is missing; install the package that provides it"),
         PROGRAM(
                 "(?:sh|make(?:\\[\\d+])?): (?:line )?(?:\\d+: )?([\\w.+-]+): (?:command )?not found"
                         + "|make(?:\\[\\d+])?: ([\\w.+-]+): No such file or directory",
-                "the program %s is missing; install the package that has it"),
+                "the program %s is missing; install the package that provides it"),
         CODE("^(\\S+\\.[chS]:\\d+(?::\\d+)?: (?:fatal )?error: .*)$", "%s"),
-        LINK("^(?:ld: |\\S+ld: )(.*)$", "it cannot be linked: %s"),
-        MAKE("\\*\\*\\* (.*)$", "make says: %s");
+        LINK("^(?:ld: |\\S+ld: )(.*)$", "linking failed: %s"),
+        MAKE("\\*\\*\\* (.*)$", "make failed: %s");
 
         private final Pattern pattern;
         private final String text;
@@ -45,7 +45,7 @@ final class BuildTrouble {
     private @Nullable Cause cause;
     private String detail = "";
 
-    /** Told of each line. */
+    /** Examines one line of output. */
     void accept(String line) {
         for (Cause each : Cause.values()) {
             if (cause != null && each.compareTo(cause) >= 0) {
@@ -63,25 +63,25 @@ final class BuildTrouble {
         }
     }
 
-    /** There is no room, whatever the messages say. */
+    /** Records a full disk as the cause, whatever the output says. */
     void full() {
         cause = Cause.FULL;
     }
 
     /**
-     * The sentence for the user.
+     * Returns the error for the user.
      *
      * @param folder where make writes
-     * @param log the file with all messages
+     * @param log the file with the full output
      */
     CommandException exception(Path folder, Path log) {
         Cause found = cause;
         String what = found == Cause.FULL ? folder.toString() : shown(detail);
         String text =
-                found == null ? "make ends without a word of why" : found.text.formatted(what);
+                found == null ? "make failed without an error message" : found.text.formatted(what);
         return new CommandException(
                 ErrorCode.HOST_FAILURE,
-                "the kernel cannot be built: %s (all messages are in %s).".formatted(text, log));
+                "cannot build the kernel: %s (the full output is in %s).".formatted(text, log));
     }
 
     private static String shown(String text) {
