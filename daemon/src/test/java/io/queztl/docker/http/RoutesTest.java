@@ -41,7 +41,7 @@ class RoutesTest {
     @Test
     void manual_hasAllRequests() throws Exception {
         Routes routes = TestEngine.routes();
-        assertThat(Files.readString(Path.of("../docs/use/docker.md"))).contains(table(routes));
+        assertThat(Files.readString(Path.of("../docs/use/docker-api.md"))).contains(table(routes));
     }
 
     /** Sends a text to the routes as a client does, and returns all that comes. */
