@@ -101,7 +101,8 @@ final class StoreRoutes {
             Map<String, @Nullable Object> members = new LinkedHashMap<>();
             members.put("name", name);
             try {
-                SnapshotManifest snapshot = SnapshotManifest.listed(snapshots.folder(name));
+                SnapshotManifest snapshot =
+                        SnapshotManifest.readComplete(snapshots.folder(name), Home.current());
                 members.put("vm", snapshot.vm());
                 members.put("taken", snapshot.taken().toString());
             } catch (CommandException e) {

@@ -21,6 +21,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.Random;
 import java.util.UUID;
 import org.junit.jupiter.api.AfterEach;
@@ -132,7 +133,8 @@ class MomentsTest {
             count.at(snapshot);
             sleep(300);
             vm.kill();
-            assertThat(SnapshotManifest.faults(own.snapshot(snapshot))).isEmpty();
+            assertThat(SnapshotManifest.faults(own.snapshot(snapshot), new Home(Map.of())))
+                    .isEmpty();
             SavedDisk.check(own.snapshot(snapshot), disk, true);
             vm.restore(mode());
             count.passed();

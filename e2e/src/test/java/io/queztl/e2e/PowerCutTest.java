@@ -174,7 +174,8 @@ class PowerCutTest extends OwnFoldersFixture {
                 .forEach(each -> found.add("NETWORK " + each.name()));
         SnapshotStore snapshots = SnapshotStore.of(new Home(environment));
         for (String name : snapshots.names()) {
-            assertThat(SnapshotManifest.faults(snapshots.folder(name))).isEmpty();
+            assertThat(SnapshotManifest.faults(snapshots.folder(name), new Home(environment)))
+                    .isEmpty();
             found.add("SNAPSHOT " + name);
         }
         return found;

@@ -134,6 +134,9 @@ public interface Node {
     void watch(Instant from, Consumer<VmEvent> listener, Follower follower)
             throws IOException, InterruptedException;
 
+    /** Returns the snapshots, and the ways to restore, fork and roll back VMs. */
+    SnapshotService snapshots();
+
     /** Returns the named networks. */
     NetworkService networks();
 

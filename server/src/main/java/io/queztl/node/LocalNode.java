@@ -2,6 +2,7 @@ package io.queztl.node;
 
 import io.queztl.api.HealthCheckJson;
 import io.queztl.api.Node;
+import io.queztl.api.SnapshotService;
 import io.queztl.api.StopOptions;
 import io.queztl.api.StreamRequest;
 import io.queztl.api.VmDefinition;
@@ -35,6 +36,8 @@ import java.io.IOException;
 import java.time.Instant;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
@@ -55,6 +58,9 @@ public final class LocalNode implements Node {
     private final @Nullable Supervision supervision;
     private final VmCatalog catalog;
     private final VmWaiter waiter = new VmWaiter();
+
+    /** The names of the forks that are being started. */
+    private final Set<String> forkNames = ConcurrentHashMap.newKeySet();
 
     /** Creates a node that starts VMs at once, and the daemon for VMs with a restart policy. */
     public LocalNode(Home home) {
@@ -88,6 +94,11 @@ public final class LocalNode implements Node {
     /** Returns the queue that all starts of this node pass through. */
     public StartQueue queue() {
         return queue;
+    }
+
+    @Override
+    public SnapshotService snapshots() {
+        return new LocalSnapshots(this, forkNames);
     }
 
     @Override

@@ -1,5 +1,6 @@
 package io.queztl.runner;
 
+import io.queztl.api.spec.Guest;
 import io.queztl.api.spec.HealthCheck;
 import io.queztl.api.spec.ProcessSettings;
 import io.queztl.api.spec.VmSpec;
@@ -26,6 +27,7 @@ import io.queztl.runner.cpu.SelectedAccelerator;
 import io.queztl.runner.start.BuiltVm;
 import io.queztl.runner.start.PrebootedGuest;
 import io.queztl.runner.start.StartContext;
+import io.queztl.store.snapshot.RestoredState;
 import io.queztl.store.vm.VmLock;
 import io.queztl.vmm.builder.Outcome;
 import io.queztl.vmm.builder.VirtualMachine;
@@ -191,6 +193,9 @@ final class GuestRun {
         try {
             if (lock != null) {
                 lock.started(name, line -> warn(line + "."));
+                if (spec.guest() instanceof Guest.Saved) {
+                    RestoredState.of(lock.vm().folder()).markResumed();
+                }
             }
             commandWatch = CommandWatch.start(spec, built.status(), handedOff, lock, listener);
             listener.guestStarted(name, commandWatch != null);

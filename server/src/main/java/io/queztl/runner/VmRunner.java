@@ -22,6 +22,7 @@ import io.queztl.runner.start.SnapshotSource;
 import io.queztl.runner.start.StandbySource;
 import io.queztl.runner.start.StartContext;
 import io.queztl.runner.start.VmSource;
+import io.queztl.store.snapshot.RestoredState;
 import io.queztl.store.vm.VmLock;
 import io.queztl.store.volume.VolumeLocks;
 import io.queztl.vmm.builder.VirtualMachine;
@@ -37,8 +38,8 @@ import org.jspecify.annotations.Nullable;
  */
 public final class VmRunner {
     private final Home home;
-    private final VmSpec spec;
-    private final StdioMode stdio;
+    private final VmSpec requested;
+    private final HostIo streams;
     private final RunListener listener;
     private @Nullable VmLock lock;
     private @Nullable HealthCheckSpec health;
@@ -52,9 +53,9 @@ public final class VmRunner {
      */
     public VmRunner(Home home, VmSpec spec, HostIo streams, RunListener listener) {
         this.home = home;
-        this.spec = spec;
+        requested = spec;
+        this.streams = streams;
         this.listener = listener;
-        stdio = StdioMode.of(spec, streams, listener.isDetached());
     }
 
     /** Runs the persistent VM that {@code lock} holds; null for an ephemeral VM. */
@@ -103,6 +104,19 @@ public final class VmRunner {
      * @return that exit status
      */
     public int run(ToIntFunction<Ending> exitStatus) throws IOException, InterruptedException {
+        if (lock == null) {
+            return run(requested, exitStatus);
+        }
+        try {
+            return run(SnapshotSource.specFor(lock, requested, home), exitStatus);
+        } finally {
+            RestoredState.of(lock.vm().folder()).trim();
+        }
+    }
+
+    private int run(VmSpec spec, ToIntFunction<Ending> exitStatus)
+            throws IOException, InterruptedException {
+        StdioMode stdio = StdioMode.of(spec, streams, listener.isDetached());
         HostIo io = stdio.io();
         // The socket is closed after the VM: a client that waits for it finds the disks closed.
         try (VolumeLocks _ = VolumeLocks.acquire(spec);
@@ -150,19 +164,19 @@ public final class VmRunner {
 
     /** Completes the requested health check from the image, which has been pulled by now. */
     private @Nullable HealthCheck resolveHealthCheck() {
-        HealthCheckSpec requested = health;
-        if (requested == null) {
+        HealthCheckSpec options = health;
+        if (options == null) {
             return lock == null ? null : lock.vm().facts().health();
         }
-        if (spec.guest() instanceof Guest.Image image) {
+        if (requested.guest() instanceof Guest.Image image) {
             ImageStore.Image stored =
                     lock == null
                             ? ImageGuest.stored(home, image)
                             : ImageStore.kept(
                                     ImageReference.parse(image.image()), lock.vm().folder());
-            requested = requested.or(stored.config().health());
+            options = options.or(stored.config().health());
         }
-        HealthCheck check = requested.check();
+        HealthCheck check = options.check();
         if (lock != null && check != null) {
             lock.check(check);
         }

@@ -137,6 +137,16 @@ public final class Images {
     }
 
     /**
+     * Checks that a {@link MomentCopy} is based only on files beside it, and that they are
+     * unchanged.
+     *
+     * @throws ImageException if not
+     */
+    public static void checkChain(Path copy) throws IOException {
+        CopyFiles.check(copy);
+    }
+
+    /**
      * Has an overlay find what it lies over beside it, wherever the two are then. Nobody may have
      * it open.
      *

@@ -99,7 +99,7 @@ public final class RestoreCommand implements Callable<Integer> {
     /** The VM that goes on. */
     public VmSpec spec() {
         Path folder = SnapshotStore.of(Home.current()).folder(snapshot);
-        VmSpec spec = SnapshotManifest.read(folder).restored(folder, name);
+        VmSpec spec = SnapshotManifest.read(folder, Home.current()).restored(folder, name);
         return accelerator == null
                 ? spec
                 : spec.restoredUnder(AcceleratorChoice.parse(accelerator));

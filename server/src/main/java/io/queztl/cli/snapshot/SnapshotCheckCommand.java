@@ -15,25 +15,29 @@ import picocli.CommandLine.Parameters;
 @Command(
         name = "check",
         description = {
-            "Reads all of a snapshot, and says what is damaged.",
-            "Status 9 if something is."
+            "Verifies all files of a snapshot and reports any damage.",
+            "The exit status is 9 if the snapshot is damaged."
         },
         mixinStandardHelpOptions = true)
 final class SnapshotCheckCommand implements Callable<Integer> {
+    private final Home home;
     private final HostIo io;
 
-    @Parameters(paramLabel = "SNAPSHOT", description = "as 'queztl snapshot ls' lists it")
+    @Parameters(
+            paramLabel = "SNAPSHOT",
+            description = "the snapshot; 'queztl snapshot ls' lists them")
     private String name = "";
 
-    SnapshotCheckCommand(HostIo io) {
+    SnapshotCheckCommand(Home home, HostIo io) {
+        this.home = home;
         this.io = io;
     }
 
     @Override
     public Integer call() {
-        Path folder = SnapshotStore.of(Home.current()).folder(name);
+        Path folder = SnapshotStore.of(home).folder(name);
         int status = ExitStatus.OK;
-        for (String fault : SnapshotManifest.faults(folder)) {
+        for (String fault : SnapshotManifest.faults(folder, home)) {
             status = io.fail(ErrorCode.BAD_IMAGE, fault);
         }
         return status;

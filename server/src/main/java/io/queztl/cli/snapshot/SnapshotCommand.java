@@ -1,16 +1,12 @@
 package io.queztl.cli.snapshot;
 
-import io.queztl.api.control.ControlClient;
-import io.queztl.api.control.Operation;
-import io.queztl.api.control.Operations;
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
 import io.queztl.base.files.Home;
 import io.queztl.base.process.HostIo;
 import io.queztl.cli.common.EachName;
-import io.queztl.node.Vms;
+import io.queztl.node.LocalNode;
 import io.queztl.runner.ExitStatus;
-import io.queztl.store.snapshot.SnapshotStore;
 import java.io.IOException;
 import java.util.List;
 import java.util.concurrent.Callable;
@@ -20,15 +16,16 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
-/** {@code queztl snapshot}: saves a VM while it runs; below it, what is done with snapshots. */
+/** {@code queztl snapshot}: saves a running VM. Its subcommands manage snapshots. */
 @Command(
         name = "snapshot",
         description = {
-            "Saves a running VM: memory, devices and disks. It runs on meanwhile.",
-            "'queztl restore' goes on from there, as often as you like."
+            "Saves a running VM: memory, devices and disks. The VM keeps running.",
+            "'queztl restore' starts VMs from the snapshot, or rolls this one back."
         },
         mixinStandardHelpOptions = true)
 public final class SnapshotCommand implements Callable<Integer> {
+    private final Home home;
     private final HostIo io;
 
     @Parameters(
@@ -42,30 +39,35 @@ public final class SnapshotCommand implements Callable<Integer> {
             index = "1",
             arity = "0..1",
             paramLabel = "SNAPSHOT",
-            description = "what to call the snapshot (default: the VM's name and a number)")
+            description = "the name of the snapshot (default: the VM's name and a number)")
     private @Nullable String snapshot;
 
     @Option(
             names = "--full",
             description =
-                    "write all of it, also what the snapshot before it has (default: only what has"
-                            + " changed since)")
+                    "write a full snapshot (default: only the changes since the previous one)")
     private boolean full;
 
-    private SnapshotCommand(HostIo io) {
+    private SnapshotCommand(Home home, HostIo io) {
+        this.home = home;
         this.io = io;
     }
 
-    /** With the commands below it. */
+    /** Stopgap until the caller passes a Home. */
     public static CommandLine line(HostIo io) {
-        return new CommandLine(new SnapshotCommand(io))
-                .addSubcommand(new SnapshotLsCommand(io))
-                .addSubcommand(new SnapshotInspectCommand(io))
-                .addSubcommand(new SnapshotCheckCommand(io))
-                .addSubcommand(new SnapshotExportCommand(io))
-                .addSubcommand(new SnapshotImportCommand(io))
-                .addSubcommand(new SnapshotMergeCommand(io))
-                .addSubcommand(new Rm(io));
+        return line(Home.current(), io);
+    }
+
+    /** Returns the command with its subcommands. */
+    public static CommandLine line(Home home, HostIo io) {
+        return new CommandLine(new SnapshotCommand(home, io))
+                .addSubcommand(new SnapshotLsCommand(home, io))
+                .addSubcommand(new SnapshotInspectCommand(home, io))
+                .addSubcommand(new SnapshotCheckCommand(home, io))
+                .addSubcommand(new SnapshotExportCommand(home, io))
+                .addSubcommand(new SnapshotImportCommand(home, io))
+                .addSubcommand(new SnapshotMergeCommand(home, io))
+                .addSubcommand(new Rm(home, io));
     }
 
     @Override
@@ -73,37 +75,32 @@ public final class SnapshotCommand implements Callable<Integer> {
         if (vm == null) {
             throw new CommandException(
                     ErrorCode.INVALID_ARGUMENT,
-                    "no VM is named: 'queztl snapshot NAME' saves it, 'queztl snapshot ls' lists"
-                            + " what is saved.");
+                    "missing VM name: 'queztl snapshot NAME' saves a VM, and 'queztl snapshot ls' lists the snapshots.");
         }
-        if (snapshot != null) {
-            SnapshotStore.checkName(snapshot);
-        }
-        try (ControlClient client = Vms.of(Home.current()).connect(vm)) {
-            Operation.Taken taken = Operations.ask(client, new Operation.Snapshot(snapshot, full));
-            io.lines().println(taken.name());
-        }
+        io.lines().println(new LocalNode(home).snapshots().take(vm, snapshot, full).name());
         return ExitStatus.OK;
     }
 
     /** Deletes snapshots. */
     @Command(
             name = "rm",
-            description = "Deletes snapshots. VMs that have begun there go on.",
+            description = "Deletes snapshots. VMs that were restored from them are not affected.",
             mixinStandardHelpOptions = true)
     static final class Rm implements Callable<Integer> {
+        private final Home home;
         private final HostIo io;
 
         @Parameters(paramLabel = "SNAPSHOT", arity = "1..*")
         private List<String> names = List.of();
 
-        Rm(HostIo io) {
+        Rm(Home home, HostIo io) {
+            this.home = home;
             this.io = io;
         }
 
         @Override
         public Integer call() throws IOException, InterruptedException {
-            return EachName.run(io, names, SnapshotStore.of(Home.current())::remove);
+            return EachName.run(io, names, new LocalNode(home).snapshots()::remove);
         }
     }
 }

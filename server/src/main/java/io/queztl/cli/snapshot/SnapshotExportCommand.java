@@ -25,27 +25,30 @@ import picocli.CommandLine.Parameters;
         description = "Writes a snapshot into one file, for 'queztl snapshot import'.",
         mixinStandardHelpOptions = true)
 final class SnapshotExportCommand implements Callable<Integer> {
+    private final Home home;
     private final HostIo io;
 
     @Parameters(
             index = "0",
             paramLabel = "SNAPSHOT",
-            description = "as 'queztl snapshot ls' lists it")
+            description = "the snapshot; 'queztl snapshot ls' lists them")
     private String name = "";
 
     @Parameters(
             index = "1",
             paramLabel = "FILE",
-            description = "a new one, a tar archive compressed with zstd; - for standard output")
+            description =
+                    "a new file, which becomes a zstd-compressed tar archive; - for standard output")
     private String file = "";
 
-    SnapshotExportCommand(HostIo io) {
+    SnapshotExportCommand(Home home, HostIo io) {
+        this.home = home;
         this.io = io;
     }
 
     @Override
     public Integer call() {
-        Path folder = SnapshotStore.of(Home.current()).folder(name);
+        Path folder = SnapshotStore.of(home).folder(name);
         try {
             if (file.equals("-")) {
                 SnapshotArchive.write(folder, io.out());
@@ -54,18 +57,21 @@ final class SnapshotExportCommand implements Callable<Integer> {
             }
         } catch (FileAlreadyExistsException e) {
             throw new CommandException(
-                    ErrorCode.BAD_IMAGE, file + " exists already; name a new file.", e);
+                    ErrorCode.BAD_IMAGE,
+                    "cannot export to %s: the file already exists; choose another name."
+                            .formatted(file),
+                    e);
         } catch (IOException e) {
             throw new CommandException(
                     ErrorCode.HOST_FAILURE,
-                    FileFailure.sentence("the snapshot '%s' cannot be exported".formatted(name), e),
+                    FileFailure.sentence("cannot export snapshot '%s'".formatted(name), e),
                     e);
         }
         return ExitStatus.OK;
     }
 
     private static void write(Path folder, Path part) throws IOException {
-        // The guest's secrets are in there.
+        // The archive holds the guest's secrets.
         Files.createFile(
                 part,
                 PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rw-------")));

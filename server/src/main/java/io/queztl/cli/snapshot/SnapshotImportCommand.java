@@ -21,18 +21,19 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
-/** {@code queztl snapshot import}: an archive may come from anybody. */
+/** {@code queztl snapshot import}: the archive is untrusted input. */
 @Command(
         name = "import",
         description = {
-            "Takes in a snapshot from a file of 'queztl snapshot export', and prints its name.",
-            "It gets that only once all of it has been checked."
+            "Imports a file that 'queztl snapshot export' wrote, and prints the snapshot's name.",
+            "The snapshot appears only after all of it has been verified."
         },
         mixinStandardHelpOptions = true)
 final class SnapshotImportCommand implements Callable<Integer> {
-    /** Above what the firmware's ROM has, which lies behind the RAM, and lists of changed pages. */
+    /** Allows for the firmware's ROM, which follows the RAM, and for the lists of changed pages. */
     private static final long MAX_ROM = 32 << 20;
 
+    private final Home home;
     private final HostIo io;
 
     @Parameters(index = "0", paramLabel = "FILE", description = "- for standard input")
@@ -42,17 +43,17 @@ final class SnapshotImportCommand implements Callable<Integer> {
             index = "1",
             arity = "0..1",
             paramLabel = "NAME",
-            description = "what to call the snapshot (default: the VM's name and a number)")
+            description = "the name of the snapshot (default: the VM's name and a number)")
     private @Nullable String name;
 
     @Option(
             names = "--host-access",
             description =
-                    "allow a VM that has folders, sockets or interfaces of its host: it will have"
-                            + " those of this one")
+                    "allow a VM that uses folders, sockets, interfaces or kernel files of its host; it gets those of this host")
     private boolean hostAccess;
 
-    SnapshotImportCommand(HostIo io) {
+    SnapshotImportCommand(Home home, HostIo io) {
+        this.home = home;
         this.io = io;
     }
 
@@ -61,12 +62,13 @@ final class SnapshotImportCommand implements Callable<Integer> {
         if (name != null) {
             SnapshotStore.checkName(name);
         }
-        SnapshotStore store = SnapshotStore.of(Home.current());
-        store.borrow(
+        SnapshotStore store = SnapshotStore.of(home);
+        store.withTemporary(
                 name == null ? "import" : name,
                 folder -> {
                     unpack(folder);
                     check(folder);
+                    SnapshotManifest.setTrusted(folder, hostAccess, home);
                     String given = place(store, folder);
                     io.lines().println(given);
                 });
@@ -82,43 +84,43 @@ final class SnapshotImportCommand implements Callable<Integer> {
         }
     }
 
-    private static long limit(Path folder, String file) {
+    private long limit(Path folder, String file) {
         return switch (file) {
             case "state", "power-on" -> 256 << 20;
-            // How large a disk is nobody knows; what it takes is there.
+            // A disk can have any size; the reader checks the free space.
             default ->
                     file.contains("memory")
-                            ? SnapshotManifest.read(folder).spec().memoryBytes() + MAX_ROM
+                            ? SnapshotManifest.read(folder, home).spec().memoryBytes() + MAX_ROM
                             : Long.MAX_VALUE;
         };
     }
 
     private void check(Path folder) {
-        List<String> faults = SnapshotManifest.faults(folder);
+        List<String> faults = SnapshotManifest.faults(folder, home);
         if (!faults.isEmpty()) {
             throw new CommandException(ErrorCode.BAD_IMAGE, faults.getFirst());
         }
-        String access = HostAccess.first(SnapshotManifest.read(folder).spec());
+        String access = HostAccess.first(SnapshotManifest.read(folder, home).spec());
         if (access != null && !hostAccess) {
             throw refused(
-                    "its VM would have %s here; say --host-access if you want that"
+                    "its VM would get %s on this host; use --host-access to allow that"
                             .formatted(access));
         }
     }
 
     private String place(SnapshotStore store, Path folder)
             throws IOException, InterruptedException {
-        String vm = SnapshotManifest.read(folder).vm();
+        String vm = SnapshotManifest.read(folder, home).vm();
         for (int number = 1; ; number++) {
-            String wanted = name == null ? vm + "-" + number : name;
+            String candidate = name == null ? vm + "-" + number : name;
             try {
-                store.<IOException>make(wanted, target -> Files.move(folder, target));
-                return wanted;
+                store.<IOException>make(candidate, target -> Files.move(folder, target));
+                return candidate;
             } catch (FileAlreadyExistsException e) {
                 if (name != null) {
                     throw refused(
-                            "there is a snapshot '%s' already; choose another name"
-                                    .formatted(wanted));
+                            "snapshot '%s' already exists; choose another name"
+                                    .formatted(candidate));
                 }
             }
         }
@@ -126,6 +128,6 @@ final class SnapshotImportCommand implements Callable<Integer> {
 
     private CommandException refused(String reason) {
         return new CommandException(
-                ErrorCode.BAD_IMAGE, "%s cannot be imported: %s.".formatted(file, reason));
+                ErrorCode.BAD_IMAGE, "cannot import %s: %s.".formatted(file, reason));
     }
 }

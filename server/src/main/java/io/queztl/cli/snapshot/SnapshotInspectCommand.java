@@ -1,12 +1,14 @@
 package io.queztl.cli.snapshot;
 
+import io.queztl.api.SnapshotDetails;
 import io.queztl.api.spec.VmSpec;
+import io.queztl.api.spec.VmSpecJson;
 import io.queztl.base.files.Home;
 import io.queztl.base.json.Json;
 import io.queztl.base.process.HostIo;
+import io.queztl.node.LocalNode;
 import io.queztl.runner.ExitStatus;
 import io.queztl.store.snapshot.SnapshotManifest;
-import io.queztl.store.snapshot.SnapshotStore;
 import io.queztl.vmm.config.MemorySize;
 import java.io.PrintStream;
 import java.util.LinkedHashMap;
@@ -24,35 +26,45 @@ import picocli.CommandLine.Parameters;
 /** {@code queztl snapshot inspect}. */
 @Command(
         name = "inspect",
-        description = "Says what is in a snapshot.",
+        description = "Shows the contents of a snapshot.",
         mixinStandardHelpOptions = true)
 final class SnapshotInspectCommand implements Callable<Integer> {
+    private final Home home;
     private final HostIo io;
 
-    @Parameters(paramLabel = "SNAPSHOT", description = "as 'queztl snapshot ls' lists it")
+    @Parameters(
+            paramLabel = "SNAPSHOT",
+            description = "the snapshot; 'queztl snapshot ls' lists them")
     private String name = "";
 
     @Option(
             names = "--json",
-            description = "all of the VM's description, and the bytes of each file on the disk")
+            description = "print JSON with the VM's full description and the size of each file")
     private boolean json;
 
-    SnapshotInspectCommand(HostIo io) {
+    SnapshotInspectCommand(Home home, HostIo io) {
+        this.home = home;
         this.io = io;
     }
 
     @Override
     public Integer call() {
-        SnapshotStore store = SnapshotStore.of(Home.current());
-        SnapshotManifest snapshot = SnapshotManifest.read(store.folder(name));
-        SortedMap<String, Long> files = store.sizes(name);
-        String parent = store.parents().get(name);
+        SnapshotDetails snapshot = new LocalNode(home).snapshots().inspect(name);
+        SortedMap<String, Long> files = snapshot.files();
+        String parent = snapshot.parent();
         PrintStream out = io.lines();
-        Map<String, @Nullable Object> members = snapshot.members();
+        Map<String, @Nullable Object> description = VmSpecJson.members(snapshot.spec(), home);
         if (json) {
             Map<String, @Nullable Object> all = new LinkedHashMap<>();
             all.put("name", name);
-            all.putAll(members);
+            all.put("version", SnapshotManifest.VERSION);
+            all.put("vm", snapshot.vm());
+            all.put("taken", snapshot.taken().toString());
+            if (snapshot.queztl() != null) {
+                all.put("queztl", snapshot.queztl());
+            }
+            all.put("piped", snapshot.piped());
+            all.put("spec", description);
             all.put("parent", parent);
             all.put("files", files);
             out.println(Json.write(all));
@@ -68,16 +80,15 @@ final class SnapshotInspectCommand implements Callable<Integer> {
         out.println("vcpus: " + spec.cpus());
         out.println("memory: " + MemorySize.format(spec.memoryBytes()));
         out.println("cpu: " + spec.cpuModel());
-        if (members.get("spec") instanceof Map<?, ?> all
-                && all.get("devices") instanceof List<?> devices) {
-            devices.forEach(device -> out.println("device: " + words(device)));
+        if (description.get("devices") instanceof List<?> devices) {
+            devices.forEach(device -> out.println("device: " + summary(device)));
         }
         files.forEach((file, bytes) -> out.printf("file: %s, %d KiB%n", file, bytes + 1023 >> 10));
         return ExitStatus.OK;
     }
 
-    /** What a device is, and what is said of it in a word or number. */
-    private static String words(@Nullable Object device) {
+    /** Returns a device's kind and its simple settings on one line. */
+    private static String summary(@Nullable Object device) {
         if (!(device instanceof Map<?, ?> members)) {
             return String.valueOf(device);
         }

@@ -18,36 +18,38 @@ import picocli.CommandLine.Parameters;
 @Command(
         name = "merge",
         description = {
-            "Writes a snapshot that shares files with older ones as a whole.",
-            "It is restored more quickly then, and room of deleted ones becomes free."
+            "Rewrites an incremental snapshot as a full one.",
+            "It then restores faster, and the space of deleted ancestors is freed."
         },
         mixinStandardHelpOptions = true)
 final class SnapshotMergeCommand implements Callable<Integer> {
+    private final Home home;
     private final HostIo io;
 
     @Parameters(paramLabel = "SNAPSHOT", arity = "1..*")
     private List<String> names = List.of();
 
-    SnapshotMergeCommand(HostIo io) {
+    SnapshotMergeCommand(Home home, HostIo io) {
+        this.home = home;
         this.io = io;
     }
 
     @Override
     public Integer call() throws IOException, InterruptedException {
-        SnapshotStore store = SnapshotStore.of(Home.current());
+        SnapshotStore store = SnapshotStore.of(home);
         return EachName.run(io, names, name -> merge(store, name));
     }
 
-    private static void merge(SnapshotStore store, String name) throws InterruptedException {
+    private void merge(SnapshotStore store, String name) throws InterruptedException {
         Path folder = store.folder(name);
         try {
-            if (SnapshotManifest.changed(folder)) {
-                store.replace(name, to -> SnapshotManifest.merge(folder, to));
+            if (SnapshotManifest.isIncremental(folder)) {
+                store.replace(name, to -> SnapshotManifest.merge(folder, to, home));
             }
         } catch (IOException e) {
             throw new CommandException(
                     ErrorCode.HOST_FAILURE,
-                    "the snapshot '%s' cannot be merged: %s.".formatted(name, e.getMessage()),
+                    "cannot merge snapshot '%s': %s.".formatted(name, e.getMessage()),
                     e);
         }
     }

@@ -41,9 +41,9 @@ public final class ImageStore {
     private static final String CONFIG = ImageFiles.CONFIG;
 
     /** The subfolder of a VM's folder that describes the image of its disk. */
-    private static final String OF_VM = "image";
+    static final String OF_VM = "image";
 
-    private static final String DIGEST = "digest";
+    static final String DIGEST = "digest";
 
     /** A minimal configuration. */
     private static final String PLAIN = "{\"os\":\"linux\",\"architecture\":\"amd64\"}";

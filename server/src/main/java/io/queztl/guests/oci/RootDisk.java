@@ -11,6 +11,7 @@ import io.queztl.images.disk.ImageFormat;
 import io.queztl.images.disk.ImageOptions;
 import io.queztl.images.disk.Images;
 import io.queztl.linux.DurableFiles;
+import io.queztl.store.snapshot.RestoredState;
 import io.queztl.vmm.config.DiskConfig;
 import java.io.File;
 import java.io.IOException;
@@ -67,7 +68,7 @@ public final class RootDisk {
      */
     public static DiskConfig ofVm(
             Path image, ImageFormat format, @Nullable Path written, Path folder) {
-        Path file = folder.resolve(OF_VM);
+        Path file = file(folder);
         Path base = folder.resolve(BASE);
         try {
             if (!Files.exists(file)) {
@@ -139,7 +140,20 @@ public final class RootDisk {
 
     /** Whether {@link #ofVm} has created a disk there; the VM then no longer needs the image. */
     public static boolean hasDisk(Path folder) {
-        return Files.exists(folder.resolve(OF_VM));
+        return Files.exists(file(folder));
+    }
+
+    /** The disk from a snapshot takes precedence over the one that a rollback has replaced. */
+    private static Path file(Path folder) {
+        Path restored = RestoredState.of(folder).rootDisk();
+        return Files.exists(restored) ? restored : folder.resolve(OF_VM);
+    }
+
+    /** Deletes the disk that a VM had before it was rolled back. */
+    public static void deleteSuperseded(Path folder) throws IOException {
+        if (Files.exists(RestoredState.of(folder).rootDisk())) {
+            DurableFiles.delete(folder.resolve(OF_VM));
+        }
     }
 
     /** Describes obvious damage to the files of {@link #ofVm}; null if there is none. */
@@ -157,7 +171,7 @@ public final class RootDisk {
 
     /** The disk of a build step has its backing file elsewhere. */
     private static boolean isOverBase(Path folder) {
-        try (InputStream in = Files.newInputStream(folder.resolve(OF_VM))) {
+        try (InputStream in = Files.newInputStream(file(folder))) {
             ByteBuffer header = ByteBuffer.wrap(in.readNBytes(BACKING_NAME_LENGTH + Integer.BYTES));
             return header.limit() < BACKING_NAME_LENGTH + Integer.BYTES
                     || header.getInt(BACKING_NAME_LENGTH) == BASE.length();
@@ -169,7 +183,7 @@ public final class RootDisk {
     /** Returns the disk that {@link #ofVm} created, read-only. */
     public static DiskConfig existing(Path folder) {
         return new DiskConfig(
-                folder.resolve(OF_VM).toString(), ImageFormat.QCOW2, true, "", false, true, false);
+                file(folder).toString(), ImageFormat.QCOW2, true, "", false, true, false);
     }
 
     /** Returns the base image of the disk that {@link #ofVm} created. */

@@ -5,12 +5,15 @@ import io.queztl.api.control.Operation;
 import io.queztl.api.spec.Guest;
 import io.queztl.api.spec.VmSpec;
 import io.queztl.base.CommandException;
+import io.queztl.base.DebugLog;
 import io.queztl.base.QueztlVersion;
 import io.queztl.base.files.Home;
 import io.queztl.devices.virtio.net.VirtioNet;
+import io.queztl.guests.oci.ImageMetadata;
 import io.queztl.images.disk.NoRoomException;
 import io.queztl.store.snapshot.CloneIdentity;
 import io.queztl.store.snapshot.DiskChecksums;
+import io.queztl.store.snapshot.RestoredState;
 import io.queztl.store.snapshot.SnapshotManifest;
 import io.queztl.store.snapshot.SnapshotStore;
 import io.queztl.vmm.builder.VirtualMachine;
@@ -33,7 +36,7 @@ import java.util.Map;
 import java.util.concurrent.locks.ReentrantLock;
 import org.jspecify.annotations.Nullable;
 
-/** Takes snapshots of a VM of this process. */
+/** Takes snapshots of the VM that this process runs. */
 public final class Snapshotter {
     private final Home home;
 
@@ -46,17 +49,21 @@ public final class Snapshotter {
     private final VirtualMachine machine;
     private final ReentrantLock turn = new ReentrantLock();
 
+    /** The manifest that a transient VM was restored from, if its snapshots need parts of it. */
+    private final @Nullable SnapshotManifest inherited;
+
     /**
-     * The snapshot after which the machine knows what has changed: the last one, or what the VM has
-     * gone on from. Null if there is none; guarded by turn.
+     * The snapshot since which the machine has tracked its changes: the last one taken, or the one
+     * that it was restored from. Null if there is none; guarded by turn.
      */
     private SnapshotStore.@Nullable Place last;
 
     /**
-     * @param spec what was wanted of the VM
-     * @param piped whether its command has pipes
-     * @param config what it was built of
-     * @param origin what the VM has gone on from, or null
+     * Creates the snapshotter of a VM.
+     *
+     * @param piped whether the agent carries the streams of the guest's command
+     * @param config what the machine was built from
+     * @param origin the snapshot that the VM was restored from, or null
      */
     public Snapshotter(
             Home home,
@@ -73,34 +80,49 @@ public final class Snapshotter {
         this.config = config;
         this.machine = machine;
         last = origin;
+        inherited = vmFolder == null ? readOrigin() : null;
+    }
+
+    /** Read at the start, because the snapshot may be deleted while the VM runs. */
+    private @Nullable SnapshotManifest readOrigin() {
+        if (spec.guest() instanceof Guest.Saved saved
+                && (saved.origin() instanceof Guest.Image
+                        || saved.origin() instanceof Guest.Kernel)) {
+            try {
+                return SnapshotManifest.read(saved.snapshot(), home);
+            } catch (CommandException e) {
+                DebugLog.ended(Snapshotter.class, "reading the snapshot of a restored VM", e);
+            }
+        }
+        return null;
     }
 
     /**
-     * Takes one.
+     * Takes a snapshot.
      *
-     * @param vm what the VM is called
-     * @param cpus how many its guest has now
-     * @param wanted its name; null for the VM's, and a number
-     * @param full whether it is to share nothing with an earlier one
+     * @param vm the VM's name
+     * @param cpus the number of CPUs that the guest has now
+     * @param requested the snapshot's name; null for the VM's name and a number
+     * @param full share no files with an earlier snapshot
      * @throws ControlException if it cannot be taken
      */
-    Operation.Taken take(String vm, long cpus, @Nullable String wanted, boolean full)
+    Operation.Taken take(String vm, long cpus, @Nullable String requested, boolean full)
             throws ControlException, InterruptedException {
         requireRoom(vm);
         turn.lockInterruptibly();
         try {
-            return takeNow(vm, cpus, wanted, full);
+            return takeNow(vm, cpus, requested, full);
         } finally {
             turn.unlock();
         }
     }
 
-    private Operation.Taken takeNow(String vm, long cpus, @Nullable String wanted, boolean full)
+    private Operation.Taken takeNow(String vm, long cpus, @Nullable String requested, boolean full)
             throws ControlException, InterruptedException {
         SnapshotStore store = SnapshotStore.of(home);
-        long[] stood = new long[1];
+        long[] pausedNanos = new long[1];
         for (int number = 1; ; number++) {
-            String name = wanted == null ? vm + "-" + number : wanted;
+            String name = requested == null ? vm + "-" + number : requested;
             try {
                 store.make(
                         name,
@@ -111,70 +133,67 @@ public final class Snapshotter {
                                     earlier == null
                                             ? Map.of()
                                             : SnapshotManifest.diskChecksums(before);
-                            stood[0] = machine.save(folder, earlier);
-                            // It has no name yet.
+                            pausedNanos[0] = machine.save(folder, earlier);
+                            // The new snapshot is not published yet.
                             last = null;
                             // The VM runs again while the disks are read.
                             description(vm, cpus)
-                                    .write(folder, DiskChecksums.of(folder, before, known));
+                                    .write(folder, DiskChecksums.of(folder, before, known), home);
                         });
                 last = SnapshotStore.Place.of(store.folder(name));
-                return new Operation.Taken(name, stood[0] / 1000);
+                return new Operation.Taken(name, pausedNanos[0] / 1000);
             } catch (FileAlreadyExistsException e) {
-                if (wanted != null) {
+                if (requested != null) {
                     throw new ControlException(
-                            "there is a snapshot '%s' already; choose another name, or 'queztl"
-                                            .formatted(name)
-                                    + " snapshot rm' it.",
+                            "snapshot '%s' already exists; choose another name, or delete it with 'queztl snapshot rm'."
+                                    .formatted(name),
                             e);
                 }
             } catch (CommandException | VmException e) {
                 throw new ControlException(e);
             } catch (IOException e) {
                 throw new ControlException(
-                        "the snapshot '%s' cannot be written: %s.".formatted(name, e.getMessage()),
-                        e);
+                        "cannot write snapshot '%s': %s.".formatted(name, e.getMessage()), e);
             }
         }
     }
 
     /**
-     * Takes one that is only for copies which begin at once.
+     * Takes a temporary snapshot for forks.
      *
-     * @param vm what the VM is called
-     * @param cpus how many its guest has now
-     * @param folder where it is to be; it does not exist yet
-     * @throws ControlException if it cannot be taken, or there can be no copies
+     * @param vm the VM's name
+     * @param cpus the number of CPUs that the guest has now
+     * @param folder where to write it; it must not exist
+     * @throws ControlException if it cannot be taken, or the VM cannot be forked
      */
     void forCopies(String vm, long cpus, String folder)
             throws ControlException, InterruptedException {
         requireRoom(vm);
         SnapshotManifest description = description(vm, cpus);
-        String only = CloneIdentity.only(description.spec());
-        if (only != null) {
+        String resource = CloneIdentity.exclusiveResource(description.spec());
+        if (resource != null) {
             throw new ControlException(
-                    "the VM '%s' cannot be copied: it has %s; start it without."
-                            .formatted(vm, only));
+                    "cannot fork VM '%s': two VMs cannot share %s; start the VM without it."
+                            .formatted(vm, resource));
         }
         try {
             Path place = Path.of(folder);
             machine.save(place);
-            description.write(place, Map.of());
+            description.write(place, Map.of(), home);
         } catch (VmException e) {
             throw new ControlException(e);
         } catch (IOException | InvalidPathException e) {
             throw new ControlException(
-                    "the VM '%s' cannot be saved in %s: %s.".formatted(vm, folder, e.getMessage()),
-                    e);
+                    "cannot save VM '%s' in %s: %s.".formatted(vm, folder, e.getMessage()), e);
         }
     }
 
-    /** A write that waits for room on the host would keep the snapshot waiting, too. */
+    /** A write that is waiting for disk space on the host would block the snapshot, too. */
     private void requireRoom(String vm) throws ControlException {
         NoRoomException full = machine.peripherals().disks().reason();
         if (full != null) {
             throw new ControlException(
-                    "the VM '%s' cannot be saved while it waits for room: %s; make room, then run 'queztl resume %s'."
+                    "cannot save VM '%s' while it waits for disk space: %s; free some space, then run 'queztl resume %s'."
                             .formatted(vm, full.getMessage(), vm));
         }
     }
@@ -187,24 +206,57 @@ public final class Snapshotter {
     }
 
     private SnapshotManifest description(String vm, long cpus) {
-        Guest guest = spec.guest();
+        Guest booted = spec.guest() instanceof Guest.Saved saved ? saved.origin() : spec.guest();
+        if (booted instanceof Guest.Kernel files) {
+            // A restored VM boots these again, perhaps in another working directory.
+            booted =
+                    new Guest.Kernel(
+                            absolute(files.kernel()),
+                            absolute(files.initrd()),
+                            files.exec(),
+                            files.linux());
+        }
         VmSpec same =
-                spec.with(
-                                null,
-                                guest instanceof Guest.Saved saved ? saved.origin() : guest,
-                                devices())
+                spec.with(null, booted, devices())
                         .with((int) cpus, spec.memoryBytes())
                         .with(machine.limits())
                         .with(spec.inspection().ofMachine());
         Instant now = Instant.now().truncatedTo(ChronoUnit.SECONDS);
-        return new SnapshotManifest(vm, now, QueztlVersion.TEXT, piped, same);
+        return new SnapshotManifest(
+                vm,
+                now,
+                QueztlVersion.TEXT,
+                piped,
+                same,
+                booted instanceof Guest.Image image ? imageMetadata(image) : Map.of(),
+                booted instanceof Guest.Kernel && isTrusted());
     }
 
-    /** As they are, with what was left to chance. */
+    private static @Nullable Path absolute(@Nullable Path file) {
+        return file == null ? null : file.toAbsolutePath();
+    }
+
+    private Map<String, String> imageMetadata(Guest.Image image) {
+        Map<String, String> known =
+                vmFolder != null
+                        ? ImageMetadata.ofVm(vmFolder)
+                        : inherited != null ? inherited.image() : Map.of();
+        return known.isEmpty() ? ImageMetadata.stored(home, image.image()) : known;
+    }
+
+    /** Returns whether this host's user has chosen the guest's kernel and initrd files. */
+    private boolean isTrusted() {
+        if (vmFolder != null && RestoredState.of(vmFolder).exists()) {
+            return RestoredState.of(vmFolder).isTrusted();
+        }
+        return !(spec.guest() instanceof Guest.Saved) || inherited != null && inherited.trusted();
+    }
+
+    /** Returns the devices as they were built, with the MAC addresses that were chosen. */
     private List<DeviceConfig> devices() {
         Iterator<VirtioNet> cards = machine.devices(VirtioNet.class).iterator();
         List<DeviceConfig> devices = new ArrayList<>();
-        // What the guest can be given while it runs has a balloon, which no description names.
+        // The runner adds a balloon for hot-pluggable memory, and adds it again at a restore.
         boolean balloon = spec.mostMemory() == spec.memoryBytes();
         for (DeviceConfig device : config.devices()) {
             if (device instanceof BalloonConfig && !balloon) {

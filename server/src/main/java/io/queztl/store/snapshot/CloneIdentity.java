@@ -3,30 +3,26 @@ package io.queztl.store.snapshot;
 import io.queztl.api.spec.Guest;
 import io.queztl.api.spec.VmSpec;
 import io.queztl.devices.net.MacAddress;
-import io.queztl.devices.net.user.PortForward;
 import io.queztl.vmm.config.AgentConfig;
 import io.queztl.vmm.config.DeviceConfig;
 import io.queztl.vmm.config.Membership;
 import io.queztl.vmm.config.NetConfig;
 import io.queztl.vmm.config.PortConfig;
 import io.queztl.vmm.config.VsockConfig;
-import java.net.InetSocketAddress;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Objects;
 import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What a copy of a running VM has of its own, so that it can run beside the others: ports of the
- * host, and what the guest is told by its agent, its name and addresses.
- *
- * @param devices those of the copy
- * @param script for the guest's shell
+ * What a fork needs of its own to run beside its parent: host ports, MAC addresses, a host name and
+ * a machine id. The agent sets the last three in the guest.
  */
-public record CloneIdentity(List<DeviceConfig> devices, String script) {
+public final class CloneIdentity {
     /**
-     * Works without any program but the shell as far as it goes: images may have nothing else. Each
-     * step may fail without the others. The guest does it each time that it boots.
+     * Needs only a shell for most steps, since an image may have nothing else. Each step may fail
+     * without affecting the others. The guest runs it again after each reboot.
      */
     private static final String SCRIPT =
             """
@@ -54,81 +50,85 @@ public record CloneIdentity(List<DeviceConfig> devices, String script) {
             done
             """;
 
-    /** Copies the list. */
-    public CloneIdentity {
-        devices = List.copyOf(devices);
-    }
+    private CloneIdentity() {}
 
-    /**
-     * That of a new copy.
-     *
-     * @param spec the VM, its interfaces with their addresses
-     * @param name of the copy
-     */
-    static CloneIdentity of(VmSpec spec, String name) {
+    /** Returns the devices of a new fork of a VM whose interfaces have their MAC addresses. */
+    static List<DeviceConfig> devices(VmSpec spec) {
         List<DeviceConfig> devices = new ArrayList<>();
-        StringBuilder addresses = new StringBuilder();
         for (DeviceConfig device : spec.devices()) {
             if (!(device instanceof NetConfig net)) {
                 devices.add(device);
             } else if (net.link() instanceof NetConfig.UserLink user) {
-                // A network of its own, where nobody else can have the address; on a named one the
-                // others see another one.
+                // A user-mode network is private, so the addresses cannot clash. On a named network
+                // the other VMs see a translated address.
                 devices.add(
                         net.forwarding(
                                         user.options().forwards().stream()
-                                                .map(CloneIdentity::anyPort)
+                                                .map(RestoredPorts::anyHostPort)
                                                 .toList())
                                 .in(user.networks().stream().map(Membership::anywhere).toList()));
             } else {
-                MacAddress own = MacAddress.random();
-                devices.add(net.of(own));
-                addresses.append("    %s) new=%s ;;\n".formatted(net.mac(), own));
+                devices.add(net.of(MacAddress.random()));
             }
         }
-        String machine = UUID.randomUUID().toString().replace("-", "");
-        String host = name.replaceAll("[^A-Za-z0-9-]", "-");
-        return new CloneIdentity(devices, SCRIPT.formatted(host, machine, addresses));
+        return devices;
     }
 
-    private static PortForward anyPort(PortForward forward) {
-        InetSocketAddress any = new InetSocketAddress(forward.host().getAddress(), 0);
-        return new PortForward(forward.udp(), any, forward.guestPort());
+    /** Returns the host name of a fork. */
+    static String hostName(String vm) {
+        return vm.replaceAll("[^A-Za-z0-9-]", "-");
     }
 
-    /** What only one VM can have, as a part of a sentence; null if there may be copies. */
-    public static @Nullable String only(VmSpec spec) {
-        boolean told = !spec.devices(AgentConfig.class).isEmpty();
+    /**
+     * Returns the shell script that gives a resumed guest its new identity.
+     *
+     * @param saved the VM that was saved
+     * @param devices those of the new VM, in the same order
+     */
+    static String script(String vm, VmSpec saved, List<DeviceConfig> devices) {
+        StringBuilder addresses = new StringBuilder();
+        for (int i = 0; i < devices.size(); i++) {
+            if (saved.devices().get(i) instanceof NetConfig before
+                    && devices.get(i) instanceof NetConfig after
+                    && !Objects.equals(before.mac(), after.mac())) {
+                addresses.append("    %s) new=%s ;;\n".formatted(before.mac(), after.mac()));
+            }
+        }
+        String machineId = UUID.randomUUID().toString().replace("-", "");
+        return SCRIPT.formatted(hostName(vm), machineId, addresses);
+    }
+
+    /** Names a resource that two VMs cannot share; null if the VM can be forked. */
+    public static @Nullable String exclusiveResource(VmSpec spec) {
+        boolean hasAgent = !spec.devices(AgentConfig.class).isEmpty();
         for (DeviceConfig device : spec.devices()) {
-            String only =
+            String resource =
                     switch (device) {
                         case PortConfig port -> "the socket %s of a port".formatted(port.socket());
                         case VsockConfig vsock ->
                                 "the socket %s of --vsock".formatted(vsock.socket());
-                        case NetConfig net -> only(net, told);
+                        case NetConfig net -> exclusiveResource(net, hasAgent);
                         default -> null;
                     };
-            if (only != null) {
-                return only;
+            if (resource != null) {
+                return resource;
             }
         }
         return spec.guest() instanceof Guest.Firmware firmware && firmware.variables() != null
-                ? "the file %s with UEFI variables".formatted(firmware.variables())
+                ? "the UEFI variables file " + firmware.variables()
                 : null;
     }
 
-    private static @Nullable String only(NetConfig net, boolean told) {
+    private static @Nullable String exclusiveResource(NetConfig net, boolean hasAgent) {
         if (net.capture() != null) {
-            return "the file %s with its frames".formatted(net.capture());
+            return "the packet capture file " + net.capture();
         }
         return switch (net.link()) {
             case NetConfig.UserLink _ -> null;
-            case NetConfig.PasstLink passt -> "the socket %s of passt".formatted(passt.socket());
+            case NetConfig.PasstLink passt -> "the passt socket " + passt.socket();
             case NetConfig.TapLink tap when !tap.name().isEmpty() -> "the TAP " + tap.name();
             case NetConfig.TapLink _, NetConfig.SwitchLink _ ->
-                    told
-                            ? null
-                            : "an address on its network, which no agent can change in the guest";
+                    hasAgent ? null : "a MAC address that no agent can change in the guest";
         };
     }
 }

@@ -1,11 +1,13 @@
 package io.queztl.store.snapshot;
 
+import io.queztl.api.RestoreOptions;
 import io.queztl.api.spec.Guest;
 import io.queztl.api.spec.VmSpec;
 import io.queztl.api.spec.VmSpecJson;
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
 import io.queztl.base.files.CacheFolder;
+import io.queztl.base.files.Home;
 import io.queztl.base.json.Json;
 import io.queztl.linux.DurableFiles;
 import io.queztl.vmm.config.DeviceConfig;
@@ -23,37 +25,63 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.TreeMap;
 import java.util.zip.CRC32C;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What a snapshot says of itself, in {@code snapshot.json}; {@code docs/formats/snapshot.md}.
+ * The description of a snapshot, in {@code snapshot.json} ({@code docs/formats/snapshot.md}).
  *
- * @param vm what the VM was called
- * @param taken when
- * @param queztl the version that took it; null if that is not known
- * @param piped its command has pipes, which the agent carries
- * @param spec the VM, with all that was left to chance
+ * @param vm the name that the VM had
+ * @param queztl the version that took the snapshot; null if it is not recorded
+ * @param piped whether the agent carries the streams of the guest's command
+ * @param spec the VM, including the values that were chosen at random
+ * @param image the metadata files of the guest's OCI image by name, which a restored VM needs to
+ *     boot again; empty for other guests and in older snapshots
+ * @param trusted whether a restored VM may boot the kernel and initrd files that the spec names. An
+ *     imported snapshot could otherwise have any file of the host loaded into its guest.
  */
 public record SnapshotManifest(
-        String vm, Instant taken, @Nullable String queztl, boolean piped, VmSpec spec) {
-    private static final String FILE = "snapshot.json";
-    private static final long VERSION = 1;
-    private static final String DISKS = "diskChecksums";
+        String vm,
+        Instant taken,
+        @Nullable String queztl,
+        boolean piped,
+        VmSpec spec,
+        Map<String, String> image,
+        boolean trusted) {
+    /** The version of the format. */
+    public static final long VERSION = 1;
 
-    /** The last member: the CRC32C of the text before it. The first snapshots had none. */
-    private static final String CHECKSUM = ",\"crc32c\":";
-
-    /** The most that is read of the file. */
+    /** The largest manifest that is read or written, in bytes. */
     public static final long MAX_BYTES = 32 << 20;
 
+    private static final String FILE = "snapshot.json";
+    private static final String DISKS = "diskChecksums";
+
+    /** The last member: the CRC32C of the text before it. The oldest snapshots lack it. */
+    private static final String CHECKSUM = ",\"crc32c\":";
+
     /**
-     * Writes it into the folder of a snapshot.
+     * Writes the manifest into the folder of a snapshot.
      *
-     * @param disks as {@link DiskChecksums} has them; empty for a snapshot that is not kept
+     * @param disks from {@link DiskChecksums}; empty for a temporary snapshot
      */
-    public void write(Path folder, Map<String, Long> disks) throws IOException {
-        Map<String, @Nullable Object> members = members();
+    public void write(Path folder, Map<String, Long> disks, Home home) throws IOException {
+        Map<String, @Nullable Object> members = new LinkedHashMap<>();
+        members.put("version", VERSION);
+        members.put("vm", vm);
+        members.put("taken", taken.toString());
+        if (queztl != null) {
+            members.put("queztl", queztl);
+        }
+        members.put("piped", piped);
+        members.put("spec", VmSpecJson.members(spec, home));
+        if (!image.isEmpty()) {
+            members.put("image", image);
+        }
+        if (trusted) {
+            members.put("trusted", true);
+        }
         members.put(DISKS, disks);
         String text = Json.write(members).replaceFirst("}$", "");
         byte[] bytes =
@@ -66,7 +94,7 @@ public record SnapshotManifest(
         DurableFiles.write(folder.resolve(FILE), bytes);
     }
 
-    /** The checksums of a snapshot's disk files by name; empty if it has none, or is unreadable. */
+    /** Returns the checksums of a snapshot's disk files by name; empty if none can be read. */
     public static Map<String, Long> diskChecksums(Path folder) {
         Map<String, Long> sums = new LinkedHashMap<>();
         try {
@@ -87,46 +115,32 @@ public record SnapshotManifest(
         return crc.getValue();
     }
 
-    /** The members of the object that is in the file. */
-    public Map<String, @Nullable Object> members() {
-        Map<String, @Nullable Object> members = new LinkedHashMap<>();
-        members.put("version", VERSION);
-        members.put("vm", vm);
-        members.put("taken", taken.toString());
-        if (queztl != null) {
-            members.put("queztl", queztl);
-        }
-        members.put("piped", piped);
-        members.put("spec", VmSpecJson.members(spec));
-        return members;
-    }
-
     /**
-     * Reads that of a snapshot.
+     * Reads the manifest of a snapshot.
      *
-     * @throws CommandException if it makes no sense, or is of a newer Queztl
+     * @throws CommandException if it is damaged, or has a newer format
      */
-    public static SnapshotManifest read(Path folder) {
+    public static SnapshotManifest read(Path folder, Home home) {
         Path file = folder.resolve(FILE);
         try {
             if (Files.size(file) > MAX_BYTES) {
-                throw wrong(folder, "its description is too long");
+                throw unusable(folder, "its description is too long");
             }
-            return parse(folder, Files.readString(file));
+            return parse(folder, Files.readString(file), home);
         } catch (NoSuchFileException e) {
-            throw wrong(folder, FILE + " is missing");
+            throw unusable(folder, FILE + " is missing");
         } catch (IOException | Json.SyntaxException | DateTimeParseException e) {
-            throw wrong(folder, "%s makes no sense: %s".formatted(FILE, e.getMessage()));
+            throw unusable(folder, "%s is invalid: %s".formatted(FILE, e.getMessage()));
         }
     }
 
     /**
-     * The same for a list: it also looks whether state, memory and disks are there, but reads none.
+     * Reads the manifest, and checks that the files of state, memory and disks exist.
      *
-     * @throws CommandException if it is damaged
+     * @throws CommandException if the snapshot is damaged
      */
-    public static SnapshotManifest listed(Path folder) {
-        SnapshotManifest snapshot = read(folder);
+    public static SnapshotManifest readComplete(Path folder, Home home) {
+        SnapshotManifest manifest = read(folder, home);
         try {
             List<Path> files = new ArrayList<>(SavedMachine.in(folder).memoryFiles());
             for (String name : diskChecksums(folder).keySet()) {
@@ -136,26 +150,28 @@ public record SnapshotManifest(
             }
             for (Path file : files) {
                 if (!Files.isRegularFile(file) || Files.size(file) == 0) {
-                    throw wrong(folder, "'%s' is missing or empty".formatted(file.getFileName()));
+                    throw unusable(
+                            folder, "'%s' is missing or empty".formatted(file.getFileName()));
                 }
             }
         } catch (IOException e) {
-            throw wrong(folder, CacheFolder.reason(e));
+            throw unusable(folder, CacheFolder.reason(e));
         }
-        return snapshot;
+        return manifest;
     }
 
-    private static SnapshotManifest parse(Path folder, String text) throws Json.SyntaxException {
+    private static SnapshotManifest parse(Path folder, String text, Home home)
+            throws Json.SyntaxException {
         int end = text.lastIndexOf(CHECKSUM);
         if (end >= 0 && !text.startsWith(CHECKSUM + checksum(text.substring(0, end)) + "}", end)) {
-            throw wrong(folder, FILE + " is damaged: its checksum is wrong");
+            throw unusable(folder, FILE + " is damaged: its checksum is wrong");
         }
         if (!(Json.parse(text) instanceof Map<?, ?> members)) {
-            throw wrong(folder, FILE + " has no object");
+            throw unusable(folder, FILE + " is not a JSON object");
         }
         Object version = members.get("version");
         if (!Objects.equals(version, VERSION)) {
-            throw wrong(
+            throw unusable(
                     folder,
                     "it has format version %s, this Queztl knows %d".formatted(version, VERSION));
         }
@@ -166,31 +182,43 @@ public record SnapshotManifest(
             String queztl = members.get("queztl") instanceof String known ? known : null;
             if (vm.chars().anyMatch(Character::isISOControl)
                     || queztl != null && queztl.chars().anyMatch(Character::isISOControl)) {
-                throw wrong(folder, FILE + " has control characters in a name");
+                throw unusable(folder, FILE + " has control characters in a name");
+            }
+            Map<String, String> image = new TreeMap<>();
+            if (members.get("image") instanceof Map<?, ?> files) {
+                for (Map.Entry<?, ?> file : files.entrySet()) {
+                    image.put(String.valueOf(file.getKey()), String.valueOf(file.getValue()));
+                }
             }
             return new SnapshotManifest(
-                    vm, Instant.parse(taken), queztl, piped, spec(folder, spec));
+                    vm,
+                    Instant.parse(taken),
+                    queztl,
+                    piped,
+                    spec(folder, spec, home),
+                    image,
+                    Boolean.TRUE.equals(members.get("trusted")));
         }
-        throw wrong(folder, FILE + " lacks a part");
+        throw unusable(folder, FILE + " lacks a required field");
     }
 
-    private static VmSpec spec(Path folder, Map<?, ?> members) {
+    private static VmSpec spec(Path folder, Map<?, ?> members, Home home) {
         try {
-            return VmSpecJson.read(Json.write(members), FILE);
+            return VmSpecJson.read(members, FILE, home);
         } catch (CommandException e) {
-            throw wrong(folder, String.valueOf(e.getMessage()).replaceFirst("[.]$", ""));
+            throw unusable(folder, String.valueOf(e.getMessage()).replaceFirst("[.]$", ""));
         }
     }
 
     /**
-     * Reads all of a snapshot and says what is wrong with it.
+     * Reads and verifies all files of a snapshot.
      *
-     * @return a sentence for each fault; none if it can be restored
+     * @return an error message for each fault; empty if the snapshot can be restored
      */
-    public static List<String> faults(Path folder) {
+    public static List<String> faults(Path folder, Home home) {
         VmSpec spec;
         try {
-            spec = read(folder).spec();
+            spec = read(folder, home).spec();
         } catch (CommandException e) {
             return List.of(String.valueOf(e.getMessage()));
         }
@@ -200,63 +228,76 @@ public record SnapshotManifest(
             faults = DiskChecksums.faults(folder, diskChecksums(folder));
         }
         return faults.stream()
-                .map(fault -> String.valueOf(wrong(folder, fault).getMessage()))
+                .map(fault -> String.valueOf(unusable(folder, fault).getMessage()))
                 .toList();
     }
 
     /**
-     * Whether a snapshot has changes over what an older one had.
+     * Returns whether a snapshot holds changes over the files of an older one.
      *
      * @throws IOException if it is damaged
      */
-    public static boolean changed(Path folder) throws IOException {
+    public static boolean isIncremental(Path folder) throws IOException {
         return SavedMachine.in(folder).memoryFiles().size() > 1;
     }
 
     /**
-     * Writes the same snapshot with all changes in one.
+     * Writes an incremental snapshot as a full one.
      *
-     * @param to made here; it must not exist
+     * @param to the new folder, which must not exist
      */
-    public static void merge(Path folder, Path to) throws IOException, InterruptedException {
-        SnapshotManifest same = read(folder);
+    public static void merge(Path folder, Path to, Home home)
+            throws IOException, InterruptedException {
+        SnapshotManifest manifest = read(folder, home);
         // New checksums over damaged data would hide the damage.
         List<String> faults = DiskChecksums.faults(folder, diskChecksums(folder));
         if (!faults.isEmpty()) {
             throw new IOException(faults.getFirst());
         }
         SavedMachine.in(folder).merge(to);
-        same.write(to, DiskChecksums.of(to, folder, diskChecksums(folder)));
+        manifest.write(to, DiskChecksums.of(to, folder, diskChecksums(folder)), home);
     }
 
-    private static CommandException wrong(Path folder, String reason) {
+    private static CommandException unusable(Path folder, String reason) {
         return new CommandException(
                 ErrorCode.BAD_IMAGE,
-                "the snapshot %s cannot be used: %s."
+                "snapshot '%s' cannot be used: %s."
                         .formatted(folder.getFileName(), reason.replaceAll("\\p{Cc}", "?")));
     }
 
+    /** Sets whether an unpublished snapshot is {@link #trusted}, whatever its manifest claims. */
+    public static void setTrusted(Path folder, boolean trusted, Home home) throws IOException {
+        SnapshotManifest old = read(folder, home);
+        if (old.trusted != trusted) {
+            new SnapshotManifest(
+                            old.vm, old.taken, old.queztl, old.piped, old.spec, old.image, trusted)
+                    .write(folder, diskChecksums(folder), home);
+        }
+    }
+
+    /** Returns the manifest with the ports and the accelerator that a restored VM gets. */
+    public SnapshotManifest with(RestoreOptions options) {
+        VmSpec changed = RestoredPorts.choose(spec, options.ports());
+        if (options.accelerator() != null) {
+            changed = changed.restoredUnder(options.accelerator());
+        }
+        return new SnapshotManifest(vm, taken, queztl, piped, changed, image, trusted);
+    }
+
     /**
-     * The VM that goes on from there.
+     * Returns the spec of a transient VM that resumes from the snapshot.
      *
      * @param folder of the snapshot
      * @param name of the VM, or null
      */
     public VmSpec restored(Path folder, @Nullable String name) {
-        return restored(folder, name, spec.devices(), null);
+        return spec.with(name, new Guest.Saved(folder, spec.guest(), piped, null), spec.devices());
     }
 
-    /** The same for one that can run beside the VM that was saved, and beside others like it. */
-    public VmSpec copied(Path folder, String name) {
-        CloneIdentity own = CloneIdentity.of(spec, name);
-        return restored(folder, name, own.devices(), own.script());
-    }
-
-    private VmSpec restored(
-            Path folder,
-            @Nullable String name,
-            List<DeviceConfig> devices,
-            @Nullable String script) {
+    /** Returns the spec of a transient fork, which can run beside the saved VM and other forks. */
+    public VmSpec forked(Path folder, String name) {
+        List<DeviceConfig> devices = CloneIdentity.devices(spec);
+        String script = CloneIdentity.script(name, spec, devices);
         return spec.with(name, new Guest.Saved(folder, spec.guest(), piped, script), devices);
     }
 }

@@ -142,7 +142,7 @@ public final class SnapshotStore {
      *
      * @param name what messages call it
      */
-    public <E extends Exception> void borrow(String name, Work<E> work)
+    public <E extends Exception> void withTemporary(String name, Work<E> work)
             throws E, IOException, InterruptedException {
         Path folder = WorkFolder.make(DurableFiles.createFolders(root), NEW);
         try {

@@ -1,0 +1,24 @@
+package io.queztl.api;
+
+import java.time.Instant;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * A snapshot in a list.
+ *
+ * @param vm the name that the VM had; empty if the snapshot is damaged
+ * @param taken the epoch if the snapshot is damaged
+ * @param bytes the disk space of all its files
+ * @param addedBytes the part of that space which no older snapshot shares
+ * @param parent the snapshot that it holds the changes to, if that still exists
+ * @param damaged why it cannot be used; null if it can
+ */
+public record SnapshotInfo(
+        String name,
+        String vm,
+        Instant taken,
+        long memoryBytes,
+        long bytes,
+        long addedBytes,
+        @Nullable String parent,
+        @Nullable String damaged) {}

@@ -1,0 +1,126 @@
+package io.queztl.node;
+
+import io.queztl.api.ForkOptions;
+import io.queztl.api.RestoreOptions;
+import io.queztl.api.SnapshotDetails;
+import io.queztl.api.SnapshotInfo;
+import io.queztl.api.SnapshotService;
+import io.queztl.api.control.Operation;
+import io.queztl.base.CommandException;
+import io.queztl.store.snapshot.SnapshotManifest;
+import io.queztl.store.snapshot.SnapshotStore;
+import java.io.IOException;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+
+/** The snapshots of a {@link LocalNode}. */
+final class LocalSnapshots implements SnapshotService {
+    private final LocalNode node;
+    private final Forker forker;
+
+    LocalSnapshots(LocalNode node, Set<String> forkNames) {
+        this.node = node;
+        forker = new Forker(node, forkNames);
+    }
+
+    private SnapshotStore store() {
+        return SnapshotStore.of(node.home());
+    }
+
+    @Override
+    public Operation.Taken take(String vm, @Nullable String name, boolean full) {
+        if (name != null) {
+            SnapshotStore.checkName(name);
+        }
+        return node.call(vm, new Operation.Snapshot(name, full));
+    }
+
+    private record Entry(String name, SnapshotManifest manifest, int files) {}
+
+    @Override
+    public List<SnapshotInfo> list() {
+        SnapshotStore store = store();
+        List<SnapshotInfo> all = new ArrayList<>();
+        List<Entry> usable = new ArrayList<>();
+        for (String name : store.names()) {
+            try {
+                SnapshotManifest manifest =
+                        SnapshotManifest.readComplete(store.folder(name), node.home());
+                usable.add(new Entry(name, manifest, store.sizes(name).size()));
+            } catch (CommandException e) {
+                if (store.has(name)) { // else it has just been deleted
+                    long bytes = store.bytes(name);
+                    all.add(
+                            new SnapshotInfo(
+                                    name, "", Instant.EPOCH, 0, bytes, 0, null, e.getMessage()));
+                }
+            }
+        }
+        // A shared file counts for the oldest snapshot. Within one second, that has fewer files.
+        usable.sort(
+                Comparator.comparing((Entry entry) -> entry.manifest().taken())
+                        .thenComparingInt(Entry::files));
+        Map<String, String> parents = store.parents();
+        Set<Object> counted = new HashSet<>();
+        for (Entry entry : usable) {
+            all.add(
+                    new SnapshotInfo(
+                            entry.name(),
+                            entry.manifest().vm(),
+                            entry.manifest().taken(),
+                            entry.manifest().spec().memoryBytes(),
+                            store.bytes(entry.name()),
+                            store.bytes(entry.name(), counted),
+                            parents.get(entry.name()),
+                            null));
+        }
+        all.sort(Comparator.comparing(SnapshotInfo::name));
+        return all;
+    }
+
+    @Override
+    public SnapshotDetails inspect(String snapshot) {
+        SnapshotStore store = store();
+        SnapshotManifest manifest = SnapshotManifest.read(store.folder(snapshot), node.home());
+        return new SnapshotDetails(
+                snapshot,
+                manifest.vm(),
+                manifest.taken(),
+                manifest.queztl(),
+                manifest.piped(),
+                manifest.spec(),
+                store.parents().get(snapshot),
+                store.sizes(snapshot));
+    }
+
+    @Override
+    public void remove(String snapshot) {
+        store().remove(snapshot);
+    }
+
+    @Override
+    public String restore(String snapshot, RestoreOptions options, Consumer<String> progress)
+            throws IOException, InterruptedException {
+        return new Cloner(node).restore(store().folder(snapshot), options, progress);
+    }
+
+    @Override
+    public List<String> fork(
+            String vm, ForkOptions options, Consumer<String> progress, Consumer<String> started)
+            throws IOException, InterruptedException {
+        return forker.fork(vm, options, progress, started);
+    }
+
+    @Override
+    public String rollback(String snapshot, String vm, Consumer<String> progress)
+            throws IOException, InterruptedException {
+        return new Rollback(node, store().folder(snapshot), vm).run(progress);
+    }
+}

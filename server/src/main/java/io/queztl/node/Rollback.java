@@ -1,0 +1,156 @@
+package io.queztl.node;
+
+import io.queztl.api.StopOptions;
+import io.queztl.api.VmDefinition;
+import io.queztl.api.VmInfo;
+import io.queztl.api.spec.Guest;
+import io.queztl.api.spec.PublishedPorts;
+import io.queztl.api.spec.VmSpec;
+import io.queztl.base.CommandException;
+import io.queztl.base.ErrorCode;
+import io.queztl.base.files.CacheFolder;
+import io.queztl.devices.net.user.PortForward;
+import io.queztl.guests.oci.ImageMetadata;
+import io.queztl.guests.oci.RootDisk;
+import io.queztl.store.snapshot.CloneSpec;
+import io.queztl.store.snapshot.RestoredState;
+import io.queztl.store.snapshot.SnapshotManifest;
+import io.queztl.store.vm.PendingFiles;
+import io.queztl.store.vm.StoredDefinition;
+import io.queztl.store.vm.StoredVm;
+import io.queztl.store.vm.VmLock;
+import io.queztl.vmm.config.DiskConfig;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.function.Consumer;
+
+/**
+ * Returns a persistent VM to the state of a snapshot. Everything that can be checked or prepared
+ * comes before the VM is stopped, so a refused rollback leaves it running.
+ */
+final class Rollback {
+    private final LocalNode node;
+    private final Path snapshot;
+    private final SnapshotManifest manifest;
+    private final StoredVm vm;
+    private final VmDefinition definition;
+
+    Rollback(LocalNode node, Path snapshot, String name) {
+        this.node = node;
+        this.snapshot = snapshot;
+        manifest = SnapshotManifest.read(snapshot, node.home());
+        String id = node.resolve(name).id();
+        if (id == null) {
+            throw refused(name, "the VM is not persistent; restore the snapshot as a new VM");
+        }
+        vm = node.store().get(id);
+        definition = StoredDefinition.read(vm, node.home());
+    }
+
+    /** Returns the VM's name. */
+    String run(Consumer<String> progress) throws IOException, InterruptedException {
+        check();
+        RestoredState state = RestoredState.of(vm.folder());
+        boolean first = !state.exists();
+        Guest guest = definition.spec().guest();
+        try (RestoredState.Replacement next =
+                state.prepare(snapshot, manifest.spec(), guest, resume())) {
+            if (guest instanceof Guest.Image image && ImageMetadata.ofVm(vm.folder()).isEmpty()) {
+                // The VM has never run.
+                new Cloner(node).copyImageMetadata(manifest, image.image(), vm, progress);
+            }
+            node.stop(vm.id(), StopOptions.FORCE);
+            try (VmLock _ = VmLock.take(vm)) {
+                next.commit();
+                RootDisk.deleteSuperseded(vm.folder());
+                PendingFiles.done(vm);
+            }
+        } catch (IOException e) {
+            throw new CommandException(
+                    ErrorCode.HOST_FAILURE,
+                    "cannot roll back VM '%s': %s.".formatted(vm.title(), CacheFolder.reason(e)),
+                    e);
+        }
+        if (first) {
+            for (String disk : externalDisks(definition.spec())) {
+                progress.accept(
+                        "queztl: disk '%s' is left unchanged; from now on VM '%s' uses its own copy from the snapshot."
+                                .formatted(disk, vm.title()));
+            }
+        }
+        node.start(vm.id(), progress);
+        return vm.title();
+    }
+
+    private void check() {
+        String mismatch = CloneSpec.mismatch(definition.spec(), manifest.spec());
+        if (mismatch == null && hasAnotherImage()) {
+            mismatch = "it has another version of the image";
+        }
+        if (mismatch != null) {
+            throw refused(
+                    vm.title(),
+                    "snapshot '%s' does not fit, because %s; restore it as a new VM"
+                            .formatted(snapshot.getFileName(), mismatch));
+        }
+        // The VM's present disks are about to be deleted, so the replacement must be intact.
+        List<String> faults = SnapshotManifest.faults(snapshot, node.home());
+        if (!faults.isEmpty()) {
+            throw new CommandException(ErrorCode.BAD_IMAGE, faults.getFirst());
+        }
+    }
+
+    /** A {@code --persist} disk stays the same when a newer image is pulled. */
+    private boolean hasAnotherImage() {
+        String saved = ImageMetadata.digest(manifest.image());
+        String own = ImageMetadata.digest(ImageMetadata.ofVm(vm.folder()));
+        return definition.spec().guest() instanceof Guest.Image image
+                && image.persist() == null
+                && saved != null
+                && own != null
+                && !saved.equals(own);
+    }
+
+    private RestoredState.Resume resume() {
+        // A fork keeps its identity when it returns to a snapshot of its parent or of a sibling.
+        boolean foreign =
+                definition.labels().containsKey(Forker.LABEL) && !manifest.vm().equals(vm.title());
+        List<String> ports = new ArrayList<>();
+        VmInfo info = node.get(vm.id());
+        if (info.ports() != null) {
+            info.ports().forEach(port -> ports.add(port.replace("->", ":")));
+        } else {
+            for (PortForward port : PublishedPorts.of(manifest.spec().devices())) {
+                ports.add(port.guestPort() + (port.udp() ? "/udp" : ""));
+            }
+        }
+        return new RestoredState.Resume(foreign ? vm.title() : null, ports);
+    }
+
+    /** Lists the user's disks that the VM has written so far. */
+    private static List<String> externalDisks(VmSpec spec) {
+        List<String> disks = new ArrayList<>();
+        String persist =
+                switch (spec.guest()) {
+                    case Guest.Image image -> image.persist();
+                    case Guest.Debian debian -> debian.persist();
+                    default -> null;
+                };
+        if (persist != null) {
+            disks.add(persist);
+        }
+        for (DiskConfig disk : spec.devices(DiskConfig.class)) {
+            if (RestoredState.isReplaced(disk)) {
+                disks.add(disk.location());
+            }
+        }
+        return disks;
+    }
+
+    private static CommandException refused(String vm, String reason) {
+        return new CommandException(
+                ErrorCode.CONFLICT, "cannot roll back VM '%s': %s.".formatted(vm, reason));
+    }
+}

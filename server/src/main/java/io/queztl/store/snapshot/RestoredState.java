@@ -1,0 +1,328 @@
+package io.queztl.store.snapshot;
+
+import io.queztl.api.spec.Guest;
+import io.queztl.api.spec.PublishedPorts;
+import io.queztl.api.spec.VmSpec;
+import io.queztl.base.CommandException;
+import io.queztl.base.DebugLog;
+import io.queztl.base.ErrorCode;
+import io.queztl.base.files.CacheFolder;
+import io.queztl.base.files.Home;
+import io.queztl.base.files.WorkFolder;
+import io.queztl.images.disk.ImageFormat;
+import io.queztl.images.disk.Images;
+import io.queztl.linux.DurableFiles;
+import io.queztl.linux.HostFile;
+import io.queztl.linux.LinuxException;
+import io.queztl.linux.Names;
+import io.queztl.linux.SparseCopy;
+import io.queztl.store.vm.VmFile;
+import io.queztl.vmm.config.DeviceConfig;
+import io.queztl.vmm.config.DiskConfig;
+import io.queztl.vmm.snapshot.SavedMachine;
+import java.io.IOException;
+import java.nio.file.DirectoryStream;
+import java.nio.file.FileSystemException;
+import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Objects;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The folder {@code restored} of a persistent VM that was restored, forked or rolled back ({@code
+ * docs/formats/vms.md}). It has hard links to the files of the snapshot, so the VM does not depend
+ * on the snapshot store, and the overlays that the guest writes.
+ *
+ * <p>While {@code resume.json} exists, a start resumes the saved memory. The runner deletes that
+ * file before the guest can write to a disk, because the memory no longer matches the disks then.
+ * Later starts boot from the overlays. A rollback replaces the whole folder in one rename.
+ */
+public final class RestoredState {
+    private static final String FOLDER = "restored";
+    private static final String SNAPSHOT = "snapshot";
+    private static final String RESUME = "resume.json";
+    private static final String ROOT = "root.qcow2";
+
+    /** Outside the folder, because it is about the definition, which a rollback keeps. */
+    private static final String UNTRUSTED = "untrusted";
+
+    private static final String WORK = ".restored-";
+
+    private final Path vmFolder;
+    private final Path folder;
+
+    /**
+     * How the next start resumes.
+     *
+     * @param identity the name that the guest takes, with new MAC addresses and a new machine id;
+     *     null if it stays as it was saved
+     * @param ports the host ports of the VM's last run, in the syntax of {@code --publish}
+     */
+    public record Resume(@Nullable String identity, List<String> ports) {}
+
+    private RestoredState(Path vmFolder) {
+        this.vmFolder = vmFolder;
+        folder = vmFolder.resolve(FOLDER);
+    }
+
+    /** Returns the state in the folder of a VM; it need not exist. */
+    public static RestoredState of(Path vmFolder) {
+        return new RestoredState(vmFolder);
+    }
+
+    /** Returns the path of a disk of the definition, relative to the VM's folder. */
+    static String disk(int index) {
+        return FOLDER + "/" + overlayName(index);
+    }
+
+    /** The root disk has the index -1. */
+    private static String overlayName(int index) {
+        return index < 0 ? ROOT : "disk" + index + ".qcow2";
+    }
+
+    private static int firstIndex(Guest guest) {
+        return CloneSpec.hasRootDisk(guest) ? -1 : 0;
+    }
+
+    /** Returns whether the VM comes from a snapshot. */
+    public boolean exists() {
+        return Files.isDirectory(folder);
+    }
+
+    /** Returns the path of the root disk, which exists if the guest is an image or Debian. */
+    public Path rootDisk() {
+        return folder.resolve(ROOT);
+    }
+
+    /** Returns the folder with the VM's links to the files of its snapshot. */
+    public Path snapshot() {
+        return folder.resolve(SNAPSHOT);
+    }
+
+    /** Returns whether the next start resumes instead of booting. */
+    public boolean willResume() {
+        return Files.exists(folder.resolve(RESUME));
+    }
+
+    /**
+     * Fills the folder of a new VM, which the caller syncs and publishes.
+     *
+     * @param snapshot the folder of the snapshot
+     * @param guest of the VM's definition
+     */
+    public void create(Path snapshot, VmSpec saved, Guest guest, Resume resume) throws IOException {
+        fill(folder, snapshot, saved, guest, resume);
+    }
+
+    /** Prepares a rollback, which changes nothing until it is committed. The VM may be running. */
+    public Replacement prepare(Path snapshot, VmSpec saved, Guest guest, Resume resume)
+            throws IOException {
+        Replacement replacement = new Replacement(WorkFolder.make(vmFolder, WORK));
+        try {
+            fill(replacement.part, snapshot, saved, guest, resume);
+            DurableFiles.syncTree(replacement.part);
+            return replacement;
+        } catch (IOException | RuntimeException e) {
+            replacement.close();
+            throw e;
+        }
+    }
+
+    /** A complete state that is not the VM's yet. Closing deletes the state that is not in use. */
+    public final class Replacement implements AutoCloseable {
+        private final Path work;
+        private final Path part;
+
+        private Replacement(Path work) {
+            this.work = work;
+            part = work.resolve(FOLDER);
+        }
+
+        /** Makes it the VM's state, atomically. The caller holds the VM's lock. */
+        public void commit() throws IOException {
+            if (!exists()) {
+                DurableFiles.move(part, folder);
+                return;
+            }
+            try {
+                Names.exchange(part.toString(), folder.toString());
+            } catch (LinuxException e) {
+                throw new IOException(e.getMessage(), e);
+            }
+            DurableFiles.syncFolder(vmFolder);
+        }
+
+        @Override
+        public void close() {
+            CacheFolder.delete(work);
+        }
+    }
+
+    private static void fill(Path target, Path snapshot, VmSpec saved, Guest guest, Resume resume)
+            throws IOException {
+        Path links = Files.createDirectories(target.resolve(SNAPSHOT));
+        SnapshotStore.Place before = SnapshotStore.Place.of(snapshot);
+        try (DirectoryStream<Path> files = Files.newDirectoryStream(snapshot)) {
+            for (Path file : files) {
+                link(file, links.resolve(file.getFileName()));
+            }
+        } catch (NoSuchFileException e) {
+            before = null;
+        }
+        if (before == null || !before.equals(SnapshotStore.Place.of(snapshot))) {
+            throw new CommandException(
+                    ErrorCode.CONFLICT,
+                    "snapshot '%s' was deleted or replaced during the restore; try again."
+                            .formatted(snapshot.getFileName()));
+        }
+        SavedMachine machine = SavedMachine.in(links);
+        List<DiskConfig> disks = saved.devices(DiskConfig.class);
+        try {
+            for (int i = 0; i < disks.size(); i++) {
+                if (SavedMachine.has(disks.get(i))) {
+                    Path overlay = target.resolve(overlayName(i + firstIndex(guest)));
+                    Path base = machine.diskFile(i);
+                    Images.createOverlay(overlay, base);
+                    Images.rebase(overlay, SNAPSHOT + "/" + base.getFileName());
+                    Images.record(overlay, ImageFormat.QCOW2);
+                }
+            }
+        } catch (IOException e) {
+            throw new CommandException(
+                    ErrorCode.HOST_FAILURE,
+                    "snapshot '%s' cannot be restored: %s."
+                            .formatted(snapshot.getFileName(), Images.reason(e)),
+                    e);
+        }
+        VmFile.write(target.resolve(RESUME), resume);
+    }
+
+    private static void link(Path file, Path name) throws IOException {
+        try {
+            Files.createLink(name, file);
+        } catch (NoSuchFileException e) {
+            throw e;
+        } catch (UnsupportedOperationException | FileSystemException e) {
+            // Another file system, or one without hard links.
+            Files.createFile(name);
+            try (HostFile from = HostFile.open(file.toString(), true);
+                    HostFile to = HostFile.open(name.toString(), false)) {
+                to.setLength(from.length());
+                SparseCopy.copy(from, 0, from.length(), to);
+            } catch (LinuxException failure) {
+                throw new IOException(failure.getMessage(), failure);
+            }
+            // A base that is younger than its overlay counts as modified.
+            Files.setLastModifiedTime(name, Files.getLastModifiedTime(file));
+        }
+    }
+
+    /** Returns the spec of the run that resumes; {@link #willResume} must be true. */
+    public VmSpec resumeSpec(VmSpec definition, Home home) throws IOException {
+        Resume resume = VmFile.read(folder.resolve(RESUME), Resume.class);
+        return CloneSpec.resumed(
+                definition,
+                SnapshotManifest.read(snapshot(), home),
+                snapshot(),
+                resume.identity(),
+                PublishedPorts.parse(resume.ports()));
+    }
+
+    /** Returns the devices of the run that resumes, with the VM's overlays as their disks. */
+    public List<DeviceConfig> resumeDevices(List<DeviceConfig> saved, Guest origin) {
+        List<DeviceConfig> devices = new ArrayList<>(saved);
+        int index = firstIndex(origin);
+        for (int i = 0; i < devices.size(); i++) {
+            if (devices.get(i) instanceof DiskConfig disk) {
+                Path overlay = folder.resolve(overlayName(index++));
+                devices.set(i, SavedMachine.has(disk) ? disk.overlaid(overlay.toString()) : disk);
+            }
+        }
+        return devices;
+    }
+
+    /** Records that the guest resumes now, so that later starts boot. */
+    public void markResumed() throws IOException {
+        DurableFiles.delete(folder.resolve(RESUME));
+    }
+
+    /**
+     * Returns the spec of a run that boots, with the VM's overlays in place of its disks.
+     *
+     * @throws IOException if the image under one of them has been modified
+     */
+    public VmSpec bootSpec(VmSpec definition) throws IOException {
+        int first = firstIndex(definition.guest());
+        if (first < 0) {
+            checkBase(0);
+        }
+        List<DeviceConfig> devices = new ArrayList<>(definition.devices());
+        int index = 0;
+        for (int i = 0; i < devices.size(); i++) {
+            if (devices.get(i) instanceof DiskConfig disk) {
+                if (isOwn(disk) || isReplaced(disk)) {
+                    checkBase(index - first);
+                    devices.set(i, disk.overlaid(folder.resolve(overlayName(index)).toString()));
+                }
+                index++;
+            }
+        }
+        return definition.with(
+                definition.name(), CloneSpec.onOwnRoot(definition.guest(), null), devices);
+    }
+
+    private void checkBase(int savedIndex) throws IOException {
+        Images.checkChain(SavedMachine.in(snapshot()).diskFile(savedIndex));
+    }
+
+    private static boolean isOwn(DiskConfig disk) {
+        return disk.location().startsWith(FOLDER + "/disk");
+    }
+
+    /**
+     * Returns whether a rollback puts the VM's own copy in place of a disk of the user. A read-only
+     * or throw-away disk holds nothing that the guest wrote, so the next boot uses the original.
+     */
+    public static boolean isReplaced(DiskConfig disk) {
+        return !isOwn(disk) && !disk.readOnly() && !disk.snapshot();
+    }
+
+    /** Returns whether the VM may boot the kernel and initrd files that its definition names. */
+    public boolean isTrusted() {
+        return !Files.exists(untrustedMarker());
+    }
+
+    /** Returns the file whose presence makes the VM untrusted. */
+    public Path untrustedMarker() {
+        return vmFolder.resolve(UNTRUSTED);
+    }
+
+    /** Records that a new VM's definition comes from a snapshot that is not trusted. */
+    public void markUntrusted() throws IOException {
+        Files.createFile(untrustedMarker());
+    }
+
+    /**
+     * Frees the saved memory once it has been resumed, and what an interrupted rollback has left.
+     * The caller holds the VM's lock, and the guest is not running.
+     */
+    public void trim() {
+        if (!exists() || willResume()) {
+            return;
+        }
+        try (DirectoryStream<Path> files = Files.newDirectoryStream(snapshot())) {
+            for (Path file : files) {
+                String name = Objects.toString(file.getFileName());
+                if (name.startsWith("memory") || name.startsWith("power-on")) {
+                    Files.delete(file);
+                }
+            }
+            WorkFolder.clean(vmFolder, WORK);
+        } catch (IOException e) {
+            DebugLog.ended(RestoredState.class, "deleting the saved memory of a VM", e);
+        }
+    }
+}
