@@ -36,7 +36,7 @@ class ControlTest extends OwnFoldersFixture {
             assertThat(own.run("ps").out()).contains("paused").hasLineCount(2);
             long paused = executed();
             assertThat(executed()).isEqualTo(paused);
-            own.refused(12, "the VM 'loop' is paused", "stop", "loop");
+            own.refused(12, "VM 'loop' is paused", "stop", "loop");
             assertThat(own.run("resume", "loop").status()).isZero();
             assertThat(executed()).isGreaterThan(paused);
 

@@ -85,7 +85,7 @@ class KvmMachineTest {
         assertThat(printed)
                 .as("auto takes KVM")
                 .contains(" x86_64 GNU/Linux\n2\n", "\nexits\n")
-                .doesNotContain("takes the software CPU");
+                .doesNotContain("uses the software CPU");
         assertThat(printed).contains("from the image\nstatus 3\n", "\nSSH-2.0", "software: active");
         KvmGuestTest.checkSteps(printed.substring(printed.indexOf("back: active")));
     }

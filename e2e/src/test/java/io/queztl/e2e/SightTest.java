@@ -43,7 +43,7 @@ class SightTest {
         assertRefused("--dump-region takes a hexadecimal address", "--dump-region=main");
         assertRefused("--system-map needs --profile", "--system-map=" + folder);
         Path stub = Files.writeString(folder.resolve("map"), "ffffffffffffffff B a stub\n");
-        assertRefused("names hardly any function", "--profile", "--system-map=" + stub);
+        assertRefused("has almost no symbols", "--profile", "--system-map=" + stub);
     }
 
     private static void assertRefused(String message, String... options) {

@@ -40,6 +40,13 @@ class WallsTest {
     /** The software CPU's fields are read without interfaces; see docs/inside/emulator.md. */
     private static final String CPU = "io.queztl.emulator";
 
+    private static final String RUNNER = "io.queztl.runner";
+
+    /** Comments, text blocks, strings and character literals. */
+    private static final Pattern NOT_CODE =
+            Pattern.compile(
+                    "(?s)/\\*.*?\\*/|//[^\\n]*|\"{3}.*?\"{3}|\"(?:[^\"\\\\]++|\\\\.)*+\"|'\\\\?.'");
+
     /** What each package names of others. */
     private static Map<String, Set<String>> imports() throws IOException {
         Map<String, Set<String>> imports = new TreeMap<>();
@@ -71,6 +78,50 @@ class WallsTest {
             }
         });
         assertThat(circles).isEmpty();
+    }
+
+    @Test
+    void runnerClasses_haveNoCycle() throws IOException {
+        Map<String, Set<String>> uses = classUses(RUNNER);
+        assertThat(uses.get(RUNNER + ".VmRunner"))
+                .as("references within a package and by import are both seen")
+                .contains(RUNNER + ".GuestRun", RUNNER + ".start.VmSource");
+        List<String> cycles = new ArrayList<>();
+        uses.forEach((name, used) -> {
+            for (String other : used) {
+                if (reach(uses, other).contains(name)) {
+                    cycles.add(name + " -> " + other);
+                }
+            }
+        });
+        assertThat(cycles).isEmpty();
+    }
+
+    /** The top-level classes that each class below a package names in its code. */
+    private static Map<String, Set<String>> classUses(String root) throws IOException {
+        Map<String, String> texts = new TreeMap<>();
+        for (Path source : sources()) {
+            String name = source.toString().replaceFirst(".*/src/main/java/(.*)[.]java", "$1");
+            if (name.startsWith(root.replace('.', '/') + "/")) {
+                texts.put(name.replace('/', '.'), Files.readString(source));
+            }
+        }
+        Map<String, Set<String>> uses = new TreeMap<>();
+        texts.forEach((name, text) -> {
+            String code = NOT_CODE.matcher(text).replaceAll(" ");
+            Set<String> identifiers = new HashSet<>(List.of(code.split("\\W+")));
+            String ownPackage = name.substring(0, name.lastIndexOf('.') + 1);
+            Set<String> used = new TreeSet<>();
+            for (String other : texts.keySet()) {
+                String simple = other.substring(other.lastIndexOf('.') + 1);
+                boolean visible = other.equals(ownPackage + simple) || code.contains(other);
+                if (visible && identifiers.contains(simple) && !other.equals(name)) {
+                    used.add(other);
+                }
+            }
+            uses.put(name, used);
+        });
+        return uses;
     }
 
     /** The walls inside modules that {@code ARCHITECTURE.md} promises. */

@@ -18,23 +18,15 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 
 /**
- * The port to the guest's agent: frames of many programs, both ways ({@code docs/inside/agent.md}).
- * What comes is taken at once, always; a program that prints more than its session has allowed, or
- * an agent that breaks the rules, loses what is too much.
+ * The port to the guest's agent, which multiplexes the frames of many programs in both directions
+ * ({@code docs/inside/agent.md}). Input from the guest is always accepted at once; the excess is
+ * dropped if a program prints more than its window allows or the agent breaks the protocol.
  *
- * <p>{@link #write} and {@link #guestOpened} run on the device's thread, which must not wait;
- * {@link #send} waits for the guest, on any other.
+ * <p>{@link #write} and {@link #guestOpened} run on the device's thread, which must not block;
+ * {@link #send} blocks for the guest, and runs on any other thread.
  */
-final class AgentLink implements PortOutput, Snapshottable<AgentLinkState> {
-    // From the host.
-    static final int START = 2;
-    static final int INPUT = 3;
-    static final int END_OF_INPUT = 4;
-    static final int SIGNAL = 5;
-    static final int RESIZE = 6;
-    static final int ROOM = 7;
-    static final int READER_GONE = 8;
-    static final int FAREWELL = 9;
+final class AgentLink implements AgentChannel, PortOutput, Snapshottable<AgentLinkState> {
+    /** From the host, like the kinds in {@link AgentChannel}. */
     private static final int RESTORED = 10;
 
     // From the guest.
@@ -43,12 +35,9 @@ final class AgentLink implements PortOutput, Snapshottable<AgentLinkState> {
     private static final int CONSUMED = 4;
     private static final int ENDED = 5;
 
-    /** The longest frame to the guest, without its header. */
-    static final int MAX_FRAME = 256 << 10;
-
     /**
-     * The program that comes before the VM's own command, with an agent that is there for nothing
-     * else. For the agent it is number 0, too.
+     * The program that runs before the VM's own command, under an agent that runs nothing else. For
+     * that agent it is number 0, too.
      */
     static final int EARLY = -1;
 
@@ -61,22 +50,25 @@ final class AgentLink implements PortOutput, Snapshottable<AgentLinkState> {
     private final Map<Integer, AgentSession> sessions = new ConcurrentHashMap<>();
     private final Object sending = new Object();
 
-    /** Held while bytes go from {@link #rest} to the port; a state has them here or there. */
+    /**
+     * Held while bytes move from {@link #rest} to the port, so that a snapshot has them in exactly
+     * one place.
+     */
     private final Object step = new Object();
 
-    /** An agent has come that is there for all programs. */
+    /** An agent that serves all programs has connected. */
     private volatile boolean known;
 
-    /** The next agent, or the one that is there, is for {@link #EARLY} alone. */
+    /** The current or next agent serves only {@link #EARLY}. */
     private volatile boolean early;
 
     private volatile boolean greeted;
     private volatile int generation;
 
-    /** The agent does not know yet that it goes on from a snapshot. */
+    /** The agent has not yet been notified that it was restored. */
     private boolean restored; // guarded by sending
 
-    /** What is still to be sent of a frame that found no room. */
+    /** The unsent rest of a frame that did not fit into the port. */
     private byte[] rest = new byte[0]; // guarded by step
 
     // The device's thread only.
@@ -90,12 +82,12 @@ final class AgentLink implements PortOutput, Snapshottable<AgentLinkState> {
         this.port = port;
     }
 
-    /** True if an agent is there, for all programs. */
+    /** Whether an agent that serves all programs is connected. */
     boolean greeted() {
         return known && greeted && port.guestOpen();
     }
 
-    /** The first agent will be, or is, for {@link #EARLY} alone. */
+    /** Declares that the first agent serves only {@link #EARLY}. */
     void expectEarly() {
         synchronized (sending) {
             early = true;
@@ -103,7 +95,7 @@ final class AgentLink implements PortOutput, Snapshottable<AgentLinkState> {
         }
     }
 
-    /** That program has ended, and the next agent is for all others. */
+    /** The early program has ended; the next agent serves all programs. */
     void endEarly() {
         early = false;
         remove(EARLY);
@@ -113,12 +105,13 @@ final class AgentLink implements PortOutput, Snapshottable<AgentLinkState> {
         sessions.put(id, session);
     }
 
-    void remove(int id) {
+    @Override
+    public void remove(int id) {
         sessions.remove(id);
     }
 
-    /** Whether somebody listens to a program that has not ended. */
-    boolean awaits(int id) {
+    /** Whether a program has a session and has not ended. */
+    boolean isRunning(int id) {
         AgentSession session = sessions.get(id);
         return session != null && session.status().isEmpty();
     }
@@ -134,7 +127,7 @@ final class AgentLink implements PortOutput, Snapshottable<AgentLinkState> {
         }
     }
 
-    /** Waits for an agent, whatever it is there for. */
+    /** Waits for any agent, including the early one. */
     void awaitAny() throws InterruptedException {
         synchronized (sending) {
             while (!greeted) {
@@ -143,19 +136,15 @@ final class AgentLink implements PortOutput, Snapshottable<AgentLinkState> {
         }
     }
 
-    /** The guest has stood: its agent hears what it hears after a restore. */
+    /** After a long pause: the agent is sent the same notification as after a restore. */
     void markRestored() {
         synchronized (sending) {
             restored = true;
         }
     }
 
-    /**
-     * Sends a frame as a whole.
-     *
-     * @return false if the agent has gone away meanwhile
-     */
-    boolean send(int id, int kind, byte[] bytes, int start, int length)
+    @Override
+    public boolean send(int id, int kind, byte[] bytes, int start, int length)
             throws InterruptedException {
         synchronized (sending) {
             if (id == EARLY) {
@@ -181,15 +170,15 @@ final class AgentLink implements PortOutput, Snapshottable<AgentLinkState> {
     }
 
     /**
-     * After a restore: completes the frame that the agent has the beginning of, and tells it what
-     * it must know before anything else.
+     * After a restore: completes a partly sent frame, then sends the time and fresh entropy before
+     * anything else.
      */
     private boolean resume(int now) throws InterruptedException {
-        byte[] begun;
+        byte[] unsent;
         synchronized (step) {
-            begun = rest;
+            unsent = rest;
         }
-        if (begun.length > 0 && !sendAll(begun, now)) {
+        if (unsent.length > 0 && !sendAll(unsent, now)) {
             return false;
         }
         if (restored) {
@@ -197,7 +186,7 @@ final class AgentLink implements PortOutput, Snapshottable<AgentLinkState> {
             Instant time = Instant.now();
             byte[] entropy = new byte[ENTROPY_BYTES];
             new SecureRandom().nextBytes(entropy);
-            byte[] news =
+            byte[] notice =
                     ByteBuffer.allocate(Long.BYTES + ENTROPY_BYTES)
                             .order(ByteOrder.LITTLE_ENDIAN)
                             .putLong(
@@ -205,12 +194,13 @@ final class AgentLink implements PortOutput, Snapshottable<AgentLinkState> {
                                             + time.getNano())
                             .put(entropy)
                             .array();
-            return sendAll(frame(0, RESTORED, news, 0, news.length), now);
+            return sendAll(frame(0, RESTORED, notice, 0, notice.length), now);
         }
         return true;
     }
 
-    boolean send(int id, int kind, int... numbers) throws InterruptedException {
+    @Override
+    public boolean send(int id, int kind, int... numbers) throws InterruptedException {
         ByteBuffer b = ByteBuffer.allocate(4 * numbers.length).order(ByteOrder.LITTLE_ENDIAN);
         for (int number : numbers) {
             b.putInt(number);
@@ -259,7 +249,7 @@ final class AgentLink implements PortOutput, Snapshottable<AgentLinkState> {
         }
     }
 
-    /** The sessions that are there already go on; the others are the caller's. */
+    /** Restores the sessions that are registered; the caller must register the others first. */
     @Override
     public void restore(AgentLinkState state) {
         int bytes = state.header().size();
@@ -270,7 +260,7 @@ final class AgentLink implements PortOutput, Snapshottable<AgentLinkState> {
                 || state.done() < 0
                 || state.small().size() != Math.min(state.done(), small.length)
                 || state.rest().size() > HEADER + MAX_FRAME) {
-            throw new IllegalArgumentException("no agent sends such frames");
+            throw new IllegalArgumentException("invalid frame state of the agent's port");
         }
         state.header().buffer().get(header, 0, bytes);
         headerBytes = within ? 0 : bytes;
@@ -294,7 +284,7 @@ final class AgentLink implements PortOutput, Snapshottable<AgentLinkState> {
         }
     }
 
-    /** The guest is switched on anew: from the agent that was there nothing more will come. */
+    /** The guest reboots: its agent will send nothing more. */
     void reset() {
         guestOpened();
         known = false;
@@ -303,7 +293,7 @@ final class AgentLink implements PortOutput, Snapshottable<AgentLinkState> {
         }
     }
 
-    /** After a restore, once the guest runs. */
+    /** Called after a restore, once the guest runs. */
     void resume() throws InterruptedException {
         if (greeted) {
             synchronized (sending) {
@@ -315,14 +305,14 @@ final class AgentLink implements PortOutput, Snapshottable<AgentLinkState> {
 
     // ---- from the guest
 
-    /** Another agent: of the one before nothing more will come. */
+    /** A new agent has opened the port; the previous one will send nothing more. */
     @Override
     public void guestOpened() {
         greeted = false;
         generation++;
         headerBytes = 0;
         left = 0;
-        // The session of the VM's own command is there before the first agent.
+        // The session of the VM's own command exists before the first agent does.
         if (known) {
             List.copyOf(sessions.values()).forEach(AgentSession::agentGone);
         }
@@ -354,7 +344,7 @@ final class AgentLink implements PortOutput, Snapshottable<AgentLinkState> {
         return length;
     }
 
-    /** Whatever comes before the agent's first word is none of its. */
+    /** Skips whatever precedes the agent's greeting. */
     private void greet() {
         while (headerBytes > 0 && !Arrays.equals(header, 0, headerBytes, HELLO, 0, headerBytes)) {
             headerBytes--;
@@ -362,7 +352,8 @@ final class AgentLink implements PortOutput, Snapshottable<AgentLinkState> {
         }
         if (headerBytes == HELLO.length) {
             headerBytes = 0;
-            // Whoever still sends to the agent before sees that within a moment.
+            // A thread that is still sending to the previous agent notices shortly, and releases
+            // the lock.
             synchronized (sending) {
                 port.open(this);
                 port.send(HELLO, 0, HELLO.length);
@@ -382,12 +373,12 @@ final class AgentLink implements PortOutput, Snapshottable<AgentLinkState> {
             return;
         }
         if (kind == OUTPUT || kind == ERRORS) {
-            session.printed(kind - OUTPUT, bytes, at, n);
+            session.received(kind - OUTPUT, bytes, at, n);
             return;
         }
-        int kept = Math.min(n, small.length - done);
-        System.arraycopy(bytes, at, small, done, kept);
-        done += kept;
+        int copied = Math.min(n, small.length - done);
+        System.arraycopy(bytes, at, small, done, copied);
+        done += copied;
         if (left == 0 && kind == CONSUMED && done >= 8) {
             session.consumed(number(small, 0) & 0xffff_ffffL | (long) number(small, 4) << 32);
         } else if (left == 0 && kind == ENDED && done == small.length) {

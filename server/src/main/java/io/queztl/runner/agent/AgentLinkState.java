@@ -4,15 +4,15 @@ import io.queztl.machine.state.Bytes;
 import java.util.List;
 
 /**
- * What the host knows of a guest's agent.
+ * The saved state of the connection to a guest's agent.
  *
- * @param greeted an agent is there
- * @param header what has come of a frame's header; all of it while the frame is not complete
- * @param left bytes of the frame that are still to come
- * @param done bytes of it that have come
- * @param small the first of them
- * @param rest what is still to be sent of a frame to the guest
- * @param sessions the programs that somebody listens to
+ * @param greeted an agent is connected
+ * @param header the received part of a frame's header; all of it while the payload is incomplete
+ * @param left payload bytes still to come
+ * @param done payload bytes received
+ * @param small the first of those
+ * @param rest the unsent rest of a frame to the guest
+ * @param sessions the programs that have a session
  */
 public record AgentLinkState(
         boolean greeted,

@@ -12,15 +12,15 @@ import java.util.concurrent.TimeoutException;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A program that runs in the guest, and its streams. What it prints is held back in the guest as
- * long as the host's streams do not take it; what it reads goes out as far as it has read before,
- * but for a window.
+ * A program that runs in the guest, and its streams. Both directions have a window: its output is
+ * held back in the guest while the host's streams block, and its input is sent only a window ahead
+ * of what it has read.
  */
 public final class AgentSession implements AutoCloseable {
-    /** Bytes that a guest may have printed before the host has written them. */
+    /** How many bytes a program may print ahead of what the host has written. */
     static final int OUTPUT_WINDOW = 256 << 10;
 
-    /** Bytes that are on their way to a program at most. */
+    /** How many bytes may be in transit to a program. */
     public static final int INPUT_WINDOW = 1 << 20;
 
     private static final int SIGTERM = 15;
@@ -28,7 +28,7 @@ public final class AgentSession implements AutoCloseable {
     private static final int KILL_MILLIS = 3000;
     private static final int GRANT_BYTES = 32 << 10;
 
-    private final AgentLink link;
+    private final AgentChannel link;
     private final int id;
     private final List<StreamWriter> writers;
     private final CompletableFuture<Integer> end = new CompletableFuture<>();
@@ -36,16 +36,17 @@ public final class AgentSession implements AutoCloseable {
     // guarded by this
     private long sent;
     private long consumed;
-    private boolean over;
-    private boolean alone;
+    private boolean finished;
+    private boolean detached;
 
-    /** Bytes that each stream has brought, less the room given for them. */
+    /** Per stream: the bytes received, minus the window credit returned for them. */
     private final long[] owed = new long[2];
 
     /**
-     * @param whenEnded run on the device's thread, which must not wait
+     * @param whenEnded run on the device's thread, so it must not block
      */
-    AgentSession(AgentLink link, int id, OutputStream out, OutputStream err, Runnable whenEnded) {
+    AgentSession(
+            AgentChannel link, int id, OutputStream out, OutputStream err, Runnable whenEnded) {
         this.whenEnded = whenEnded;
         this.link = link;
         this.id = id;
@@ -71,7 +72,7 @@ public final class AgentSession implements AutoCloseable {
 
                     @Override
                     public void failed() {
-                        tell(AgentLink.READER_GONE, which);
+                        sendQuietly(AgentChannel.READER_GONE, which);
                     }
                 });
     }
@@ -80,10 +81,10 @@ public final class AgentSession implements AutoCloseable {
         synchronized (this) {
             owed[stream] -= bytes;
         }
-        tell(AgentLink.ROOM, stream, bytes);
+        sendQuietly(AgentChannel.ROOM, stream, bytes);
     }
 
-    private void tell(int kind, int... numbers) {
+    private void sendQuietly(int kind, int... numbers) {
         try {
             link.send(id, kind, numbers);
         } catch (InterruptedException e) {
@@ -93,30 +94,30 @@ public final class AgentSession implements AutoCloseable {
 
     // ---- to the program
 
-    /** Sends the program what it reads; waits while it does not. */
+    /** Sends input to the program; blocks while it does not read. */
     public void input(byte[] bytes, int length) throws InterruptedException {
         int done = 0;
         while (done < length) {
             int n;
             synchronized (this) {
-                while (!over && sent - consumed >= INPUT_WINDOW) {
+                while (!finished && sent - consumed >= INPUT_WINDOW) {
                     wait();
                 }
-                if (over) {
+                if (finished) {
                     return;
                 }
                 long room = INPUT_WINDOW - (sent - consumed);
-                n = (int) Math.min(Math.min(length - done, room), AgentLink.MAX_FRAME);
+                n = (int) Math.min(Math.min(length - done, room), AgentChannel.MAX_FRAME);
                 sent += n;
             }
-            link.send(id, AgentLink.INPUT, bytes, done, n);
+            link.send(id, AgentChannel.INPUT, bytes, done, n);
             done += n;
         }
     }
 
-    /** There is no more for the program to read. */
+    /** Closes the program's standard input. */
     public void endInput() throws InterruptedException {
-        link.send(id, AgentLink.END_OF_INPUT);
+        link.send(id, AgentChannel.END_OF_INPUT);
     }
 
     /** How much of its input the program has read. */
@@ -125,53 +126,55 @@ public final class AgentSession implements AutoCloseable {
     }
 
     /**
-     * Waits until the program has read more than so many bytes, or has ended.
+     * Waits until the program has read more than {@code bytes}, or has ended.
      *
      * @return false once it has ended
      */
     public synchronized boolean awaitConsumed(long bytes, long millis) throws InterruptedException {
-        if (!over && consumed <= bytes) {
+        if (!finished && consumed <= bytes) {
             wait(millis);
         }
-        return !over;
+        return !finished;
     }
 
-    /** Nobody reads its output (0) or its errors (1) any more: it learns that when it prints. */
+    /** Closes the reading end of its standard output (0) or error (1); its next write fails. */
     public void readerGone(int stream) throws InterruptedException {
-        link.send(id, AgentLink.READER_GONE, stream);
+        link.send(id, AgentChannel.READER_GONE, stream);
     }
 
-    /** The terminal that the program has been given has another size. */
+    /** Resizes the program's terminal. */
     public void resize(Terminal.Size size) throws InterruptedException {
-        link.send(id, AgentLink.RESIZE, size.rows() & 0xffff | size.columns() << 16);
+        link.send(id, AgentChannel.RESIZE, size.rows() & 0xffff | size.columns() << 16);
     }
 
-    /** Sends it a signal, by the number that Linux has for it; not to what it has started. */
+    /** Sends a signal, by its Linux number, to the program but not to its children. */
     public void signal(int number) throws InterruptedException {
-        link.send(id, AgentLink.SIGNAL, number, 0);
+        link.send(id, AgentChannel.SIGNAL, number, 0);
     }
 
-    /** Has the guest end it, by SIGTERM and then by SIGKILL, and waits a little for that. */
+    /** Sends SIGTERM and then SIGKILL, and waits briefly for the program's exit after each. */
     public void kill() throws InterruptedException {
         for (int signal : new int[] {SIGTERM, SIGKILL}) {
-            link.send(id, AgentLink.SIGNAL, signal);
+            link.send(id, AgentChannel.SIGNAL, signal);
             if (await(KILL_MILLIS).isPresent()) {
                 return;
             }
         }
     }
 
-    /** Leaves it to itself, in copies of the VM, too. What it prints is still taken. */
-    public synchronized void leave() {
-        alone = true;
+    /**
+     * Detaches the program: it keeps running in restored VMs, too. Its output is still consumed.
+     */
+    public synchronized void detach() {
+        detached = true;
     }
 
-    // ---- its end
+    // ---- exit
 
     /**
-     * Waits until the program has ended and all that it has printed is written.
+     * Waits until the program has exited and all its output is written.
      *
-     * @return its status; empty if that is not so after so many milliseconds
+     * @return its exit status; empty on timeout
      */
     public OptionalInt await(long millis) throws InterruptedException {
         try {
@@ -184,17 +187,17 @@ public final class AgentSession implements AutoCloseable {
         }
     }
 
-    /** Its status, if it has ended. */
+    /** Its exit status, if it has exited. */
     public OptionalInt status() {
         return end.isDone() ? OptionalInt.of(end.join()) : OptionalInt.empty();
     }
 
-    /** Why its output (0) or its errors (1) could not be written; null if they could. */
+    /** Why its standard output (0) or error (1) could not be written; null if it could. */
     public @Nullable IOException failure(int stream) {
         return writers.get(stream).failure();
     }
 
-    /** Writes what has come of a program that will not end any more. */
+    /** Writes the received output of a program that will never report an exit. */
     public boolean flush(long millis) throws InterruptedException {
         writers.forEach(StreamWriter::end);
         try {
@@ -209,12 +212,12 @@ public final class AgentSession implements AutoCloseable {
         }
     }
 
-    /** Leaves the program alone; what it still prints is dropped. */
+    /** Ends the session but not the program; further output is dropped. */
     @Override
     public void close() {
         if (!end.isDone()) {
-            tell(AgentLink.READER_GONE, 0);
-            tell(AgentLink.READER_GONE, 1);
+            sendQuietly(AgentChannel.READER_GONE, 0);
+            sendQuietly(AgentChannel.READER_GONE, 1);
         }
         link.remove(id);
         writers.forEach(StreamWriter::end);
@@ -223,7 +226,7 @@ public final class AgentSession implements AutoCloseable {
 
     // ---- from the guest, on the device's thread
 
-    void printed(int stream, byte[] bytes, int start, int length) {
+    void received(int stream, byte[] bytes, int start, int length) {
         synchronized (this) {
             owed[stream] += length;
         }
@@ -249,17 +252,17 @@ public final class AgentSession implements AutoCloseable {
 
     synchronized AgentSessionState state() {
         Integer status = end.isDone() ? end.join() : null;
-        return new AgentSessionState(id, sent, consumed, owed[0], owed[1], alone, status);
+        return new AgentSessionState(id, sent, consumed, owed[0], owed[1], detached, status);
     }
 
-    /** What it printed before was for others; {@link #resume} gives it the room for that. */
+    /** Earlier output went to another process; {@link #resume} returns the window credit for it. */
     synchronized void restore(AgentSessionState state) {
         if (state.consumed() < 0 || state.sent() < state.consumed()) {
-            throw new IllegalArgumentException("a program that has read what nobody sent");
+            throw new IllegalArgumentException("a program has read more input than it was sent");
         }
         sent = state.sent();
         consumed = state.consumed();
-        alone = state.alone();
+        detached = state.alone();
         owed[0] = Math.clamp(state.output(), 0, OUTPUT_WINDOW);
         owed[1] = Math.clamp(state.errors(), 0, OUTPUT_WINDOW);
         Integer status = state.status();
@@ -268,7 +271,7 @@ public final class AgentSession implements AutoCloseable {
         }
     }
 
-    /** After a restore, once the guest runs. */
+    /** Called after a restore, once the guest runs. */
     void resume() {
         for (int stream = 0; stream < owed.length; stream++) {
             int bytes;
@@ -284,7 +287,7 @@ public final class AgentSession implements AutoCloseable {
     }
 
     private synchronized void finish() {
-        over = true;
+        finished = true;
         notifyAll();
     }
 }

@@ -3,14 +3,14 @@ package io.queztl.runner.agent;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A program in the guest, as far as the host counts its streams.
+ * The saved stream counters of a program in the guest.
  *
- * @param sent bytes that it was sent to read
- * @param consumed how many of them it has read
- * @param output bytes that it has printed and was given no new room for
- * @param errors the same for its errors
- * @param alone nobody listens: it was left to itself
- * @param status its status, once it has ended
+ * @param sent bytes of input sent to it
+ * @param consumed how many of those it has read
+ * @param output bytes of standard output for which no window credit was returned
+ * @param errors likewise for standard error
+ * @param alone it is detached
+ * @param status its exit status, once it has exited
  */
 public record AgentSessionState(
         int id,

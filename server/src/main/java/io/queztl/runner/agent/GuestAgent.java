@@ -12,13 +12,13 @@ import java.util.concurrent.atomic.AtomicInteger;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The agent in a guest, a small program there, as the host sees it ({@code docs/inside/agent.md}).
- * What the guest sends is what its programs print, and nothing else is believed. Any thread may
+ * The host's side of the agent, a small program in the guest ({@code docs/inside/agent.md}). Data
+ * from the guest is treated as its programs' output and is otherwise not trusted. Any thread may
  * call.
  */
 public final class GuestAgent implements Snapshottable<GuestAgentState> {
     /**
-     * How a guest with the agent is switched off; the end of an image's command is that of the VM.
+     * Powers a guest off. An image's guest ends with its command, so that is terminated instead.
      */
     private static final String SHUTDOWN =
             """
@@ -39,97 +39,97 @@ public final class GuestAgent implements Snapshottable<GuestAgentState> {
     private static final int MAIN = 0;
     private static final int POLL_MILLIS = 100;
 
-    /** A guest whose shell hangs lets others in after so long. */
-    private static final long FIRST_MILLIS = 30_000;
+    /** Clients are admitted after this long even if the setup script hangs. */
+    private static final long SETUP_MILLIS = 30_000;
 
     private final AgentLink link;
     private final AtomicInteger next = new AtomicInteger(MAIN);
 
-    /** What the guest's shell does before anybody else is let in; null if there is nothing left. */
-    private volatile @Nullable String first;
+    /** The setup script, while it still has to run before clients are admitted; otherwise null. */
+    private volatile @Nullable String pendingSetup;
 
-    /** The same, for each time that the guest boots; null for nothing. */
-    private volatile @Nullable String identity;
+    /** The setup script, which runs again after each reboot; or null. */
+    private volatile @Nullable String setup;
 
-    /** The guest is not what it is to be yet. */
-    private volatile boolean closed;
+    /** Clients are blocked, because the guest is not yet set up for this run. */
+    private volatile boolean blocked;
 
-    /** What an agent is told that was started without a program; null until one is. */
-    private volatile @Nullable InitRequest order;
+    /** The request for an agent that was started without a program; null until one is sent. */
+    private volatile @Nullable InitRequest initRequest;
 
-    /** That of {@link #early}, null if there is none. */
+    /** The session of the early program, or null. */
     private volatile @Nullable AgentSession early;
 
-    /** After the last reset: tells the next agent what the one before knew. */
-    private @Nullable Thread teller; // guarded by this
+    /** After the last reset: sends the next agent what the previous one had received. */
+    private @Nullable Thread resender; // guarded by this
 
-    /** Programs whose listeners were in another process; not those that were left alone. */
+    /** Programs whose clients were connected to the saved VM; not the detached ones. */
     private List<AgentSession> orphans = List.of();
 
-    /** An agent that may come to this port. */
+    /** Listens for an agent on this port. */
     public GuestAgent(ConsolePort port) {
         link = new AgentLink(port);
         port.open(link);
     }
 
-    /** True if it listens. */
+    /** Whether the agent is connected and accepts programs from clients. */
     public boolean isReady() {
-        return link.greeted() && first == null && !closed;
+        return link.greeted() && pendingSetup == null && !blocked;
     }
 
     /**
-     * Has the guest's shell do something after a restore, and whenever it boots, before anybody
-     * else is let in. Before the restore.
+     * Sets a script that the guest's shell runs after the restore and after each reboot, before
+     * clients are admitted. Must be called before the restore.
      */
     public void setupScript(String script) {
-        identity = script;
-        first = script;
+        setup = script;
+        pendingSetup = script;
     }
 
     /**
-     * Waits until it listens.
+     * Waits until the agent is ready.
      *
-     * @param seconds how long, without the time for which the host had no CPU for the guest
-     * @param most with that time
-     * @throws ControlException if it does not come
+     * @param seconds the timeout, not counting the time that the vCPUs waited for a busy host
+     * @param most the timeout including that time
+     * @throws ControlException on timeout
      */
     public void await(int seconds, int most) throws ControlException, InterruptedException {
         long begin = System.nanoTime();
         long delay = HostDelay.nanos();
-        long patience = TimeUnit.SECONDS.toNanos(seconds);
+        long timeout = TimeUnit.SECONDS.toNanos(seconds);
         while (!isReady()) {
             long waited = System.nanoTime() - begin;
             if (waited > TimeUnit.SECONDS.toNanos(most)
-                    || waited > patience && waited - (HostDelay.nanos() - delay) > patience) {
+                    || waited > timeout && waited - (HostDelay.nanos() - delay) > timeout) {
                 throw new ControlException(
-                        "the agent in the guest does not answer: the guest is not up yet, or has"
-                                + " none, or an older one.");
+                        "the agent in the guest does not answer: the guest is still booting, or has no agent or an outdated one.");
             }
             Thread.sleep(POLL_MILLIS);
         }
     }
 
     /**
-     * The command that the guest runs by itself, through the agent; before the guest starts.
+     * Registers the guest's own command, whose streams the agent carries. Must be called before the
+     * guest starts.
      *
-     * @param out takes what it prints, on a thread of its own; so {@code err}
+     * @param out receives its standard output on a dedicated thread; likewise {@code err}
      */
     public AgentSession command(OutputStream out, OutputStream err) {
         return command(out, err, () -> Thread.ofPlatform().daemon().start(() -> farewell(MAIN)));
     }
 
     /**
-     * The same for a guest that need not go on after it.
+     * Registers the command of a guest that need not shut down after it.
      *
-     * @param whenEnded run on a thread that must not wait, in place of letting the agent end
+     * @param whenEnded run instead of letting the agent exit; must not block
      */
     public AgentSession command(OutputStream out, OutputStream err, Runnable whenEnded) {
         return session(MAIN, out, err, whenEnded);
     }
 
     /**
-     * A program that comes before the command of {@link #command}, which another agent will run.
-     * Before the guest starts.
+     * Registers a program that runs before the {@link #command}, under an agent of its own. Must be
+     * called before the guest starts.
      */
     public void expectEarly() {
         link.expectEarly();
@@ -146,74 +146,74 @@ public final class GuestAgent implements Snapshottable<GuestAgentState> {
     }
 
     /**
-     * The guest has stood for a while, and nobody has told it: the first thing that it hears now is
-     * the time, with new random bytes. Nobody but {@link #startCommand} finds it until {@link
-     * #admitClients}.
+     * For a guest that was paused at its entrypoint: it is first sent the time and fresh entropy,
+     * and only {@link #startCommand} reaches it until {@link #admitClients}.
      */
     public void blockClients() {
-        closed = true;
+        blocked = true;
         link.markRestored();
     }
 
-    /** The guest is what it is to be. */
+    /** Admits clients, now that the guest is set up. */
     public void admitClients() {
-        closed = false;
+        blocked = false;
     }
 
-    /** Waits until an agent is there for {@link #early}, however long that takes. */
+    /** Waits, without a timeout, for the agent of the early program. */
     public void awaitEarly() throws InterruptedException {
         link.awaitAny();
     }
 
     /**
-     * As {@link #startCommand}, for {@link #early}.
+     * Starts the program of {@link #expectEarly}, as {@link #startCommand} does the command.
      *
-     * @param input all that the program reads
-     * @throws ControlException if Linux could not run it
+     * @param input its whole standard input
+     * @throws ControlException if Linux could not execute it
      */
     public void startEarly(GuestProgram program, byte[] input)
             throws ControlException, InterruptedException {
-        tellAlways(new InitRequest(Bytes.of(program.encoded()), Bytes.of(input)));
+        sendAndRemember(new InitRequest(Bytes.of(program.encoded()), Bytes.of(input)));
     }
 
-    /** Waits until the first agent is there, however long that takes. */
+    /** Waits, without a timeout, for the first agent that serves all programs. */
     public void awaitFirst() throws InterruptedException {
         link.awaitFirst();
     }
 
     /**
-     * Tells an agent that was started without a program which one it is there for: that of {@link
-     * #command}. Waits for the first agent. If the guest resets the machine, the next one is told
-     * the same.
+     * Sends the {@link #command} to an agent that was started without a program; waits for the
+     * first agent. If the guest reboots, the next agent receives it again.
      *
-     * @throws ControlException if Linux could not run it
+     * @throws ControlException if Linux could not execute it
      */
     public void startCommand(GuestProgram program) throws ControlException, InterruptedException {
-        tellAlways(new InitRequest(Bytes.of(program.encoded()), null));
+        sendAndRemember(new InitRequest(Bytes.of(program.encoded()), null));
     }
 
-    private void tellAlways(InitRequest what) throws InterruptedException {
-        order = what;
-        tell(what);
+    private void sendAndRemember(InitRequest request) throws InterruptedException {
+        initRequest = request;
+        send(request);
     }
 
-    private void tell(InitRequest what) throws InterruptedException {
-        byte[] program = what.program().toArray();
-        Bytes input = what.input();
+    private void send(InitRequest request) throws InterruptedException {
+        byte[] program = request.program().toArray();
+        Bytes input = request.input();
         AgentSession reader = early;
         if (input == null || reader == null) {
-            link.send(MAIN, AgentLink.START, program, 0, program.length);
+            link.send(MAIN, AgentChannel.START, program, 0, program.length);
             return;
         }
-        link.send(AgentLink.EARLY, AgentLink.START, program, 0, program.length);
+        link.send(AgentLink.EARLY, AgentChannel.START, program, 0, program.length);
         reader.input(input.toArray(), input.size());
         reader.endInput();
     }
 
-    /** Lets the agent of {@link #command} end, and with it the guest: all that it said has come. */
+    /**
+     * Lets the agent exit, and the guest with it, now that all the program's output has arrived.
+     */
     private void farewell(int program) {
         try {
-            link.send(program, AgentLink.FAREWELL);
+            link.send(program, AgentChannel.FAREWELL);
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
         }
@@ -228,19 +228,19 @@ public final class GuestAgent implements Snapshottable<GuestAgentState> {
     /**
      * Starts a program.
      *
-     * @param out takes what it prints, on a thread of its own; so {@code err}
-     * @throws ControlException if Linux could not run it
+     * @param out receives its standard output on a dedicated thread; likewise {@code err}
+     * @throws ControlException if Linux could not execute it
      */
     public AgentSession start(GuestProgram program, OutputStream out, OutputStream err)
             throws ControlException, InterruptedException {
-        byte[] order = program.encoded();
+        byte[] encoded = program.encoded();
         int id = next.incrementAndGet();
         AgentSession session = session(id, out, err, () -> {});
-        link.send(id, AgentLink.START, order, 0, order.length);
+        link.send(id, AgentChannel.START, encoded, 0, encoded.length);
         return session;
     }
 
-    /** Has the guest switch itself off. */
+    /** Has the guest power itself off. */
     public void shutdown() throws ControlException, InterruptedException {
         OutputStream nothing = OutputStream.nullOutputStream();
         start(GuestProgram.script(SHUTDOWN), nothing, nothing).close();
@@ -248,58 +248,58 @@ public final class GuestAgent implements Snapshottable<GuestAgentState> {
 
     @Override
     public GuestAgentState state() {
-        return new GuestAgentState(next.get(), link.state(), order, identity);
+        return new GuestAgentState(next.get(), link.state(), initRequest, setup);
     }
 
-    /** Before the guest goes on; {@link #resume} is to be called once it does. */
+    /** Called before the guest runs; {@link #resume} must be called once it does. */
     @Override
     public void restore(GuestAgentState state) {
         OutputStream nothing = OutputStream.nullOutputStream();
-        List<AgentSession> listened = new ArrayList<>();
+        List<AgentSession> attached = new ArrayList<>();
         for (AgentSessionState each : state.link().sessions()) {
             if (each.id() <= MAIN) {
                 continue;
             }
             AgentSession session = session(each.id(), nothing, nothing, () -> {});
             if (!each.alone()) {
-                listened.add(session);
+                attached.add(session);
             }
         }
-        orphans = listened;
-        order = state.order();
-        if (identity == null) {
-            identity = state.identity();
+        orphans = attached;
+        initRequest = state.order();
+        if (setup == null) {
+            setup = state.identity();
         }
         next.set(state.next());
         link.restore(state.link());
     }
 
-    /** Another agent will come, and has to hear what the one before knew. */
+    /** After a reboot, the new agent must receive what the previous one did. */
     @Override
     public synchronized void reset(GuestAgentState powerOn) {
-        if (teller != null) {
-            teller.interrupt();
+        if (resender != null) {
+            resender.interrupt();
         }
         link.reset();
-        InitRequest again = order;
+        InitRequest again = initRequest;
         if (early != null || again != null && again.input() != null) {
             expectEarly();
-        } else if (again != null && !link.awaits(MAIN)) {
-            // Its last one was there to leave the command for a terminal, and has done that.
+        } else if (again != null && !link.isRunning(MAIN)) {
+            // The previous session only stored the command for the console, and has ended.
             OutputStream nothing = OutputStream.nullOutputStream();
             command(nothing, nothing);
         }
-        first = identity;
-        teller =
+        pendingSetup = setup;
+        resender =
                 Thread.ofPlatform()
                         .daemon()
                         .name("queztl-agent")
                         .start(() -> {
                             try {
                                 if (again != null) {
-                                    tell(again);
+                                    send(again);
                                 }
-                                doFirst();
+                                runSetup();
                             } catch (InterruptedException e) {
                                 Thread.currentThread().interrupt();
                             }
@@ -307,8 +307,8 @@ public final class GuestAgent implements Snapshottable<GuestAgentState> {
     }
 
     /**
-     * After a restore, once the guest runs: the command that it runs by itself prints on, programs
-     * that others had started for themselves end as if these had gone away.
+     * Called after a restore, once the guest runs. Its own command continues to print; programs of
+     * the saved VM's clients are killed, as if those had disconnected.
      */
     public void resume() {
         Thread.ofPlatform()
@@ -321,25 +321,25 @@ public final class GuestAgent implements Snapshottable<GuestAgentState> {
                             orphan.kill();
                             orphan.close();
                         }
-                        doFirst();
+                        runSetup();
                     } catch (InterruptedException e) {
                         Thread.currentThread().interrupt();
                     }
                 });
     }
 
-    private void doFirst() throws InterruptedException {
-        String script = first;
+    private void runSetup() throws InterruptedException {
+        String script = pendingSetup;
         if (script == null) {
             return;
         }
         OutputStream nothing = OutputStream.nullOutputStream();
         try (AgentSession session = start(GuestProgram.script(script), nothing, nothing)) {
-            session.await(FIRST_MILLIS);
+            session.await(SETUP_MILLIS);
         } catch (ControlException e) {
             throw new IllegalStateException(e);
         } finally {
-            first = null;
+            pendingSetup = null;
         }
     }
 }

@@ -10,26 +10,26 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What the guest's agent is to run.
+ * A program for the guest's agent to run.
  *
- * @param words the program, which is looked for as by a shell, and its arguments
- * @param variables {@code NAME=VALUE}, in place of those of the agent
- * @param folder where it starts; empty for the agent's
- * @param user whom it runs as, {@code UID:GID[:GROUP...]}; empty for the agent's
- * @param terminal the size of the terminal that it gets; null for pipes
- * @param reads whether it has input
- * @param settings limits, groups and capabilities, as the agent reads them; empty for none, which
- *     is all that the agents in older snapshots understand
+ * @param argv the program, which is searched for in {@code PATH}, and its arguments
+ * @param variables {@code NAME=VALUE}, overriding those of the agent
+ * @param folder its working directory; empty for the agent's
+ * @param user {@code UID:GID[:GROUP...]}; empty for the agent's
+ * @param terminal the size of its terminal; null for pipes
+ * @param reads whether it has standard input
+ * @param settings limits, groups and capabilities in the agent's encoding; empty for none, which is
+ *     all that the agents in older snapshots understand
  */
 public record GuestProgram(
-        List<String> words,
+        List<String> argv,
         List<String> variables,
         String folder,
         String user,
         @Nullable Size terminal,
         boolean reads,
         String settings) {
-    /** The most bytes of words, variables and folder. */
+    /** The limit for arguments, variables and working directory together. */
     public static final int MAX_BYTES = 200 << 10;
 
     private static final int MAX_STRINGS = 4000;
@@ -39,45 +39,45 @@ public record GuestProgram(
     private static final int WITH_USER = 4;
     private static final int WITH_SETTINGS = 8;
 
-    /** One without settings. */
+    /** Creates a program without settings. */
     public GuestProgram(
-            List<String> words,
+            List<String> argv,
             List<String> variables,
             String folder,
             String user,
             @Nullable Size terminal,
             boolean reads) {
-        this(words, variables, folder, user, terminal, reads, "");
+        this(argv, variables, folder, user, terminal, reads, "");
     }
 
-    /** One that has input. */
+    /** Creates a program with standard input and without settings. */
     public GuestProgram(
-            List<String> words,
+            List<String> argv,
             List<String> variables,
             String folder,
             String user,
             @Nullable Size terminal) {
-        this(words, variables, folder, user, terminal, true);
+        this(argv, variables, folder, user, terminal, true);
     }
 
     /** Copies the lists. */
     public GuestProgram {
-        words = List.copyOf(words);
+        argv = List.copyOf(argv);
         variables = List.copyOf(variables);
     }
 
-    /** A line for the guest's shell, without a terminal. */
+    /** Returns a program that runs a line in the guest's shell, without a terminal. */
     public static GuestProgram script(String line) {
         return new GuestProgram(List.of("sh", "-c", line), List.of(), "", "", null);
     }
 
-    /** The same with these settings. */
+    /** Returns this program with other settings. */
     public GuestProgram with(String other) {
-        return new GuestProgram(words, variables, folder, user, terminal, reads, other);
+        return new GuestProgram(argv, variables, folder, user, terminal, reads, other);
     }
 
     /**
-     * As the agent reads it.
+     * Encodes the program for the agent.
      *
      * @throws ControlException if it is too long, or has what a Linux program cannot be given
      */
@@ -93,21 +93,21 @@ public record GuestProgram(
         for (String variable : variables) {
             if (variable.indexOf('=') < 1) {
                 throw new ControlException(
-                        "'%s' is no variable; say NAME=VALUE.".formatted(variable));
+                        "invalid variable '%s'; expected NAME=VALUE.".formatted(variable));
             }
             append(text, variable);
         }
         append(text, "");
-        for (String word : words) {
-            append(text, word);
+        for (String argument : argv) {
+            append(text, argument);
         }
-        if (words.isEmpty() || words.getFirst().isEmpty()) {
-            throw new ControlException("there is no program to run; name one.");
+        if (argv.isEmpty() || argv.getFirst().isEmpty()) {
+            throw new ControlException("no program to run was given; name one.");
         }
-        if (text.size() > MAX_BYTES || words.size() + variables.size() > MAX_STRINGS) {
+        if (text.size() > MAX_BYTES || argv.size() + variables.size() > MAX_STRINGS) {
             throw new ControlException(
-                    "the command has %d bytes in %d words; at most %d in %d go to a guest."
-                            .formatted(text.size(), words.size(), MAX_BYTES, MAX_STRINGS));
+                    "the command is too long: it has %d bytes in %d arguments, and the limit is %d in %d."
+                            .formatted(text.size(), argv.size(), MAX_BYTES, MAX_STRINGS));
         }
         ByteBuffer b = ByteBuffer.allocate(HEADER + text.size()).order(ByteOrder.LITTLE_ENDIAN);
         Size size = terminal == null ? new Size(0, 0) : terminal;
@@ -123,7 +123,7 @@ public record GuestProgram(
     private static void append(ByteArrayOutputStream text, String string) throws ControlException {
         if (string.indexOf('\0') >= 0) {
             throw new ControlException(
-                    "a word of the command has a NUL, which no program can get.");
+                    "the command contains a NUL character, which cannot be passed to a program.");
         }
         text.writeBytes(string.getBytes(StandardCharsets.UTF_8));
         text.write(0);

@@ -6,15 +6,15 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 
 /**
- * How long a vCPU of this process has waited for a CPU of the host, as Linux counts it (schedstat
- * in proc(5)): time that no guest can be blamed for.
+ * Measures how long this process's vCPUs have waited for a host CPU (schedstat in proc(5)). Such
+ * time does not count towards a guest's timeouts.
  */
 public final class HostDelay {
     private static final String VCPU = "queztl-vcpu-";
 
     private HostDelay() {}
 
-    /** That of the one that has waited longest, since it began; 0 where nobody counts. */
+    /** Returns the longest total wait of any vCPU thread; 0 if the kernel does not count it. */
     public static long nanos() {
         long most = 0;
         try (DirectoryStream<Path> threads = Files.newDirectoryStream(Path.of("/proc/self/task"))) {
@@ -35,7 +35,7 @@ public final class HostDelay {
             String[] fields = Files.readString(thread.resolve("schedstat")).strip().split(" ");
             return fields.length < 2 ? 0 : Long.parseLong(fields[1]);
         } catch (IOException e) {
-            return 0; // it has just ended
+            return 0; // the thread has just ended
         }
     }
 }

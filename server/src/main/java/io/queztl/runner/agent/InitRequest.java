@@ -4,16 +4,16 @@ import io.queztl.machine.state.Bytes;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What an agent is told that was started without a program.
+ * The request for an agent that was started without a program.
  *
- * @param program as {@link GuestProgram#encoded} has it
- * @param input what it reads, if it comes before the VM's own command; null if it is that
+ * @param program as {@link GuestProgram#encoded} returns it
+ * @param input the standard input of an early program; null for the VM's own command
  */
 public record InitRequest(Bytes program, @Nullable Bytes input) {
-    /** Checks that it can be sent. */
+    /** Checks that the program fits into a frame. */
     public InitRequest {
-        if (program.size() > AgentLink.MAX_FRAME) {
-            throw new IllegalArgumentException("no agent is told so long a program");
+        if (program.size() > AgentChannel.MAX_FRAME) {
+            throw new IllegalArgumentException("the program for the agent exceeds the frame limit");
         }
     }
 }

@@ -8,19 +8,18 @@ import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Carries what a program prints to a stream of the host, on a thread of its own that starts with
- * the first byte. {@link #offer} never waits: whoever prints is held back by what {@link Listener}
- * hears.
+ * Writes a program's output to a host stream, on a thread that starts with the first byte. {@link
+ * #offer} never blocks; the {@link Listener} provides the flow control.
  */
 final class StreamWriter {
     private static final int FIRST_BYTES = 8 << 10;
 
-    /** Told on the thread that writes. */
+    /** Called on the writing thread. */
     interface Listener {
-        /** So many bytes more were written, or dropped because nobody takes them. */
+        /** This many more bytes were written, or dropped because the stream has failed. */
         void written(int bytes);
 
-        /** The stream takes nothing any more. */
+        /** The stream has failed. */
         void failed();
     }
 
@@ -37,7 +36,7 @@ final class StreamWriter {
     private @Nullable IOException failure;
 
     /**
-     * @param limit how many bytes wait at most; more are dropped
+     * @param limit the most bytes to buffer; more are dropped
      */
     StreamWriter(String name, OutputStream stream, int limit, Listener listener) {
         this.name = name;
@@ -63,7 +62,7 @@ final class StreamWriter {
         notifyAll();
     }
 
-    /** No more will come; what waits is still written. */
+    /** Ends the input; buffered bytes are still written. */
     synchronized void end() {
         ended = true;
         if (thread == null) {
@@ -77,7 +76,7 @@ final class StreamWriter {
         return drained;
     }
 
-    /** Why the stream takes nothing any more; null as long as it does. */
+    /** Why the stream failed; null if it has not. */
     synchronized @Nullable IOException failure() {
         return failure;
     }
@@ -122,7 +121,7 @@ final class StreamWriter {
             synchronized (this) {
                 failure = e;
             }
-            DebugLog.ended(StreamWriter.class, "whoever reads what a program prints", e);
+            DebugLog.ended(StreamWriter.class, "the reader of a program's output", e);
             listener.failed();
         }
     }

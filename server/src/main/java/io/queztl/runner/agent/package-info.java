@@ -1,2 +1,2 @@
-/** The host's side of the agent in the guest: commands, files, shutting down. */
+/** The host's side of the agent in the guest, which runs programs there. */
 package io.queztl.runner.agent;

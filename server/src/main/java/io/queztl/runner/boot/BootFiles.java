@@ -126,7 +126,7 @@ public final class BootFiles implements AutoCloseable {
         files.close();
     }
 
-    /** What is the same whatever is booted. */
+    /** Applies the settings that do not depend on what is booted. */
     private VmConfig machine(VmConfig config) {
         return config.withCpus(spec.mostCpus())
                 .withMemory(spec.mostMemory())
@@ -136,12 +136,12 @@ public final class BootFiles implements AutoCloseable {
                 .withDevices(devices.all());
     }
 
-    /** A kernel's command line, with how many of the CPUs it is to start. */
-    private String starting(String line) {
+    /** Adds to a kernel command line how many of the vCPUs the guest starts with. */
+    private String withMaxCpus(String line) {
         return spec.mostCpus() == spec.cpus() ? line : line + " maxcpus=" + spec.cpus();
     }
 
-    /** With disks for this run. */
+    /** Adds the disks that exist for this run only. */
     private VmConfig complete(VmConfig config, @Nullable CloudSeed seed) {
         return config.withDevices(EphemeralDisks.complete(config.devices(), seed, files));
     }
@@ -153,7 +153,7 @@ public final class BootFiles implements AutoCloseable {
                 machine(VmConfig.of(kernel == null ? LATER : kernel))
                         .withInitrd(initrd)
                         .withCommandLine(
-                                starting(
+                                withMaxCpus(
                                         KernelCommandLine.of(
                                                 kernel,
                                                 kernel == null ? linux.append() : append(linux),
@@ -170,10 +170,10 @@ public final class BootFiles implements AutoCloseable {
                 StockInitramfs.write(
                         file,
                         guest.busybox(),
-                        devices.waits() ? null : exec,
+                        devices.prebooted() ? null : exec,
                         StockModules.files(guest.modules(), devices.modules()),
                         devices.settings(),
-                        devices.waits() ? null : stdio.terminal(spec),
+                        devices.prebooted() ? null : stdio.terminal(spec),
                         linux.verbose());
                 config = config.withInitrd(file);
             }
@@ -182,19 +182,20 @@ public final class BootFiles implements AutoCloseable {
     }
 
     /**
-     * What is added to the command line of a kernel that is not ours. The stock guest's init takes
-     * the VirtIO terminal by itself, and would print what the kernel has said a second time.
+     * Returns the additions to the command line of a user's kernel. The stock guest does not need
+     * them: its init opens the VirtIO console itself, and the kernel's messages would be printed
+     * twice.
      */
     private @Nullable String append(Guest.Linux linux) {
         String users = linux.append();
         return !devices.terminal() ? users : "console=hvc0" + (users == null ? "" : " " + users);
     }
 
-    /** Debian's kernel, still without its files. */
+    /** Returns the machine for Debian's kernel, still without its files. */
     private VmConfig stockKernel(Guest.Linux linux) {
         return machine(VmConfig.of(LATER))
                 .withCommandLine(
-                        starting(KernelCommandLine.of(null, linux.append(), linux.verbose())))
+                        withMaxCpus(KernelCommandLine.of(null, linux.append(), linux.verbose())))
                 .withUnpackInitrd(linux.unpackInitrd());
     }
 
@@ -231,24 +232,25 @@ public final class BootFiles implements AutoCloseable {
                 machine(VmConfig.of(kernel.kernel()))
                         .withInitrd(kernel.initrd())
                         .withCommandLine(
-                                starting(
+                                withMaxCpus(
                                         KernelCommandLine.ofDisk(
                                                 kernel.options(), append(disk.linux()))))
                         .withUnpackInitrd(disk.linux().unpackInitrd());
         return complete(config, CloudSeed.of(disk.cloudInit()));
     }
 
-    private VmConfig firmware(Guest.Firmware wanted, @Nullable CloudSeed seed) {
+    private VmConfig firmware(Guest.Firmware requested, @Nullable CloudSeed seed) {
         StockFirmware found =
-                switch (wanted.firmware()) {
+                switch (requested.firmware()) {
                     case "seabios" -> StockFirmware.seabios(cache, progress);
                     case "ovmf" -> StockFirmware.ovmf(cache, progress);
-                    // With a ROM of the user's own the variables must be there already.
-                    default -> new StockFirmware(Path.of(wanted.firmware()), wanted.variables());
+                    // With the user's own ROM, the variables file must already exist.
+                    default ->
+                            new StockFirmware(Path.of(requested.firmware()), requested.variables());
                 };
         FirmwareConfig parts =
                 new FirmwareConfig(
-                        found.rom(), found.variables(), wanted.variables(), wanted.debug());
+                        found.rom(), found.variables(), requested.variables(), requested.debug());
         return complete(machine(VmConfig.of(parts)), seed);
     }
 }

@@ -28,9 +28,9 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Debian as a whole: a disk, and a kernel, the disk's or the user's. A disk that somebody keeps by
- * name boots by its own initramfs, in which its user may have changed something; so does one whose
- * kernel is told something more.
+ * A full Debian guest: a disk, and either that disk's kernel or the user's. A {@code --persist}
+ * disk boots with its own initramfs, which its user may have changed; so does a disk whose kernel
+ * command line is extended.
  */
 public final class DebianGuest {
     private static final String COMMAND_LINE = "root=/dev/vda%s ro net.ifnames=0 ";
@@ -42,8 +42,7 @@ public final class DebianGuest {
     private final Terminal.@Nullable Size terminal;
 
     /**
-     * @param devices of the VM
-     * @param terminal the size of the one that the guest's console is on, or null
+     * @param terminal the size of the terminal that the guest's console is on, or null
      */
     DebianGuest(
             Home home,
@@ -58,10 +57,10 @@ public final class DebianGuest {
     }
 
     /**
-     * Makes disk and initramfs.
+     * Creates the root disk and the initramfs.
      *
      * @param config the VM without them and without a kernel
-     * @param progress told what takes long, a line each
+     * @param progress receives a line for each slow step
      */
     VmConfig prepare(VmConfig config, TempFiles files, Consumer<String> progress)
             throws IOException {
@@ -70,7 +69,7 @@ public final class DebianGuest {
         OwnKernel own = ownKernel();
         DiskConfig disk = disk(cache, files, progress);
         Path initrd = folder.resolve("first");
-        if (devices.waits()) {
+        if (devices.prebooted()) {
             FirstBootArchive.write(initrd);
         } else {
             FirstBootArchive.write(initrd, debian.firstBoot(), shares, terminal);
@@ -102,7 +101,7 @@ public final class DebianGuest {
         all.addAll(config.devices());
         if (terminal != null) {
             progress.accept(
-                    "starting Debian; a prompt comes when everything is up, Ctrl-A x ends it");
+                    "starting Debian; a prompt appears when it is up, and Ctrl-A x stops it");
         }
         return config.withKernel(kernel)
                 .withInitrd(initrd)
@@ -111,41 +110,41 @@ public final class DebianGuest {
                 .withDevices(all);
     }
 
-    /** What a guest that waits is to be told; null for others. */
+    /** Returns the settings to send to a pre-booted guest; null for other guests. */
     byte @Nullable [] settings() throws IOException {
-        return devices.waits()
+        return devices.prebooted()
                 ? FirstBootArchive.particulars(
                         debian.firstBoot(), shares, terminal, devices.agent())
                 : null;
     }
 
-    /** The user's, null for the disk's. */
+    /** Returns the user's kernel, or null to boot that of the disk. */
     private @Nullable OwnKernel ownKernel() {
         OwnKernel own = GuestKernel.custom(home, debian.linux());
         if (own != null && !own.has("CONFIG_CGROUPS")) {
             throw new CommandException(
                     ErrorCode.BAD_KERNEL,
-                    "the kernel '%s' has no control groups, which Debian's systemd needs; add --kernel"
+                    "kernel '%s' has no control groups, which Debian's systemd needs; add --kernel"
                                     .formatted(own.name())
                             + " stock.");
         }
         return own;
     }
 
-    /** The newest of the disk's kernels; of the same version, the one for virtual machines. */
+    /** Picks the disk's newest kernel; within one version, the cloud kernel. */
     private DiskKernel kernel(DiskConfig disk, Path folder) {
         DiskKernel kernel = DiskKernel.newest(disk, folder, this::fits);
         if (kernel == null && devices.uses(Protocol.NINEP)) {
             throw new CommandException(
                     ErrorCode.INVALID_ARGUMENT,
-                    "the disk '%s' has no kernel with 9P, as disks of earlier versions; leave --share"
+                    "disk '%s' was made by an earlier version and has no kernel with 9P; omit --share"
                                     .formatted(debian.persist())
-                            + " out or begin a new disk with another name.");
+                            + " or create a new disk with another name.");
         }
         return kernel != null ? kernel : DiskKernel.copy(disk, folder, line -> {});
     }
 
-    /** Whether a kernel has the drivers: that for virtual machines has no 9P. */
+    /** Whether a kernel has the required drivers: the cloud kernel lacks 9P. */
     private boolean fits(String kernel) {
         return !devices.uses(Protocol.NINEP) || !kernel.contains("-cloud-");
     }

@@ -20,17 +20,18 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The command of an image for the agent of a guest that has come as far as it can without one. What
- * its scripts would have done for this run alone, a shell does before it becomes the command.
+ * An image's command, for the agent of a guest that is waiting at its entrypoint. The setup that
+ * the boot scripts would have done for this run is done by a shell, which then executes the
+ * command.
  */
 public final class DeferredEntrypoint {
-    /** The tools of the guest's scripts, which images need not have. */
+    /** The tools of the guest's scripts, since an image may have none. */
     private static final String TOOLS = "/dev/.queztl/bin";
 
     private static final String SHELL = TOOLS + "/sh";
 
-    /** Its arguments are the variables and words of the command. */
-    private static final String BEGIN =
+    /** The shell's script; its arguments are the command's variables and arguments. */
+    private static final String SETUP =
             """
             PATH=%s
             . /dev/.queztl/names
@@ -45,14 +46,14 @@ public final class DeferredEntrypoint {
             """
                     .formatted(TOOLS);
 
-    /** Has a program that was begun with pipes have the guest's console, which is a terminal. */
+    /** Moves a program that was started with pipes to the guest's console, which is a terminal. */
     private static final String CONSOLE =
             """
             exec </dev/ttyS0 >/dev/ttyS0 2>&1
             stty echo onlcr rows %d cols %d
             """;
 
-    /** What the guest knows of its network is that of the time before it had a purpose. */
+    /** Renews the DHCP lease, which the guest obtained before it joined this run's networks. */
     private static final String ADDRESS =
             """
             udhcpc -q -n -f -t 5 -T 2 -i eth0 -s /dev/.queztl/dhcp </dev/null >/dev/null 2>&1
@@ -65,20 +66,18 @@ public final class DeferredEntrypoint {
     /** The size of the guest's console, if that is the command's terminal. */
     private final Terminal.@Nullable Size terminal;
 
-    /** The size of a terminal that the agent makes and carries, as it does pipes. */
+    /** The size of the terminal that the agent creates and carries, if there is one. */
     private final Terminal.@Nullable Size carried;
 
-    /**
-     * @param spec the VM that is wanted
-     */
+    /** Describes the command of a run. */
     public DeferredEntrypoint(Guest.Image image, VmSpec spec, StdioMode stdio) {
         this.image = image;
         this.spec = spec;
         detached = stdio.detached();
         Terminal.Size size = stdio.io().size();
-        Terminal.Size wanted = size == null && spec.tty() ? HostIo.USUAL_SIZE : size;
-        terminal = stdio.piped() ? null : wanted;
-        carried = stdio.piped() ? wanted : null;
+        Terminal.Size requested = size == null && spec.tty() ? HostIo.USUAL_SIZE : size;
+        terminal = stdio.piped() ? null : requested;
+        carried = stdio.piped() ? requested : null;
     }
 
     /** Returns the program for the agent to run. */
@@ -86,7 +85,7 @@ public final class DeferredEntrypoint {
         ImageStore.Image pulled = ImageGuest.stored(home, image);
         Account account = account(home, pulled);
         ImageConfig config = image.changes().applyTo(pulled.config());
-        List<String> words = ImageGuest.words(image, config, pulled);
+        List<String> argv = ImageGuest.argv(image, config, pulled);
         String hostName = image.hostName();
         List<String> variables =
                 ContainerStart.variables(
@@ -99,7 +98,7 @@ public final class DeferredEntrypoint {
         String settings = ProcessSettings.of(image).encodedForCommand(detached);
         if (setup.isEmpty()) {
             return new GuestProgram(
-                    words,
+                    argv,
                     variables,
                     config.workingFolder(),
                     account.numbers(),
@@ -107,12 +106,12 @@ public final class DeferredEntrypoint {
                     reads,
                     settings);
         }
-        List<String> all = new ArrayList<>(List.of(SHELL, "-c", BEGIN.formatted(setup)));
+        List<String> all = new ArrayList<>(List.of(SHELL, "-c", SETUP.formatted(setup)));
         all.add("sh");
         all.addAll(variables);
         all.addAll(
                 List.of("/dev/.queztl/agent", "-t", "-u", account.numbers(), "-s", settings, "--"));
-        all.addAll(words);
+        all.addAll(argv);
         return new GuestProgram(all, variables, "", "", carried, reads);
     }
 
@@ -133,12 +132,12 @@ public final class DeferredEntrypoint {
         return terminal == null ? ContainerStart.Streams.PIPES : ContainerStart.Streams.CONSOLE;
     }
 
-    /** Whether a shell prepares the guest first, and says so on the {@code StatusPort}. */
+    /** Whether a shell sets the guest up first, and reports {@code prepared} on the status port. */
     public static boolean hasSetup(GuestProgram program) {
-        return program.words().getFirst().equals(SHELL);
+        return program.argv().getFirst().equals(SHELL);
     }
 
-    /** What is to be done before the command; empty if it can be begun at once. */
+    /** Returns the script to run before the command; empty if the command can start at once. */
     private String setup(Home home, ImageConfig config) {
         StringBuilder script = new StringBuilder();
         if (terminal != null) {
@@ -153,12 +152,14 @@ public final class DeferredEntrypoint {
             String name = hostName == null ? ImageGuest.HOST_NAME : hostName;
             script.append("set_name ").append(ShellText.quoted(name)).append('\n');
         }
-        String around =
+        String containerSetup =
                 ContainerScript.of(home, image.surroundings(), config.volumes(), spec.devices());
-        if (!script.isEmpty() || !around.isEmpty() || image.changes().workingFolder() != null) {
+        if (!script.isEmpty()
+                || !containerSetup.isEmpty()
+                || image.changes().workingFolder() != null) {
             String folder = ShellText.quoted(config.workingFolder());
             script.append("[ -d %1$s ] || mkdir -p %1$s\n".formatted(folder))
-                    .append(around)
+                    .append(containerSetup)
                     .append(
                             "cd %1$s 2>/dev/null || refuse 'the working folder '%1$s\n"
                                     .formatted(folder));

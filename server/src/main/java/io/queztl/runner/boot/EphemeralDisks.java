@@ -16,15 +16,15 @@ import java.util.ArrayList;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/** Disks that end with the run. */
+/** Creates the disks that are deleted when the run ends. */
 final class EphemeralDisks {
     private EphemeralDisks() {}
 
     /**
-     * The same devices with an overlay in place of each disk that is not to be written, and with
-     * the disk for cloud-init behind the last one.
+     * Returns the devices with an overlay in place of each disk that must stay unchanged, and with
+     * the cloud-init disk after the last disk.
      *
-     * @param seed null for no such disk
+     * @param seed null for no cloud-init disk
      */
     static List<DeviceConfig> complete(
             List<DeviceConfig> devices, @Nullable CloudSeed seed, TempFiles files) {
@@ -54,7 +54,7 @@ final class EphemeralDisks {
         } catch (IOException e) {
             throw new CommandException(
                     ErrorCode.HOST_FAILURE,
-                    "the files of this run cannot be written: %s.".formatted(e.getMessage()),
+                    "cannot write the temporary disks of this run: %s.".formatted(e.getMessage()),
                     e);
         }
         return all;
@@ -64,19 +64,18 @@ final class EphemeralDisks {
         if (disk.format() == ImageFormat.NBD) {
             throw new CommandException(
                     ErrorCode.INVALID_ARGUMENT,
-                    "the disk %s is an nbd export, which 'snapshot' is not for."
+                    "cannot use 'snapshot' with disk %s, which is an NBD export; omit it."
                             .formatted(disk.location()));
         }
-        // An overlay follows what its base names; a base that names anything is refused first,
-        // unless that was asked for.
+        // An overlay follows the backing files of its base, so a base that names any is refused
+        // first, unless the user allowed that.
         try {
             Images.open(disk.location(), disk.format(), new ImageOptions(true, disk.overlay()))
                     .close();
         } catch (IOException e) {
             throw new CommandException(
                     ErrorCode.HOST_FAILURE,
-                    FileFailure.sentence(
-                            "the disk %s cannot be opened".formatted(disk.location()), e),
+                    FileFailure.sentence("cannot open disk %s".formatted(disk.location()), e),
                     e);
         }
         return disk.overlaid(RootDisk.overlay(Path.of(disk.location()), disk.format(), file));

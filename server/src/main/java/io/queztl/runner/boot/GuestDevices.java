@@ -25,55 +25,55 @@ import java.util.Map;
 import java.util.function.Consumer;
 
 /**
- * The devices of a VM, and what a guest that Queztl starts up must know of them: drivers, networks,
- * folders to mount.
+ * The devices of a VM, and what Queztl's boot scripts need to know about them: drivers, networks
+ * and shares to mount.
  *
  * @param all the devices
- * @param mounts where shared folders are, by tag, as in {@link VmSpec}
- * @param agent whether the guest starts the agent for commands to the VM
+ * @param mounts the mount points of shares, by tag, as in {@link VmSpec}
+ * @param agent whether the guest starts the agent for {@code exec} and similar commands
  * @param piped whether the agent carries the streams of the guest's command
- * @param waits whether the guest is told what it is for when it has come that far: see {@link
- *     Preboot}
+ * @param prebooted whether the guest waits for its settings or command; see {@link Preboot}
  */
 public record GuestDevices(
         List<DeviceConfig> all,
         Map<String, String> mounts,
         boolean agent,
         boolean piped,
-        boolean waits) {
-    /** Those of a VM; pipes need the agent's port even if nothing else does. */
+        boolean prebooted) {
+    /** Returns the devices of a VM. Pipes need the agent port even if nothing else does. */
     public static GuestDevices of(Home home, VmSpec spec, boolean piped) {
         List<DeviceConfig> all = new ArrayList<>();
         for (DeviceConfig device : spec.devices()) {
             all.add(
                     device instanceof ShareConfig share
-                            ? decided(home, share, spec.guest())
+                            ? resolved(home, share, spec.guest())
                             : device);
         }
         boolean agent = all.stream().anyMatch(AgentConfig.class::isInstance);
-        boolean waits = Preboot.supports(home, spec);
-        if ((piped || waits) && !agent) {
+        boolean prebooted = Preboot.supports(home, spec);
+        if ((piped || prebooted) && !agent) {
             all.add(new AgentConfig());
         }
         if (spec.mostMemory() > spec.memoryBytes()) {
             all.add(new BalloonConfig(spec.mostMemory() - spec.memoryBytes()));
         }
-        // The command of a stock guest comes by the agent, too.
-        boolean carried = piped || waits && spec.guest() instanceof Guest.Stock;
-        return new GuestDevices(all, spec.mounts(), agent, carried, waits);
+        // A pre-booted stock guest receives its command through the agent, too.
+        boolean carried = piped || prebooted && spec.guest() instanceof Guest.Stock;
+        return new GuestDevices(all, spec.mounts(), agent, carried, prebooted);
     }
 
-    /** A share with its kind of device, and with whether the guest is to fill it. */
-    private static ShareConfig decided(Home home, ShareConfig share, Guest guest) {
-        // Only a guest whose start-up is all ours may write to a read-only volume to fill it.
+    /** Chooses a share's protocol, and whether the guest fills it with the image's files. */
+    private static ShareConfig resolved(Home home, ShareConfig share, Guest guest) {
+        // Only a guest that runs nothing but Queztl's scripts until then may write to a read-only
+        // volume to fill it.
         boolean trusted = guest instanceof Guest.Image || guest instanceof Guest.Stock;
         boolean fill =
                 (trusted || share.writable() && GuestKernel.mountsShares(guest))
                         && ShareScript.needsFilling(share);
-        Protocol asked = share.protocol();
+        Protocol requested = share.protocol();
         return share.with(
                 fill ? ShareConfig.Fill.NOW : ShareConfig.Fill.NEVER,
-                asked != null ? asked : GuestKernel.protocol(home, guest));
+                requested != null ? requested : GuestKernel.protocol(home, guest));
     }
 
     private List<ShareConfig> shareConfigs() {
@@ -86,7 +86,7 @@ public record GuestDevices(
         return shares;
     }
 
-    /** Whether a share is of that kind. */
+    /** Whether any share uses this protocol. */
     boolean uses(Protocol protocol) {
         for (ShareConfig share : shareConfigs()) {
             if (share.protocol() == protocol) {
@@ -113,10 +113,10 @@ public record GuestDevices(
         List<DeviceConfig> others = new ArrayList<>(all);
         others.replaceAll(device ->
                 device instanceof ShareConfig s ? s.with(s.fill(), Protocol.NINEP) : device);
-        return new GuestDevices(others, mounts, agent, piped, waits);
+        return new GuestDevices(others, mounts, agent, piped, prebooted);
     }
 
-    /** Drivers to load: none without a device, since loading them costs time. */
+    /** Returns the drivers to load: only those with a device, since loading takes time. */
     List<List<String>> modules() {
         List<List<String>> names = new ArrayList<>();
         for (DeviceConfig device : all) {
@@ -141,11 +141,11 @@ public record GuestDevices(
         return names;
     }
 
-    /** What the guest's scripts are told: names and values of shell variables. */
+    /** Returns the shell variables for the guest's scripts. */
     Map<String, String> settings() {
         return Map.of(
                 "WAITS",
-                waits ? "1" : "",
+                prebooted ? "1" : "",
                 "DHCP",
                 dhcp(),
                 "CONSOLE",
@@ -158,17 +158,17 @@ public record GuestDevices(
                 piped ? "1" : "");
     }
 
-    /** Whether the guest's terminal is the VirtIO one. */
+    /** Whether the guest's terminal is a VirtIO console. */
     boolean terminal() {
         return all.stream().anyMatch(ConsoleConfig.class::isInstance);
     }
 
-    /** The kernel that has the drivers for them. */
+    /** Returns the flavour of Debian's kernel that has the drivers for these devices. */
     public StockGuest.Flavour flavour() {
         return uses(Protocol.NINEP) ? StockGuest.Flavour.GENERIC : StockGuest.Flavour.CLOUD;
     }
 
-    /** The guest's names of those interfaces that get an address by DHCP. */
+    /** Returns the guest's names of the interfaces that get an address by DHCP. */
     private String dhcp() {
         List<String> names = new ArrayList<>();
         int number = 0;

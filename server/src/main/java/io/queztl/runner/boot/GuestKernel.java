@@ -12,23 +12,23 @@ import java.nio.file.Files;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
-/** What guests boot that bring no kernel: one of the user's own, or Debian's. */
+/** Finds the kernel for guests that bring none: one that the user has built, or Debian's. */
 public final class GuestKernel {
     private GuestKernel() {}
 
-    /** The user's, null for Debian's. */
+    /** Returns the user's kernel, or null for Debian's. */
     public static @Nullable OwnKernel custom(Home home, Guest.Linux linux) {
         return KernelStore.of(home).find(linux.kernel());
     }
 
-    /** Whether a guest runs our script that fills and mounts shared folders when it starts. */
+    /** Whether a guest runs Queztl's script that fills and mounts shares at boot. */
     static boolean mountsShares(Guest guest) {
         return guest instanceof Guest.Kernel kernel
                 ? kernel.initrd() == null && kernel.exec() != null
                 : linux(guest) != null;
     }
 
-    /** Null for a guest that brings its kernel, or is restored. */
+    /** Returns a guest's kernel options; null if it brings its own kernel or is restored. */
     public static Guest.@Nullable Linux linux(Guest guest) {
         return switch (guest) {
             case Guest.Stock stock -> stock.linux();
@@ -38,7 +38,7 @@ public final class GuestKernel {
         };
     }
 
-    /** The device for shared folders: virtio-fs if the guest's kernel is known to have it. */
+    /** Chooses the protocol for shares: virtio-fs if the guest's kernel is known to support it. */
     static Protocol protocol(Home home, Guest guest) {
         Guest.Linux linux = linux(guest);
         if (linux == null) {
@@ -53,10 +53,10 @@ public final class GuestKernel {
     }
 
     /**
-     * Kernel, busybox and modules, which are fetched if need be.
+     * Returns kernel, busybox and modules, and fetches them if necessary.
      *
-     * @param flavour which of Debian's kernels has the drivers; the user's own has no modules
-     * @param progress told what takes long, a line each
+     * @param flavour which of Debian's kernels has the drivers; a user's kernel has no modules
+     * @param progress receives a line for each slow step
      */
     static StockGuest obtain(
             Home home, Guest.Linux linux, StockGuest.Flavour flavour, Consumer<String> progress) {
@@ -69,9 +69,9 @@ public final class GuestKernel {
     }
 
     /**
-     * A text that differs if one of the files of {@link #obtain} does, found without reading them.
+     * Returns a text that changes when a file of {@link #obtain} does, without reading the files.
      *
-     * @return null if they are not here
+     * @return null if they have not been fetched
      */
     public static @Nullable String identity(
             Home home, Guest.Linux linux, StockGuest.Flavour flavour) {

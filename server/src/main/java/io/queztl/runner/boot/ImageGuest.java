@@ -39,9 +39,9 @@ import java.util.List;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
-/** An OCI image as a guest: its disk, and what starts its command on Debian's kernel. */
+/** An OCI image as a guest: its root disk, and the initramfs that starts its command. */
 public final class ImageGuest {
-    /** Its guest's name, unless the user gives it another one. */
+    /** The default host name. */
     static final String HOST_NAME = "queztl";
 
     private final Home home;
@@ -97,7 +97,7 @@ public final class ImageGuest {
         if (image.init() && config.devices().stream().anyMatch(AgentConfig.class::isInstance)) {
             throw new CommandException(
                     ErrorCode.INVALID_ARGUMENT,
-                    "the agent comes with a COMMAND; with --init leave --agent out.");
+                    "--agent cannot be used with --init: the agent runs only with a COMMAND.");
         }
         ImageStore.Image pulled = image();
         StockGuest guest = GuestKernel.obtain(home, image.linux(), devices.flavour(), progress);
@@ -128,15 +128,15 @@ public final class ImageGuest {
                                         : command(pulled, account, streams(size != null, carried)),
                         size,
                         image.linux().verbose());
-        RootInitramfs.write(initrd, guest, modules, devices.waits() ? null : own);
-        settings = devices.waits() ? own : null;
+        RootInitramfs.write(initrd, guest, modules, devices.prebooted() ? null : own);
+        settings = devices.prebooted() ? own : null;
         return config.withKernel(guest.kernel())
                 .withInitrd(initrd)
-                .withCommandLine(named(config.commandLine()))
+                .withCommandLine(withHostName(config.commandLine()))
                 .withDevices(devices(disk, config.devices(), pulled.config(), account));
     }
 
-    /** The VM that goes on from where one {@code forPool} has come: it needs its disk only. */
+    /** Adds the root disk to a VM that was saved at its entrypoint; it needs no other files. */
     VmConfig restored(VmConfig config, SavedMachine saved) throws IOException {
         ImageStore.Image pulled = image();
         DiskConfig disk = files.rootDisk(pulled.disk(), saved);
@@ -144,24 +144,26 @@ public final class ImageGuest {
                 devices(disk, config.devices(), pulled.config(), pulled.account()));
     }
 
-    /** The command of an image, or another one in its place. */
-    static List<String> words(Guest.Image image, ImageConfig config, ImageStore.Image pulled) {
-        List<String> words = config.words(image.command());
-        if (words.isEmpty()) {
+    /** Returns the command to run: the user's, or else the image's. */
+    static List<String> argv(Guest.Image image, ImageConfig config, ImageStore.Image pulled) {
+        List<String> argv = config.words(image.command());
+        if (argv.isEmpty()) {
             throw new CommandException(
                     ErrorCode.INVALID_ARGUMENT,
-                    "the image %s has no command of its own; name one behind it."
+                    "image %s has no command of its own; give one after the image name."
                             .formatted(pulled.reference()));
         }
-        return words;
+        return argv;
     }
 
-    /** What a guest that waits is to be told, once it is prepared; null for others. */
+    /**
+     * After {@link #prepare}: the settings to send to a pre-booted guest; null for other guests.
+     */
     byte @Nullable [] settings() {
         return settings;
     }
 
-    /** A VM that has run before goes on with the image that its disk was made of. */
+    /** A persistent VM that has run before keeps the image that its disk was created from. */
     private ImageStore.Image image() throws IOException {
         ImageReference reference = ImageReference.parse(image.image());
         Path vmFolder = files.vmFolder();
@@ -190,18 +192,18 @@ public final class ImageGuest {
                 : RootDisk.kept(file, ImageFormat.RAW, persist, home);
     }
 
-    /** A kernel without an init panics, after a page of messages. */
+    /** Fails early: a kernel without an init would panic, after a page of messages. */
     private void requireInit(DiskConfig disk) {
         ImageOptions options = new ImageOptions(true, disk.overlay());
         try (DiskImage opened = Images.open(disk.location(), disk.format(), options)) {
             if (!Ext4Reader.open(DiskSlice.of(opened)).isFile("sbin/init")) {
                 throw new CommandException(
                         ErrorCode.BAD_IMAGE,
-                        "the image '%s' has no /sbin/init; leave --init out to run its command."
+                        "image '%s' has no /sbin/init; omit --init to run its command."
                                 .formatted(image.image()));
             }
         } catch (IOException e) {
-            // The guest's kernel may know better, and says what it thinks of the disk.
+            // The guest's kernel may be able to read the disk, and reports it if not.
         }
     }
 
@@ -218,20 +220,20 @@ public final class ImageGuest {
     private RootInitramfs.Start command(
             ImageStore.Image pulled, Account account, ContainerStart.Streams streams) {
         ImageConfig config = image.changes().applyTo(pulled.config());
-        List<String> words = words(image, config, pulled);
+        List<String> argv = argv(image, config, pulled);
         String hostName = image.hostName();
         return ContainerStart.of(
                 config,
                 account,
-                words,
+                argv,
                 hostName == null ? HOST_NAME : hostName,
                 streams,
                 ProcessSettings.of(image).encodedForCommand(stdio.detached()),
                 ContainerScript.of(home, image.surroundings(), config.volumes(), spec.devices()));
     }
 
-    /** An init of the image's own hears its name from the kernel, systemd by a word of its own. */
-    private String named(String commandLine) {
+    /** Passes the host name to an image's own init; systemd has its own parameter for it. */
+    private String withHostName(String commandLine) {
         String name = image.hostName();
         return image.init() && name != null
                 ? "hostname=%s systemd.hostname=%s %s".formatted(name, name, commandLine)
@@ -243,7 +245,8 @@ public final class ImageGuest {
         List<DeviceConfig> all = new ArrayList<>();
         all.add(disk);
         for (DeviceConfig device : others) {
-            // What is the host user's is the command's user's, who could not write to it else.
+            // The host user's files belong to the command's user, who otherwise could not write to
+            // them.
             all.add(
                     !image.init() && device instanceof ShareConfig share
                             ? share.ownedBy(account.user(), account.group())

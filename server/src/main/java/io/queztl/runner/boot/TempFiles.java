@@ -10,35 +10,35 @@ import java.io.IOException;
 import java.nio.file.Path;
 import org.jspecify.annotations.Nullable;
 
-/** Files of one run, which are deleted once the VM has them; and the folder of what is kept. */
+/** The files of one run, which are deleted once the VM has opened them, and its root disk. */
 final class TempFiles implements AutoCloseable {
     private final CacheFolder cache;
     private final @Nullable Path vmFolder;
     private @Nullable Path folder;
 
     /**
-     * @param cache where their folder is to be
-     * @param vmFolder the folder of a VM that is there also when it does not run; null for others
+     * @param cache holds the temporary folder
+     * @param vmFolder the folder for the root disk; null if the disk is deleted with the VM
      */
     TempFiles(CacheFolder cache, @Nullable Path vmFolder) {
         this.cache = cache;
         this.vmFolder = vmFolder;
     }
 
-    /** Where the VM has what it keeps; null if it keeps nothing. */
+    /** The folder for the root disk; null if the disk is deleted with the VM. */
     @Nullable Path vmFolder() {
         return vmFolder;
     }
 
-    /** Whether the VM has a disk of its own from an earlier run. */
+    /** Whether the VM has a root disk from an earlier run. */
     boolean hasRootDisk() {
         return vmFolder != null && RootDisk.hasDisk(vmFolder);
     }
 
     /**
-     * The disk that a guest of ours begins on: it ends with the run, or is the VM's own.
+     * Returns the root disk, an overlay that is either temporary or the VM's own.
      *
-     * @param image what it reads as until it is written
+     * @param image the overlay's base
      */
     DiskConfig rootDisk(Path image) throws IOException {
         return vmFolder == null
@@ -47,9 +47,9 @@ final class TempFiles implements AutoCloseable {
     }
 
     /**
-     * The same disk as a VM had that was saved.
+     * Returns a root disk with the content of a saved VM's.
      *
-     * @param image what it was made of
+     * @param image the base of the saved disk
      */
     DiskConfig rootDisk(Path image, SavedMachine saved) throws IOException {
         Path written = saved.diskFile(0);
@@ -58,7 +58,7 @@ final class TempFiles implements AutoCloseable {
                 : RootDisk.ofVm(image, ImageFormat.RAW, written, vmFolder);
     }
 
-    /** A folder for this run alone, made when it is asked for. */
+    /** Returns the temporary folder, which the first call creates. */
     Path folder() throws IOException {
         Path made = folder;
         if (made == null) {
@@ -68,7 +68,7 @@ final class TempFiles implements AutoCloseable {
         return made;
     }
 
-    /** Deletes all of them. */
+    /** Deletes the temporary folder. */
     @Override
     public void close() {
         Path made = folder;

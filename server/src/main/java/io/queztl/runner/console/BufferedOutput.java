@@ -9,15 +9,15 @@ import java.io.PrintStream;
 import java.nio.charset.StandardCharsets;
 import org.jspecify.annotations.Nullable;
 
-/** Keeps what is printed until it is known who reads it. */
+/** Buffers output until its destination is known. */
 public final class BufferedOutput extends OutputStream {
-    /** A guest that prints without end before that loses the rest. */
-    private static final int MOST = 1 << 20;
+    /** Output beyond this is dropped while there is no destination. */
+    private static final int MAX_BYTES = 1 << 20;
 
-    private final ByteArrayOutputStream kept = new ByteArrayOutputStream();
-    private @Nullable OutputStream reader;
+    private final ByteArrayOutputStream buffer = new ByteArrayOutputStream();
+    private @Nullable OutputStream destination;
 
-    /** Streams whose outputs both lead here. */
+    /** Returns streams whose standard output and error both go here. */
     public HostIo streams() {
         return new HostIo(
                 InputStream.nullInputStream(),
@@ -26,11 +26,11 @@ public final class BufferedOutput extends OutputStream {
                 null);
     }
 
-    /** What was printed goes there, and all that comes. */
+    /** Sends the buffered output, and all later output, to {@code target}. */
     public synchronized void become(OutputStream target) throws IOException {
-        kept.writeTo(target);
-        kept.reset();
-        reader = target;
+        buffer.writeTo(target);
+        buffer.reset();
+        destination = target;
     }
 
     @Override
@@ -40,18 +40,18 @@ public final class BufferedOutput extends OutputStream {
 
     @Override
     public synchronized void write(byte[] bytes, int start, int length) throws IOException {
-        OutputStream target = reader;
+        OutputStream target = destination;
         if (target != null) {
             target.write(bytes, start, length);
         } else {
-            kept.write(bytes, start, Math.min(length, MOST - kept.size()));
+            buffer.write(bytes, start, Math.min(length, MAX_BYTES - buffer.size()));
         }
     }
 
     @Override
     public synchronized void flush() throws IOException {
-        if (reader != null) {
-            reader.flush();
+        if (destination != null) {
+            destination.flush();
         }
     }
 }

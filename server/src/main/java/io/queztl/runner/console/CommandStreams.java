@@ -10,8 +10,8 @@ import java.util.OptionalInt;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The command that a guest runs without its console: its streams are pipes, or a terminal of its
- * own, carried by the guest's agent, and its status comes the same way.
+ * The streams of a guest's command that does not use the console: pipes, or a terminal of its own.
+ * The agent carries them, and the exit status.
  */
 final class CommandStreams {
     private static final long STOPPED_MILLIS = 500;
@@ -22,10 +22,11 @@ final class CommandStreams {
     private volatile @Nullable InputPump input;
 
     /**
-     * Before the guest starts.
+     * Registers the command with the agent; must be called before the guest starts.
      *
-     * @param reads whether the command reads standard input; else that is empty
-     * @param whenEnded see {@link GuestAgent#command}; null for a guest that goes on after it
+     * @param reads whether the command receives standard input; otherwise its input is empty
+     * @param whenEnded see {@link GuestAgent#command}; null if the guest shuts itself down
+     *     afterwards
      */
     CommandStreams(GuestAgent agent, HostIo io, boolean reads, @Nullable Runnable whenEnded) {
         session =
@@ -35,17 +36,17 @@ final class CommandStreams {
         source = reads ? io.input() : InputSource.of(InputStream.nullInputStream());
     }
 
-    /** Starts to read for the command, which the agent must know. */
+    /** Starts to forward standard input; the agent must already have the command. */
     void startReading() {
         input = InputPump.start(source, reader(session));
     }
 
-    /** The command itself, once its agent is there. */
+    /** The command's session with the agent. */
     AgentSession session() {
         return session;
     }
 
-    /** A program's end of the input. */
+    /** Adapts a program's standard input to an input pump. */
     static InputPump.Reader reader(AgentSession session) {
         return new InputPump.Reader() {
             @Override
@@ -71,10 +72,10 @@ final class CommandStreams {
     }
 
     /**
-     * Once the guest has ended: waits until all that has come is written, as long as that takes.
+     * After the guest has ended: waits until all received output is written.
      *
-     * @param stopped the user has ended the guest, and may have ended who reads
-     * @return the command's status, if it has ended before the guest
+     * @param stopped whether the user stopped the guest, and so may have stopped the reader, too
+     * @return the command's exit status, if it exited before the guest ended
      */
     OptionalInt finish(boolean stopped) throws InterruptedException {
         session.flush(stopped ? STOPPED_MILLIS : MILLIS);

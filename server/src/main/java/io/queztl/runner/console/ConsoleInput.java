@@ -6,17 +6,17 @@ import io.queztl.linux.Terminal;
 import io.queztl.vmm.builder.VirtualMachine;
 import org.jspecify.annotations.Nullable;
 
-/** Where what is typed goes in the guest. */
+/** The input side of the guest's console. */
 public interface ConsoleInput {
-    /** Gives the guest bytes; how many had room. */
+    /** Sends bytes to the guest, and returns how many fitted. */
     int send(byte[] bytes, int start, int length);
 
     /** Waits for room; false if there was none within {@code millis} milliseconds. */
     boolean awaitRoom(long millis) throws InterruptedException;
 
     /**
-     * The guest's terminal: the VirtIO one, which hears of the host's size from now on, or else its
-     * first serial port.
+     * Returns the input of the VirtIO console, which follows the size of {@code terminal} from now
+     * on, or else that of the first serial port.
      */
     static ConsoleInput of(VirtualMachine vm, @Nullable Terminal terminal) {
         ConsolePort port = vm.peripherals().console();

@@ -8,8 +8,8 @@ import java.util.OptionalInt;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What the streams of this process are to a guest: its console, and where its command has pipes,
- * the ends of those.
+ * Connects the streams of this process to a guest: to its console, and to its command's pipes if it
+ * has any.
  */
 public final class GuestStreams implements AutoCloseable {
     private final SerialConsole console;
@@ -18,7 +18,10 @@ public final class GuestStreams implements AutoCloseable {
     private final boolean deferred;
     private final boolean terminal;
 
-    /** What is typed before a guest has a terminal for it is lost, however far it has come. */
+    /**
+     * Drops input until the guest has set up its terminal, so that a restored guest behaves like a
+     * booting one.
+     */
     private static final class Gate implements ConsoleInput {
         private final ConsoleInput guest;
         private volatile boolean open;
@@ -39,12 +42,11 @@ public final class GuestStreams implements AutoCloseable {
     }
 
     /**
-     * Before the guest starts.
+     * Connects the streams; must be called before the guest starts.
      *
-     * @param agent carries a command's pipes; null if there is none
-     * @param deferred whether the guest is a {@code PrebootedGuest}: until {@link #commandSent} it
-     *     gets nothing
-     * @param disposable whether the VM is to end with the command
+     * @param agent carries the command's pipes; null if the VM has none
+     * @param deferred whether the guest is pre-booted and gets no input until {@link #commandSent}
+     * @param disposable whether the VM is switched off when the command exits
      */
     public GuestStreams(
             VirtualMachine vm,
@@ -63,15 +65,15 @@ public final class GuestStreams implements AutoCloseable {
         gate = deferred && command == null ? new Gate(input) : null;
         console =
                 new SerialConsole(
-                        stdio.io(), gate == null ? input : gate, vm::stop, stdio.tellsEnd());
+                        stdio.io(), gate == null ? input : gate, vm::stop, stdio.sendsEof());
     }
 
     /**
-     * Makes the terminal, if there is one, raw, and starts to read for the console. What is no
-     * terminal's is for the guest's command and waits for that.
+     * Puts the terminal, if any, into raw mode and starts to read for the console. Input that is
+     * not a terminal is meant for the guest's command, and waits for it.
      *
      * @param commanded whether the guest runs a command
-     * @param status hears when it starts
+     * @param status reports the command's start
      */
     public void start(boolean commanded, StatusPort status) {
         console.start();
@@ -84,12 +86,12 @@ public final class GuestStreams implements AutoCloseable {
         }
     }
 
-    /** The guest's command, if its agent carries its streams; else null. */
+    /** The guest's command, if the agent carries its streams; otherwise null. */
     public @Nullable AgentSession command() {
         return command == null ? null : command.session();
     }
 
-    /** A guest that has waited has been told its command. */
+    /** Called when a pre-booted guest has received its command. */
     public void commandSent() {
         if (gate != null) {
             gate.open = true;
@@ -100,9 +102,9 @@ public final class GuestStreams implements AutoCloseable {
     }
 
     /**
-     * Once the guest has ended: waits until all that its command has printed is written.
+     * After the guest has ended: waits until all of its command's output is written.
      *
-     * @return the command's status, if it has told one by its pipes
+     * @return the command's exit status, if the agent reported one
      */
     public OptionalInt finish(Outcome outcome) throws InterruptedException {
         return command == null
@@ -110,7 +112,7 @@ public final class GuestStreams implements AutoCloseable {
                 : command.finish(outcome instanceof Outcome.Stopped);
     }
 
-    /** Puts the terminal back. Any thread may call this, more than once. */
+    /** Restores the terminal. Any thread may call this, more than once. */
     @Override
     public void close() {
         console.close();

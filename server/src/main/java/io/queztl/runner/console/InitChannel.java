@@ -10,12 +10,12 @@ import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Tells the inits of our guests what they cannot know, in lines on their second serial port: that
- * the VM is to end, and the time, when it has passed without the guest because the VM was paused or
- * the host slept. A guest of another kind never says that it listens, and is told nothing.
+ * Sends requests to Queztl's own init, as lines on the guest's second serial port: to stop, and to
+ * set the clock after the VM was paused or the host slept. Other guests never report that they
+ * listen, and are sent nothing.
  */
 public final class InitChannel {
-    private static final long LOOK_MILLIS = 10_000;
+    private static final long CHECK_MILLIS = 10_000;
     private static final long TOLERANCE_NANOS = 50_000_000;
 
     private final VirtualMachine machine;
@@ -24,9 +24,11 @@ public final class InitChannel {
     private final CompletableFuture<Void> handedOff;
 
     /**
-     * @param port hears the other direction
-     * @param restored the guest's clock stands where it was saved
-     * @param handedOff done when the guest has been told what it is for
+     * Creates the channel.
+     *
+     * @param port receives the other direction
+     * @param restored whether the guest's clock still shows the time of its snapshot
+     * @param handedOff completes when the guest has received its command or settings
      */
     public InitChannel(
             VirtualMachine machine,
@@ -40,25 +42,26 @@ public final class InitChannel {
     }
 
     /**
-     * Asks the guest to end, once it listens.
+     * Asks the guest to stop, once it listens.
      *
-     * @param signal for its command, as {@link SignalName} knows it; null for the guest's own
+     * @param signal for its command, a name that {@link SignalName} accepts; null for the default
      */
     public void stop(@Nullable String signal) {
-        String order = signal == null ? "stop" : "stop " + SignalName.number(signal).orElseThrow();
-        port.whenListening(() -> handedOff.thenRun(() -> send(order)));
+        String request =
+                signal == null ? "stop" : "stop " + SignalName.number(signal).orElseThrow();
+        port.whenListening(() -> handedOff.thenRun(() -> send(request)));
     }
 
-    private void send(String order) {
-        machine.second().receive((order + "\n").getBytes(US_ASCII));
+    private void send(String request) {
+        machine.second().receive((request + "\n").getBytes(US_ASCII));
     }
 
-    /** Starts to look after the guest's clock, until the VM has ended. */
+    /** Keeps the guest's clock in step with the host's, until the VM ends. */
     public void startClockSync() {
         Thread.ofPlatform().daemon().name("queztl-clock").start(this::watch);
     }
 
-    /** Has the guest's clock looked at now. */
+    /** Checks the guest's clock now. */
     public synchronized void syncClock() {
         notifyAll();
     }
@@ -68,15 +71,15 @@ public final class InitChannel {
         try {
             long known = restored ? 0 : offset(clock);
             while (restored && clock.paused() && !machine.ended()) {
-                Thread.sleep(1); // it starts within a moment
+                Thread.sleep(1); // the VM is about to start
             }
             for (boolean first = restored; !machine.ended(); first = false) {
                 synchronized (this) {
-                    wait(first ? 1 : LOOK_MILLIS);
+                    wait(first ? 1 : CHECK_MILLIS);
                 }
                 long now = offset(clock);
                 if (Math.abs(now - known) > TOLERANCE_NANOS && !clock.paused()) {
-                    // The guest's date sets whole seconds.
+                    // The guest's date command sets whole seconds.
                     long second = TimeUnit.NANOSECONDS.toSeconds(clock.wallNanos()) + 1;
                     long left = TimeUnit.SECONDS.toNanos(second) - clock.wallNanos();
                     TimeUnit.NANOSECONDS.sleep(left);
@@ -91,12 +94,12 @@ public final class InitChannel {
         }
     }
 
-    /** How far the world's time is ahead of the VM's. */
+    /** Returns how far wall-clock time is ahead of the VM's time. */
     private static long offset(Clock clock) {
         while (true) {
             long before = clock.nanos();
             long wall = clock.wallNanos();
-            // On a busy host the thread may have waited in between.
+            // On a busy host the thread may have been preempted between the readings.
             if (clock.nanos() - before < TOLERANCE_NANOS / 10) {
                 return wall - before;
             }

@@ -8,37 +8,36 @@ import java.io.IOException;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Connects standard input to the guest's console; the other direction is the console's own output
- * buffer. A terminal is raw between {@link #start} and {@link #close}, and only then is Ctrl-A
- * special; anything else that is read goes to the guest as it is. The end of the input means
- * nothing to the guest, unless it is to be told with Ctrl-D, which ends a line or a file. The input
- * is read by a daemon thread, which may outlive the VM by one read.
+ * Forwards standard input to the guest's console; the console's own buffer handles the output. A
+ * terminal is raw between {@link #start} and {@link #close}, and Ctrl-A is special only there;
+ * other input reaches the guest unchanged. End of input is ignored, or optionally sent as Ctrl-D,
+ * which ends a line or a file. A daemon thread reads the input, and may outlive the VM by one read.
  */
 final class SerialConsole implements AutoCloseable {
     private static final int READ_BYTES = 1024;
     private static final long ROOM_MILLIS = 1000;
-    private static final byte END = 4;
+    private static final byte CTRL_D = 4;
 
     private final HostIo io;
     private final ConsoleInput input;
     private final Runnable quit;
-    private final boolean tellEnd;
+    private final boolean sendEof;
     private Terminal.@Nullable RawMode rawMode;
     private volatile boolean closed;
 
     /**
      * @param input the guest's console
      * @param quit run when the user types Ctrl-A x
-     * @param tellEnd whether the guest is told that the input has ended, if it is no terminal's
+     * @param sendEof whether the end of input is sent as Ctrl-D, if the input is not a terminal
      */
-    SerialConsole(HostIo io, ConsoleInput input, Runnable quit, boolean tellEnd) {
+    SerialConsole(HostIo io, ConsoleInput input, Runnable quit, boolean sendEof) {
         this.io = io;
         this.input = input;
         this.quit = quit;
-        this.tellEnd = tellEnd && io.terminal() == null;
+        this.sendEof = sendEof && io.terminal() == null;
     }
 
-    /** Makes the terminal, if there is one, raw. */
+    /** Puts the terminal, if any, into raw mode. */
     synchronized void start() {
         Terminal terminal = io.terminal();
         if (terminal != null && !closed) {
@@ -46,7 +45,7 @@ final class SerialConsole implements AutoCloseable {
         }
     }
 
-    /** Starts to read; what is read before the guest has opened its console is lost to it. */
+    /** Starts to read. Input that arrives before the guest has opened its console is lost. */
     void startReading() {
         Thread.ofPlatform().daemon().name("queztl-stdin").start(this::read);
     }
@@ -58,23 +57,23 @@ final class SerialConsole implements AutoCloseable {
         try {
             int length;
             while (!closed && (length = io.in().read(buffer)) >= 0) {
-                int kept = io.terminal() == null ? length : filter.filter(buffer, length);
-                send(buffer, kept);
-                withinLine = kept > 0 ? buffer[kept - 1] != '\n' : withinLine;
+                int filtered = io.terminal() == null ? length : filter.filter(buffer, length);
+                send(buffer, filtered);
+                withinLine = filtered > 0 ? buffer[filtered - 1] != '\n' : withinLine;
                 if (filter.quit()) {
-                    // The guest's last line is seldom a whole one.
+                    // The guest's last line is usually incomplete.
                     io.err().print("\r\nqueztl: ended by Ctrl-A x.\r\n");
                     io.err().flush();
                     quit.run();
                     return;
                 }
             }
-            if (tellEnd) {
-                // Within a line, the first only hands over what there is of it.
-                send(new byte[] {END, END}, withinLine ? 2 : 1);
+            if (sendEof) {
+                // Within a line, the first Ctrl-D only flushes that line.
+                send(new byte[] {CTRL_D, CTRL_D}, withinLine ? 2 : 1);
             }
         } catch (IOException e) {
-            // As good as the end of the input.
+            // Treated as the end of input.
             DebugLog.ended(SerialConsole.class, "the console's input", e);
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
@@ -91,7 +90,7 @@ final class SerialConsole implements AutoCloseable {
         }
     }
 
-    /** Puts the terminal back. Any thread may call this, more than once. */
+    /** Restores the terminal. Any thread may call this, more than once. */
     @Override
     public synchronized void close() {
         closed = true;

@@ -8,45 +8,45 @@ import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The far end of the guest's second serial port. In lines of their own, our guests' inits say there
- * that they listen to {@link InitChannel} ({@code hears}), that the command starts ({@code ready}),
- * that the kernel had to kill for want of memory ({@code oom}), and how the command ended ({@code
- * status=N}). For a VM in the background the agent adds whether the command could be executed:
- * {@code started}, or {@code failed=N REASON}. What the command prints goes to the first port, so
- * it cannot be taken for a status.
+ * The host's end of the guest's second serial port. Queztl's own init reports there, one line each:
+ * that it listens to the {@link InitChannel} ({@code hears}), that the command is about to start
+ * ({@code ready}), an out-of-memory kill ({@code oom}), and the command's exit status ({@code
+ * status=N}). For a detached VM, the agent adds whether the command could be executed: {@code
+ * started}, or {@code failed=N REASON}. The command's output goes to the first port, so it cannot
+ * be mistaken for a status.
  */
 public final class StatusPort extends OutputStream implements Snapshottable<StatusPortState> {
     private static final Pattern STATUS = Pattern.compile("status=([0-9]{1,3})(?![0-9])");
 
     private static final String FAILED = "failed=";
 
-    /** The guest may send lines of any length; this much of one is looked at. */
+    /** The guest may send lines of any length; the rest of a longer line is ignored. */
     private static final int LIMIT = 1024;
 
     private final StringBuilder line = new StringBuilder();
-    private final Word ready = new Word("ready");
-    private final Word hears = new Word("hears");
-    private final Word prepared = new Word("prepared");
-    private final Word ended = new Word("status=");
-    private final Word started = new Word("started");
+    private final Event ready = new Event("ready");
+    private final Event hears = new Event("hears");
+    private final Event prepared = new Event("prepared");
+    private final Event ended = new Event("status=");
+    private final Event started = new Event("started");
     private @Nullable String failure;
     private OptionalInt status = OptionalInt.empty();
     private boolean outOfMemory;
 
-    /** What the guest says once, and what is to be done then; guarded by the port. */
-    private static final class Word {
+    /** An event that the guest reports once, and its callbacks; guarded by the port. */
+    private static final class Event {
         private final String text;
-        private boolean said;
+        private boolean seen;
         private Runnable action = () -> {};
 
-        Word(String text) {
+        Event(String text) {
             this.text = text;
         }
 
-        /** The action, if it has become due since the last time. */
+        /** Returns the callbacks that have become due since the last call. */
         Runnable due() {
-            Runnable due = said ? action : () -> {};
-            action = said ? () -> {} : action;
+            Runnable due = seen ? action : () -> {};
+            action = seen ? () -> {} : action;
             return due;
         }
     }
@@ -61,11 +61,11 @@ public final class StatusPort extends OutputStream implements Snapshottable<Stat
         receive(bytes, start, length).run();
     }
 
-    /** What somebody is to be told of. */
+    /** Parses the bytes and returns the callbacks that are due, to be run without the lock. */
     private synchronized Runnable receive(byte[] bytes, int start, int length) {
         for (int i = start; i < start + length; i++) {
             if (bytes[i] == '\n') {
-                understand(line.toString());
+                parse(line.toString());
                 line.setLength(0);
             } else if (line.length() < LIMIT) {
                 line.append((char) (bytes[i] & 0xff));
@@ -85,28 +85,28 @@ public final class StatusPort extends OutputStream implements Snapshottable<Stat
         };
     }
 
-    private void understand(String text) {
+    private void parse(String text) {
         if (text.startsWith(FAILED)) {
-            // The reason may have any of the other words in it.
-            failure = started.said ? failure : text.substring(FAILED.length());
-            started.said = true;
+            // The reason may contain any of the other keywords.
+            failure = started.seen ? failure : text.substring(FAILED.length());
+            started.seen = true;
             return;
         }
-        started.said |= text.contains(started.text);
-        ready.said |= text.contains(ready.text);
-        hears.said |= text.contains(hears.text);
-        prepared.said |= text.contains(prepared.text);
+        started.seen |= text.contains(started.text);
+        ready.seen |= text.contains(ready.text);
+        hears.seen |= text.contains(hears.text);
+        prepared.seen |= text.contains(prepared.text);
         outOfMemory |= text.strip().equals("oom");
         Matcher m = STATUS.matcher(text);
         if (status.isEmpty() && m.find()) {
             status = OptionalInt.of(Integer.parseInt(m.group(1)) & 0xff);
-            ended.said = true;
+            ended.seen = true;
         }
     }
 
-    /** Whether the guest listens to orders. */
+    /** Whether the guest's init listens to the {@link InitChannel}. */
     synchronized boolean isListening() {
-        return hears.said;
+        return hears.seen;
     }
 
     /** Runs {@code action} once the guest listens: now, or on the port's thread. */
@@ -120,7 +120,7 @@ public final class StatusPort extends OutputStream implements Snapshottable<Stat
     }
 
     /**
-     * Runs {@code action} once a {@code DeferredEntrypoint} begins: now, or on the port's thread.
+     * Runs {@code action} once a deferred entrypoint's setup is done: now, or on the port's thread.
      */
     public void whenPrepared(Runnable action) {
         when(prepared, action);
@@ -133,9 +133,7 @@ public final class StatusPort extends OutputStream implements Snapshottable<Stat
         when(started, action);
     }
 
-    /**
-     * Why the command could not start: {@code STATUS REASON}, a character for each byte; or null.
-     */
+    /** Why the command could not start: {@code STATUS REASON}, one character per byte; or null. */
     public synchronized @Nullable String failure() {
         return failure;
     }
@@ -145,11 +143,11 @@ public final class StatusPort extends OutputStream implements Snapshottable<Stat
         when(ended, action);
     }
 
-    private void when(Word word, Runnable action) {
+    private void when(Event event, Runnable action) {
         synchronized (this) {
-            if (!word.said) {
-                Runnable before = word.action;
-                word.action =
+            if (!event.seen) {
+                Runnable before = event.action;
+                event.action =
                         () -> {
                             before.run();
                             action.run();
@@ -165,7 +163,7 @@ public final class StatusPort extends OutputStream implements Snapshottable<Stat
         return status;
     }
 
-    /** Whether the command ended for want of memory; said just before its status. */
+    /** Whether the command was killed for lack of memory; reported just before its status. */
     public synchronized boolean isOutOfMemory() {
         return outOfMemory;
     }
@@ -173,21 +171,21 @@ public final class StatusPort extends OutputStream implements Snapshottable<Stat
     @Override
     public synchronized StatusPortState state() {
         return new StatusPortState(
-                ready.said,
-                hears.said,
+                ready.seen,
+                hears.seen,
                 status.isPresent() ? (Integer) status.getAsInt() : null,
                 line.toString());
     }
 
-    /** Whoever waits for what the guest has said already is told at once. */
+    /** Callbacks for events that the guest has already reported run at once. */
     @Override
     public void restore(StatusPortState state) {
         synchronized (this) {
-            ready.said = state.ready();
-            hears.said = state.hears();
-            Integer told = state.status();
-            status = told == null ? OptionalInt.empty() : OptionalInt.of(told & 0xff);
-            ended.said = told != null;
+            ready.seen = state.ready();
+            hears.seen = state.hears();
+            Integer saved = state.status();
+            status = saved == null ? OptionalInt.empty() : OptionalInt.of(saved & 0xff);
+            ended.seen = saved != null;
             line.setLength(0);
             line.append(state.line(), 0, Math.min(LIMIT, state.line().length()));
         }

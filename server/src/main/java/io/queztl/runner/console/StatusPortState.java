@@ -3,12 +3,12 @@ package io.queztl.runner.console;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What a guest has said on its second serial port.
+ * The saved state of a {@link StatusPort}.
  *
- * @param ready its command has started
- * @param hears it listens to orders
- * @param status of its command
- * @param line the beginning of a line
+ * @param ready the guest's command has started
+ * @param hears the guest's init listens to the {@link InitChannel}
+ * @param status the command's exit status, once reported
+ * @param line an incomplete line
  */
 public record StatusPortState(
         boolean ready, boolean hears, @Nullable Integer status, String line) {}

@@ -7,20 +7,20 @@ import io.queztl.linux.Terminal;
 import org.jspecify.annotations.Nullable;
 
 /**
- * How the streams of this process and those of a guest belong together.
+ * How the streams of this process are attached to a guest.
  *
- * @param io those of this process, without its terminal if the guest's command has none
- * @param piped the guest's command has pipes, or a terminal of its own, which its agent carries;
- *     else its streams are the guest's console
- * @param reads a command with pipes reads standard input
- * @param tellsEnd the console is told that standard input has ended
+ * @param io the streams of this process, without its terminal if the guest's command has pipes
+ * @param piped the agent carries the command's pipes, or a terminal of its own; otherwise the
+ *     command uses the guest's console
+ * @param reads a command with pipes receives standard input
+ * @param sendsEof the end of standard input is sent to the console
  * @param detached the VM runs in the background
  */
 public record StdioMode(
-        HostIo io, boolean piped, boolean reads, boolean tellsEnd, boolean detached) {
+        HostIo io, boolean piped, boolean reads, boolean sendsEof, boolean detached) {
     /**
-     * The size of the terminal that a guest's shell is on; null if it is on none. In the background
-     * somebody may come later.
+     * Returns the size of the terminal that the guest's shell is on, or null. A detached VM gets
+     * the default size, for a client that attaches later.
      */
     public Terminal.@Nullable Size terminal(VmSpec spec) {
         Terminal.Size size = io.size();
@@ -28,8 +28,8 @@ public record StdioMode(
     }
 
     /**
-     * As {@code docker run} does it: a command has a terminal if this process has one, or if it is
-     * asked for. Pipes need a kernel with the driver for them.
+     * Chooses the mode as {@code docker run} does: a command has a terminal if this process has
+     * one, or if one is requested. Pipes need a kernel with the VirtIO console driver.
      */
     public static StdioMode of(VmSpec spec, HostIo io, boolean detached) {
         Guest guest = spec.guest();
@@ -42,7 +42,7 @@ public record StdioMode(
                                 && guest.knownKernel()
                                 && !io.onTerminal()
                                 && (!spec.tty() || io.attached());
-        // What is typed is for others unless it is asked for.
+        // Input is left to other programs unless it is requested.
         boolean reads = spec.interactive() || !image && io.terminal() == null;
         return new StdioMode(
                 piped ? io.withoutTerminal() : io,

@@ -3,7 +3,7 @@ package io.queztl.runner.console;
 import java.io.IOException;
 import java.io.OutputStream;
 
-/** Passes on what a guest's console prints, and remembers whether that was anything. */
+/** Forwards the output of a guest's console, and records whether there was any. */
 public final class TrackedOutput extends OutputStream {
     private final OutputStream target;
     private volatile boolean used;

@@ -2,16 +2,16 @@ package io.queztl.runner.control;
 
 import java.io.ByteArrayOutputStream;
 
-/** The beginning of what a guest's program prints, however much that is. */
+/** Collects output up to a limit, and drops the rest. */
 final class BoundedBytes extends ByteArrayOutputStream {
-    private final int most;
+    private final int limit;
 
-    BoundedBytes(int most) {
-        this.most = most;
+    BoundedBytes(int limit) {
+        this.limit = limit;
     }
 
     @Override
     public synchronized void write(byte[] bytes, int start, int length) {
-        super.write(bytes, start, Math.min(length, most - count));
+        super.write(bytes, start, Math.min(length, limit - count));
     }
 }

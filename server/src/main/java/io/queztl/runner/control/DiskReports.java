@@ -11,19 +11,21 @@ import java.util.List;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
-/** What the user hears of a VM's disks, and how long they wait for room on the host. */
+/**
+ * Prints the warnings about a VM's disks, and sets how long they wait when the host's disk is full.
+ */
 public final class DiskReports {
-    /** How long a VM waits for room where nobody may be there to make some. */
+    /** How long a VM without a terminal waits for free space, since no user may be present. */
     private static final long UNATTENDED_SECONDS = 300;
 
-    private final List<String> doubts;
+    private final List<String> warnings;
 
     /**
-     * Looks at the images before they are open: to look at a file that this process has locked
-     * would unlock it.
+     * Checks the images' formats. This must precede opening them: reading a file that this process
+     * has locked would release the lock.
      */
     public DiskReports(List<DiskConfig> disks) {
-        doubts =
+        warnings =
                 disks.stream()
                         .map(disk ->
                                 FormatRule.doubt(
@@ -35,36 +37,37 @@ public final class DiskReports {
     }
 
     /**
-     * Has the VM do what is wanted, and the user told of it.
+     * Prints the warnings about formats, and starts to report disk errors.
      *
-     * @param wanted as in {@code VmSpec#patience}
+     * @param requested as in {@link VmSpec#patience}
      */
-    public void watch(DiskWatch disks, @Nullable Long wanted, HostIo io) {
+    public void watch(DiskWatch disks, @Nullable Long requested, HostIo io) {
         boolean attended = io.terminal() != null || new Terminal(2).isTerminal();
         long patience =
-                wanted != null ? wanted : attended ? DiskWatch.FOR_EVER : UNATTENDED_SECONDS;
-        doubts.forEach(doubt -> io.err().println("queztl: " + doubt + "."));
+                requested != null ? requested : attended ? DiskWatch.FOR_EVER : UNATTENDED_SECONDS;
+        warnings.forEach(warning -> io.err().println("queztl: " + warning + "."));
         disks.patience(patience);
-        disks.listener(new Told(io.err(), patience));
+        disks.listener(new Printer(io.err(), patience));
     }
 
-    /** Says each thing in a line. */
-    private record Told(PrintStream err, long patience) implements DiskWatch.Listener {
+    /** Prints a line for each event. */
+    private record Printer(PrintStream err, long patience) implements DiskWatch.Listener {
         @Override
         public void standing(NoRoomException reason) {
             err.println(
-                    "queztl: the VM is paused: %s; %s and it goes on by itself%s."
+                    "queztl: the VM is paused: %s; %s and it resumes automatically%s."
                             .formatted(
                                     reason.getMessage(),
                                     reason.remedy(),
                                     patience == DiskWatch.FOR_EVER
                                             ? ""
-                                            : ", else it ends after %d s".formatted(patience)));
+                                            : ", otherwise it is stopped after %d s"
+                                                    .formatted(patience)));
         }
 
         @Override
         public void goingOn() {
-            err.println("queztl: there is room again: the VM goes on.");
+            err.println("queztl: there is room again: the VM resumes.");
         }
 
         @Override

@@ -17,17 +17,17 @@ import java.nio.charset.StandardCharsets;
 import java.util.Map;
 import java.util.OptionalInt;
 
-/** The end of {@code exec} in the VM's process: a program of the guest on a control connection. */
+/** The runner's side of {@code exec}: connects a program in the guest to a control connection. */
 public final class ExecService {
     private static final int POLL_MILLIS = 250;
-    private static final int TELL_MILLIS = 60_000;
+    private static final int WAIT_MILLIS = 60_000;
 
     private ExecService() {}
 
     /**
-     * Runs the program of a request. A script, by which Queztl copies files, keeps root's rights.
+     * Runs the program of a request. A script, which Queztl uses to copy files, runs as root.
      *
-     * @throws ControlException before the request is answered, if there is no agent
+     * @throws ControlException before the request is answered, if the agent does not respond
      */
     public static void serve(
             GuestAgent agent,
@@ -38,7 +38,7 @@ public final class ExecService {
         GuestProgram program = program(exec, settings);
         agent.await(Operation.AGENT_SECONDS, Operation.AGENT_MOST_SECONDS);
         if (exec.user() != null) {
-            program = GuestUser.runs(program, exec.user(), agent);
+            program = GuestUser.runAs(program, exec.user(), agent);
         }
         connection.answer(Map.of());
         try {
@@ -51,7 +51,7 @@ public final class ExecService {
         } catch (ControlException e) {
             fail(connection, String.valueOf(e.getMessage()));
         } finally {
-            // What the reader waits for makes no request.
+            // The input thread may still be reading, so no further request can follow.
             connection.close();
         }
     }
@@ -62,7 +62,7 @@ public final class ExecService {
             return GuestProgram.script(exec.script());
         }
         if (exec.words().isEmpty()) {
-            throw new ControlException("there is no program to run; name one.");
+            throw new ControlException("no program to run was given; name one.");
         }
         Long rows = exec.rows();
         Long columns = exec.columns();
@@ -77,19 +77,19 @@ public final class ExecService {
                 .with((exec.privileged() ? settings.privileged() : settings).encoded());
     }
 
-    /** Leaves it to itself; what it prints is dropped. */
+    /** Starts a program in the background and discards its output. */
     private static void detach(GuestAgent agent, GuestProgram program)
             throws ControlException, InterruptedException {
         OutputStream nothing = OutputStream.nullOutputStream();
         AgentSession session = agent.start(program, nothing, nothing);
         session.endInput();
-        session.leave();
+        session.detach();
         start(
                 "detached",
                 () -> {
                     try (session) {
-                        while (session.await(TELL_MILLIS).isEmpty() && agent.isReady()) {
-                            // Whoever prints needs somebody who takes it.
+                        while (session.await(WAIT_MILLIS).isEmpty() && agent.isReady()) {
+                            // The session stays open, or the program would block on its output.
                         }
                     } catch (InterruptedException e) {
                         Thread.currentThread().interrupt();
@@ -102,7 +102,10 @@ public final class ExecService {
     }
 
     private static void run(
-            GuestAgent agent, GuestProgram program, boolean tell, ControlConnection connection)
+            GuestAgent agent,
+            GuestProgram program,
+            boolean reportsConsumed,
+            ControlConnection connection)
             throws ControlException, IOException, InterruptedException {
         try (AgentSession session =
                 agent.start(
@@ -110,22 +113,22 @@ public final class ExecService {
                         ExecFrames.stream(connection, ExecFrames.OUTPUT),
                         ExecFrames.stream(connection, ExecFrames.ERROR))) {
             Thread reader = start("input", () -> read(connection, session));
-            if (tell) {
-                start("consumed", () -> tell(connection, session));
+            if (reportsConsumed) {
+                start("consumed", () -> reportConsumed(connection, session));
             }
             OptionalInt status;
             do {
                 status = session.await(POLL_MILLIS);
             } while (status.isEmpty() && agent.isReady() && reader.isAlive());
             if (status.isPresent()) {
-                if (tell) {
-                    tell(connection, session.consumed());
+                if (reportsConsumed) {
+                    reportConsumed(connection, session.consumed());
                 }
                 status(connection, status.getAsInt());
             } else if (!agent.isReady()) {
-                fail(connection, "the agent in the guest has gone away, and the command with it.");
+                fail(connection, "the command was lost because the guest's agent has exited.");
             } else {
-                session.kill(); // whoever wanted it is gone
+                session.kill(); // the client has disconnected
             }
         }
     }
@@ -141,29 +144,32 @@ public final class ExecService {
                 ByteBuffer.wrap(reason.getBytes(StandardCharsets.UTF_8)));
     }
 
-    private static void tell(ControlConnection connection, long consumed) throws IOException {
+    private static void reportConsumed(ControlConnection connection, long consumed)
+            throws IOException {
         ExecFrames.send(connection, ExecFrames.CONSUMED, ByteBuffer.allocate(8).putLong(consumed));
     }
 
-    private static void tell(ControlConnection connection, AgentSession session) {
-        long told = 0;
+    private static void reportConsumed(ControlConnection connection, AgentSession session) {
+        long reported = 0;
         try {
-            while (session.awaitConsumed(told, TELL_MILLIS)) {
+            while (session.awaitConsumed(reported, WAIT_MILLIS)) {
                 long now = session.consumed();
-                if (now > told) {
-                    tell(connection, now);
-                    told = now;
+                if (now > reported) {
+                    reportConsumed(connection, now);
+                    reported = now;
                 }
             }
         } catch (IOException e) {
-            // The other side is gone.
-            DebugLog.ended(ExecService.class, "the other side of a command", e);
+            // The client has disconnected.
+            DebugLog.ended(ExecService.class, "the client of an exec", e);
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
         }
     }
 
-    /** Ends when the other side goes away; the end of the input does not end it. */
+    /**
+     * Forwards the client's frames until it disconnects, which may be long after its input ends.
+     */
     private static void read(ControlConnection connection, AgentSession session) {
         try {
             for (; ; ) {
@@ -194,8 +200,8 @@ public final class ExecService {
                 }
             }
         } catch (IOException e) {
-            // The other side is gone.
-            DebugLog.ended(ExecService.class, "the other side of a command", e);
+            // The client has disconnected.
+            DebugLog.ended(ExecService.class, "the client of an exec", e);
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
         }

@@ -11,7 +11,7 @@ import java.util.ArrayList;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/** A user of a running guest, by the guest's own files, as {@code docker exec -u} finds him. */
+/** Looks up a user in the running guest's own files, as {@code docker exec -u} does. */
 final class GuestUser {
     private static final long MILLIS = 20_000;
     private static final String HOME = "HOME=";
@@ -19,19 +19,19 @@ final class GuestUser {
     private GuestUser() {}
 
     /**
-     * The program, to run as this user.
+     * Returns the program, set to run as this user.
      *
-     * @param name name or number, perhaps with a colon and a group
+     * @param name a name or number, optionally with a colon and a group
      * @throws ControlException if the guest has no such user or group
      */
-    static GuestProgram runs(GuestProgram program, String name, GuestAgent agent)
+    static GuestProgram runAs(GuestProgram program, String name, GuestAgent agent)
             throws ControlException, InterruptedException {
         Account account;
         try {
             account = Account.find(name, (path, most) -> read(agent, path, most));
         } catch (IOException e) {
             throw new ControlException(
-                    "--user: the guest has no user or group '%s'; numbers always work."
+                    "--user: the guest has no user or group '%s'; numeric ids always work."
                             .formatted(name),
                     e);
         }
@@ -40,7 +40,7 @@ final class GuestUser {
             variables.add(HOME + account.home());
         }
         return new GuestProgram(
-                program.words(),
+                program.argv(),
                 variables,
                 program.folder(),
                 account.numbers(),

@@ -21,32 +21,35 @@ import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Asks a guest from time to time whether it is well, as its {@link HealthCheck} says, and keeps the
- * answers. This is the VM's own process, so no VM waits for another one's check, and nobody else
- * has to be there. Times are the guest's: none passes while the VM is paused.
+ * Runs a {@link HealthCheck} in the guest periodically, and records the results. This runs in the
+ * VM's own process, so no VM waits for another one's check and no daemon is needed. Times are the
+ * guest's: none passes while the VM is paused.
  */
 public final class HealthProbes implements AutoCloseable {
-    /** What Docker keeps, too. */
-    private static final int MOST_OUTPUT = 4096;
+    /** The limit that Docker has, too. */
+    private static final int MAX_OUTPUT = 4096;
 
-    private static final long LOOK_MILLIS = 250;
+    private static final long POLL_MILLIS = 250;
 
     /**
-     * Whoever wrote a check had a native CPU in mind: with less time than this, every check of a
-     * guest that is well might be ended, and one that only starts be called unwell.
+     * Checks are written for a native CPU. With less time than this, every check of a healthy guest
+     * might time out, and a guest that is still starting might be called unhealthy.
      */
-    private static final long LEAST_TIMEOUT_MILLIS = 10_000;
+    private static final long MIN_TIMEOUT_MILLIS = 10_000;
 
-    private static final long LEAST_START_MILLIS = 60_000;
+    private static final long MIN_START_MILLIS = 60_000;
 
-    /** A check that takes longer than its interval is not to keep the guest from its work. */
-    private static final int PAUSES = 3;
+    /**
+     * The pause is at least this many times a check's duration, so that slow checks do not starve
+     * the guest.
+     */
+    private static final int PAUSE_FACTOR = 3;
 
-    /** For a check at work to hear that it is over. */
+    /** How long {@link #close} waits for a check in progress. */
     private static final long END_MILLIS = 2_000;
 
     private final HealthCheck check;
-    private final @Nullable VmLock hold;
+    private final @Nullable VmLock lock;
     private final VirtualMachine machine;
     private final Clock clock;
     private final GuestAgent agent;
@@ -55,62 +58,66 @@ public final class HealthProbes implements AutoCloseable {
 
     private volatile Health health = Health.UNKNOWN;
 
-    /** Known once the guest has said who the user is. */
+    /** Cached once the guest has resolved the check's user. */
     private @Nullable GuestProgram program;
 
     private HealthProbes(
             HealthCheck check,
             ProcessSettings settings,
-            @Nullable VmLock hold,
+            @Nullable VmLock lock,
             VirtualMachine machine,
             GuestAgent agent,
-            Future<Void> begun) {
+            Future<Void> handedOff) {
         this.check = check;
         this.settings = settings;
-        this.hold = hold;
+        this.lock = lock;
         this.machine = machine;
         this.agent = agent;
         clock = machine.clock();
-        thread = Thread.ofPlatform().daemon().name("queztl-health").unstarted(() -> watch(begun));
+        thread =
+                Thread.ofPlatform()
+                        .daemon()
+                        .name("queztl-health")
+                        .unstarted(() -> watch(handedOff));
     }
 
     /**
-     * Begins, if there is somebody to ask.
+     * Starts the checks.
      *
-     * @param check null if nobody wants to know
-     * @param hold has the answers kept, also when the VM has ended; null if nothing of it is
-     * @param begun done when the guest has been told what it is for
-     * @return null if there is nothing to do
+     * @param check null for none
+     * @param lock of a persistent VM, which stores the results beyond the run; or null
+     * @param handedOff completes when the guest has received its command or settings
+     * @return null if there is no check or no agent
      */
     public static @Nullable HealthProbes start(
             @Nullable HealthCheck check,
             ProcessSettings settings,
-            @Nullable VmLock hold,
+            @Nullable VmLock lock,
             VirtualMachine machine,
             @Nullable GuestAgent agent,
-            Future<Void> begun) {
+            Future<Void> handedOff) {
         if (check == null || agent == null) {
             return null;
         }
-        HealthProbes probes = new HealthProbes(check, settings, hold, machine, agent, begun);
+        HealthProbes probes = new HealthProbes(check, settings, lock, machine, agent, handedOff);
         probes.thread.start();
         return probes;
     }
 
-    /** What is known by now. */
+    /** The current status and the latest results. */
     Health health() {
         return health;
     }
 
-    private void watch(Future<Void> begun) {
+    private void watch(Future<Void> handedOff) {
         try {
-            begun.get();
+            handedOff.get();
             while (!agent.isReady()) {
-                Thread.sleep(LOOK_MILLIS);
+                Thread.sleep(POLL_MILLIS);
             }
-            long start = own();
-            long startMillis = Math.max(check.startMillis(), LEAST_START_MILLIS);
-            Health last = hold == null ? null : hold.vm().health();
+            long start = guestTime();
+            long startMillis = Math.max(check.startMillis(), MIN_START_MILLIS);
+            Health last = lock == null ? null : lock.vm().health();
             health = last == null ? Health.UNKNOWN : last;
             long took = 0;
             while (!machine.ended()) {
@@ -118,15 +125,15 @@ public final class HealthProbes implements AutoCloseable {
                         since(start) < check.startMillis()
                                 && health.status() == Health.Status.STARTING;
                 long interval = early ? check.startIntervalMillis() : check.intervalMillis();
-                sleep(Math.max(interval, PAUSES * took));
+                sleep(Math.max(interval, PAUSE_FACTOR * took));
                 boolean starts = since(start) < startMillis;
-                long begin = own();
+                long begin = guestTime();
                 Health.Probe probe = probe();
                 took = since(begin);
                 if (probe != null && !machine.ended()) {
                     health = health.after(probe, check.retries(), starts);
-                    if (hold != null) {
-                        hold.health(health);
+                    if (lock != null) {
+                        lock.health(health);
                     }
                 }
             }
@@ -137,40 +144,40 @@ public final class HealthProbes implements AutoCloseable {
         }
     }
 
-    /** Time that the guest had: not that for which a busy host has let it wait. */
-    private long own() {
+    /** The guest's time, without the time that its vCPUs waited for a busy host. */
+    private long guestTime() {
         return clock.nanos() - HostDelay.nanos();
     }
 
-    /** Milliseconds. */
-    private long since(long own) {
-        return TimeUnit.NANOSECONDS.toMillis(own() - own);
+    /** In milliseconds. */
+    private long since(long guestTime) {
+        return TimeUnit.NANOSECONDS.toMillis(guestTime() - guestTime);
     }
 
     private void sleep(long millis) throws InterruptedException {
         long until = clock.nanos() + TimeUnit.MILLISECONDS.toNanos(millis);
         for (long left = left(until); left > 0; left = left(until)) {
-            Thread.sleep(clock.paused() ? LOOK_MILLIS : left);
+            Thread.sleep(clock.paused() ? POLL_MILLIS : left);
         }
     }
 
-    /** Milliseconds, at least one if there is any time left. */
+    /** In milliseconds, rounded up. */
     private long left(long until) {
         return Math.ceilDiv(until - clock.nanos(), TimeUnit.MILLISECONDS.toNanos(1));
     }
 
-    /** Runs the program once; null if the guest ended, or began anew, before it did. */
+    /** Runs the check once; null if the guest ended or rebooted before the check finished. */
     private Health.@Nullable Probe probe() throws InterruptedException {
         Instant start = Instant.now();
-        long timeoutMillis = Math.max(check.timeoutMillis(), LEAST_TIMEOUT_MILLIS);
-        BoundedBytes output = new BoundedBytes(MOST_OUTPUT);
+        long timeoutMillis = Math.max(check.timeoutMillis(), MIN_TIMEOUT_MILLIS);
+        BoundedBytes output = new BoundedBytes(MAX_OUTPUT);
         int status = -1;
         String reason = "";
         try (AgentSession session = agent.start(program(), output, output)) {
-            long begin = own();
+            long begin = guestTime();
             OptionalInt ended = OptionalInt.empty();
             while (ended.isEmpty() && since(begin) < timeoutMillis && agent.isReady()) {
-                ended = session.await(LOOK_MILLIS);
+                ended = session.await(POLL_MILLIS);
             }
             if (ended.isPresent()) {
                 status = ended.getAsInt();
@@ -197,14 +204,14 @@ public final class HealthProbes implements AutoCloseable {
                     new GuestProgram(
                             check.words(), List.of(), "", "", null, false, settings.encoded());
             if (!check.user().isEmpty()) {
-                known = GuestUser.runs(known, check.user(), agent);
+                known = GuestUser.runAs(known, check.user(), agent);
             }
             program = known;
         }
         return known;
     }
 
-    /** Ends it; nothing more is kept then. */
+    /** Stops the checks; no result is stored afterwards. */
     @Override
     public void close() {
         thread.interrupt();

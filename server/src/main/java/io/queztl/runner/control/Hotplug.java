@@ -15,11 +15,11 @@ import java.util.List;
 import java.util.OptionalInt;
 
 /**
- * CPUs and memory that a running guest is given, or has taken away. The machine has all that the
- * guest may ever have: the guest's kernel starts and stops CPUs, and a balloon holds memory.
+ * Adds and removes vCPUs and memory of a running guest. The machine is built with the maximum of
+ * both: the guest's kernel takes CPUs online and offline, and a balloon holds the spare memory.
  */
 final class Hotplug {
-    /** Linux starts and stops each CPU but the first by a file. */
+    /** Linux has an {@code online} file for every CPU except the first. */
     private static final String CPUS =
             """
             for cpu in /sys/devices/system/cpu/cpu[0-9]*; do
@@ -30,7 +30,7 @@ final class Hotplug {
             done
             """;
 
-    private static final long ANSWER_MILLIS = 30_000;
+    private static final long TIMEOUT_MILLIS = 30_000;
 
     private final VirtualMachine machine;
     private final VmConfig config;
@@ -39,8 +39,8 @@ final class Hotplug {
     private long memoryBytes;
 
     /**
-     * @param config of the whole machine
-     * @param spec which says what the guest begins with
+     * @param config the whole machine
+     * @param spec gives the vCPUs and memory that the guest starts with
      */
     Hotplug(VirtualMachine machine, VmConfig config, VmSpec spec) {
         this.machine = machine;
@@ -50,12 +50,12 @@ final class Hotplug {
         memoryBytes = spec.memoryBytes();
     }
 
-    /** What it has, and may have. */
+    /** The current and the maximum vCPUs and memory. */
     synchronized Operation.SizeState state() {
         return new Operation.SizeState(cpus, config.cpus(), memoryBytes(), config.memoryBytes());
     }
 
-    /** One that was saved may have been given another size before that, which its balloon knows. */
+    /** Asks the balloon, since a restored VM may have been resized before its snapshot. */
     private long memoryBytes() {
         return spec.mostMemory() > spec.memoryBytes()
                 ? config.memoryBytes() - machine.devices(VirtioBalloon.class).getFirst().target()
@@ -63,38 +63,38 @@ final class Hotplug {
     }
 
     /**
-     * Gives it as much memory.
+     * Sets the guest's memory.
      *
-     * @throws ControlException if the machine has not so much, or cannot take any away
+     * @throws ControlException if that exceeds the maximum, or the VM has no balloon
      */
     synchronized void memory(long bytes) throws ControlException {
         long now = memoryBytes();
         if (bytes == now) {
             return;
         }
-        long most = config.memoryBytes();
+        long maximum = config.memoryBytes();
         List<VirtioBalloon> balloons = machine.devices(VirtioBalloon.class);
-        if (bytes > most || balloons.isEmpty()) {
+        if (bytes > maximum || balloons.isEmpty()) {
             throw new ControlException(
-                    "the VM has %s of memory and can have no %s; start it with --max-memory %s."
+                    "cannot %s the VM's %s of memory; start it with --max-memory %s."
                             .formatted(
+                                    bytes > now ? "increase" : "reduce",
                                     MemorySize.format(now),
-                                    bytes > now ? "more" : "less",
                                     MemorySize.format(Math.max(bytes, now))));
         }
         if (bytes < VmConfig.LEAST_MEMORY) {
             throw new ControlException(
-                    "%s of memory is too little for a guest; leave it at least %s."
+                    "%s of memory is too little for a guest; the minimum is %s."
                             .formatted(
                                     MemorySize.format(bytes),
                                     MemorySize.format(VmConfig.LEAST_MEMORY)));
         }
-        balloons.getFirst().target(most - bytes);
+        balloons.getFirst().target(maximum - bytes);
         memoryBytes = bytes;
     }
 
     /**
-     * Checks whether the machine has so many CPUs.
+     * Checks that the machine has this many vCPUs.
      *
      * @throws ControlException if not
      */
@@ -102,17 +102,17 @@ final class Hotplug {
         if (count < 1 || count > config.cpus()) {
             throw new ControlException(
                     count < 1
-                            ? "a guest has one CPU at least; 'queztl pause' stops it."
-                            : "the VM has %d vCPU%s and can have no more; start it with --max-cpus %d."
+                            ? "a guest needs at least one CPU; use 'queztl pause' to suspend it."
+                            : "cannot exceed the VM's maximum of %d vCPU%s; start it with --max-cpus %d."
                                     .formatted(
                                             config.cpus(), config.cpus() == 1 ? "" : "s", count));
         }
     }
 
     /**
-     * Has the guest use so many CPUs.
+     * Sets the number of online CPUs.
      *
-     * @throws ControlException if the machine has not so many, or the guest does not do it
+     * @throws ControlException if that exceeds the maximum, or the guest fails to apply it
      */
     void cpus(long count, GuestAgent agent) throws ControlException, InterruptedException {
         check(count);
@@ -120,7 +120,7 @@ final class Hotplug {
         OutputStream nothing = OutputStream.nullOutputStream();
         GuestProgram program = GuestProgram.script(CPUS.formatted(count));
         try (AgentSession session = agent.start(program, nothing, nothing)) {
-            OptionalInt status = session.await(ANSWER_MILLIS);
+            OptionalInt status = session.await(TIMEOUT_MILLIS);
             if (status.isEmpty() || status.getAsInt() != 0) {
                 throw new ControlException(
                         "the guest's kernel cannot start or stop CPUs while it runs; restart the VM"
@@ -132,7 +132,7 @@ final class Hotplug {
         }
     }
 
-    /** The same VM, which begins with what the guest has now. */
+    /** Returns the spec, changed to start with the guest's current vCPUs and memory. */
     synchronized VmSpec withCurrentSize(VmSpec stored) {
         return stored.with(cpus, memoryBytes());
     }

@@ -12,8 +12,8 @@ import java.nio.file.Path;
 import java.util.ServiceLoader;
 
 /**
- * KVM, where the host has one that runs guests. To find that out takes a guest; what came out is
- * kept in the cache until the host starts anew.
+ * Finds out whether the host's KVM can run guests, and opens it. The probe runs a guest, so its
+ * result is cached until the host reboots.
  */
 public final class HostKvm {
     private static final Path DEVICE = Path.of("/dev/kvm");
@@ -26,21 +26,22 @@ public final class HostKvm {
                 .map(ServiceLoader.Provider::get)
                 .filter(each -> each.name().equals("kvm"))
                 .findFirst()
-                .orElseThrow(() -> new AcceleratorException("this Queztl was built without it."));
+                .orElseThrow(
+                        () -> new AcceleratorException("this build of Queztl has no KVM support."));
     }
 
-    /** Whether guests run there: after the first time, a look at two files. */
+    /** Whether KVM can run guests. After the first call, this only reads two files. */
     static boolean usable(CacheFolder cache) {
         return trouble(cache).isEmpty();
     }
 
-    /** Why guests do not run there, and what to do, as the end of a sentence; empty if they do. */
+    /** Returns why KVM cannot run guests and what to do, without a full stop; empty if it can. */
     public static String trouble(CacheFolder cache) {
         if (!Files.exists(DEVICE)) {
             return missing();
         }
         if (!Files.isReadable(DEVICE) || !Files.isWritable(DEVICE)) {
-            return "you may not use /dev/kvm: 'sudo usermod -aG kvm %s', and a new login, let you"
+            return "no permission to use /dev/kvm: run 'sudo usermod -aG kvm %s' and log in again"
                     .formatted(System.getProperty("user.name"));
         }
         Path remembered = cache.folder("").resolve("kvm");
@@ -57,7 +58,7 @@ public final class HostKvm {
             }
             return trouble;
         } catch (AcceleratorException | IOException e) {
-            // And it is asked again next time.
+            // Not cached: the next call probes again.
             return String.valueOf(e.getMessage()).replaceFirst("[.]$", "");
         }
     }
@@ -68,9 +69,8 @@ public final class HostKvm {
                 flags.contains(" svm ") ? "kvm_amd" : flags.contains(" vmx ") ? "kvm_intel" : "";
         return module.isEmpty()
                 ? "this host's CPU does not offer virtualization: if the host is a VM or a"
-                        + " container, whoever runs it could let it have that"
-                : "there is no /dev/kvm: 'sudo modprobe %s' loads what is missing"
-                        .formatted(module);
+                        + " container, ask its administrator to enable nested virtualization"
+                : "there is no /dev/kvm: load its module with 'sudo modprobe %s'".formatted(module);
     }
 
     private static String read(Path file) {
@@ -82,17 +82,17 @@ public final class HostKvm {
     }
 
     /**
-     * Makes the accelerator.
+     * Opens the accelerator.
      *
-     * @param cpus how many the VM is to have
-     * @throws AcceleratorException if guests cannot run there, with a sentence for the user
+     * @param cpus the VM's number of vCPUs
+     * @throws AcceleratorException if KVM cannot run guests, with a message for the user
      */
     static Accelerator open(CacheFolder cache, int cpus) {
         String trouble = trouble(cache);
         if (!trouble.isEmpty()) {
             throw new AcceleratorException(trouble + ".");
         }
-        // A guest can go on under the software CPU, too.
+        // The software CPU's features only, so that a snapshot can be restored under it.
         return provider()
                 .open(
                         new SoftwareAccelerator().cpuModels().getLast().features(),

@@ -4,61 +4,62 @@ import java.time.Duration;
 import java.util.concurrent.TimeUnit;
 
 /**
- * Gives back what this process needed for a boot, or other work, once its guest is idle. The JVM's
- * serial collector does so only after a full collection, which nothing else asks for: it promotes
- * into an ever larger old generation, up to a quarter of the host's memory. One that runs when no
- * guest code does disturbs nobody; a guest that is never idle gets one when garbage has piled up.
+ * Returns the memory that this process needed for a boot, or other work, once its guest is idle.
+ * The JVM's serial collector does so only after a full collection, which nothing else triggers: it
+ * promotes into an ever larger old generation, up to a quarter of the host's memory. A full
+ * collection costs nothing while no guest code runs; a guest that is never idle gets one when
+ * garbage has piled up.
  */
 public final class IdleMemory {
-    private static final long LOOK_SECONDS = 10;
+    private static final long CHECK_SECONDS = 10;
 
-    /** CPU time between two looks up to which the process is idle. */
+    /** The process is idle if it uses at most this much CPU time between two checks. */
     private static final Duration IDLE = Duration.ofMillis(500);
 
-    /** How much the heap must have grown before an idle guest is stopped for a moment. */
+    /** How much the heap must have grown to justify pausing an idle guest briefly. */
     private static final long WORTH_BYTES = 8 << 20;
 
-    /** The young generation of an idle guest; the launcher gives it more for a boot. */
+    /** The young generation's size for an idle guest; the launcher sets more for a boot. */
     private static final long YOUNG_BYTES = 2 << 20;
 
-    /** Percent of its old generation that may be free; the launcher gives it more for a boot. */
+    /** The percentage of the old generation that may be free; the launcher sets more for a boot. */
     private static final long FREE_PERCENT = 2;
 
     /** How much the heap may grow between two full collections, or by its size if that is more. */
     private static final long GROWTH_BYTES = 128 << 20;
 
-    private final Runnable forget;
+    private final Runnable dropCaches;
     private final Trim guest;
     private Duration seen = Duration.ZERO;
     private long usedThen;
 
     /**
-     * @param forget drops what can be made again
-     * @param guest gives back what the guest does not need
+     * @param dropCaches drops what can be recomputed
+     * @param guest releases the memory that the guest does not need
      */
-    private IdleMemory(Runnable forget, Trim guest) {
-        this.forget = forget;
+    private IdleMemory(Runnable dropCaches, Trim guest) {
+        this.dropCaches = dropCaches;
         this.guest = guest;
     }
 
-    /** What is done with a guest's memory. */
+    /** Releases guest memory. */
     @FunctionalInterface
     public interface Trim {
-        /** Gives back what the guest does not need; it may stand for moments. */
+        /** Releases the memory that the guest does not need; may pause it briefly. */
         void run() throws InterruptedException;
     }
 
-    /** Looks after the memory of this process from now on, until the thread is interrupted. */
-    public static Thread watch(Runnable forget, Trim guest) {
+    /** Starts a thread that manages this process's memory until it is interrupted. */
+    public static Thread watch(Runnable dropCaches, Trim guest) {
         return Thread.ofPlatform()
                 .daemon()
                 .name("queztl-memory")
-                .start(new IdleMemory(forget, guest)::watch);
+                .start(new IdleMemory(dropCaches, guest)::watch);
     }
 
-    /** Does it once, for a guest that will be idle, without a look at what that is worth. */
-    public static void release(Runnable forget, Trim guest) throws InterruptedException {
-        forget.run();
+    /** Releases memory now, unconditionally, for a guest that will be idle. */
+    public static void release(Runnable dropCaches, Trim guest) throws InterruptedException {
+        dropCaches.run();
         collectAndShrink();
         guest.run();
     }
@@ -66,21 +67,21 @@ public final class IdleMemory {
     private void watch() {
         try {
             while (true) {
-                TimeUnit.SECONDS.sleep(LOOK_SECONDS);
-                look();
+                TimeUnit.SECONDS.sleep(CHECK_SECONDS);
+                check();
             }
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
         }
     }
 
-    private void look() throws InterruptedException {
+    private void check() throws InterruptedException {
         boolean idle = cpuTime().minus(seen).compareTo(IDLE) <= 0;
         if (used() - usedThen > (idle ? WORTH_BYTES : Math.max(usedThen, GROWTH_BYTES))) {
             if (idle) {
-                release(forget, guest);
+                release(dropCaches, guest);
             } else {
-                forget.run();
+                dropCaches.run();
                 System.gc();
             }
             usedThen = used();
@@ -93,15 +94,15 @@ public final class IdleMemory {
         return r.totalMemory() - r.freeMemory();
     }
 
-    /** What the process has used of CPUs so far; nothing if the host does not tell. */
+    /** Returns the CPU time of this process so far; zero if the host does not report it. */
     private static Duration cpuTime() {
         return ProcessHandle.current().info().totalCpuDuration().orElse(Duration.ZERO);
     }
 
     /**
-     * A full collection ends with new sizes for both generations. The smallest size of the young
-     * one is the one it starts with, unless the JVM's interface for its own tests, where the
-     * launcher has switched it on, says otherwise meanwhile.
+     * A full collection resizes both generations. The young one never shrinks below its initial
+     * size, unless that is changed meanwhile through WhiteBox, the JVM's test interface, which the
+     * launcher enables.
      */
     private static void collectAndShrink() {
         try {
@@ -111,20 +112,20 @@ public final class IdleMemory {
             Object size = set(jvm, "SizeT", "NewSize", YOUNG_BYTES);
             Object least = set(jvm, "Uintx", "MinHeapFreeRatio", FREE_PERCENT);
             Object most = set(jvm, "Uintx", "MaxHeapFreeRatio", FREE_PERCENT);
-            // The first makes room in the old generation. Only if all of the young one moves there
-            // can it become smaller.
+            // The first collection makes room in the old generation. The young one can shrink only
+            // if all of it moves there.
             System.gc();
             System.gc();
             set(jvm, "Uintx", "MaxHeapFreeRatio", most);
             set(jvm, "Uintx", "MinHeapFreeRatio", least);
             set(jvm, "SizeT", "NewSize", size);
         } catch (ReflectiveOperationException | LinkageError e) {
-            // Another JVM, or started otherwise: the collection alone helps, too.
+            // Another JVM, or no WhiteBox: the collection alone still helps.
             System.gc();
         }
     }
 
-    /** Sets an option of the JVM's, and returns what it was. */
+    /** Sets a JVM option, and returns its previous value. */
     private static Object set(Object jvm, String type, String option, Object value)
             throws ReflectiveOperationException {
         Class<?> c = jvm.getClass();

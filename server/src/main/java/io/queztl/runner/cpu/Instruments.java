@@ -14,56 +14,55 @@ import java.nio.file.Path;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
-/** What shows the software CPU at work, and what is printed of it. */
+/** The counters, profiler and region dumps of the software CPU, and their reports. */
 public final class Instruments {
     /** Fewer functions than any kernel has: Debian's packages carry a System.map of one line. */
     private static final int FEWEST_SYMBOLS = 100;
 
     private static final String STANDARD_ERROR = "-";
 
-    private final DebugOptions.Counters wanted;
-    private final Instrumentation sight = new Instrumentation();
+    private final DebugOptions.Counters requested;
+    private final Instrumentation instrumentation = new Instrumentation();
     private @Nullable Profiler profiler;
     private @Nullable SymbolMap symbols;
 
     /**
-     * Makes what the CPU is to be given.
+     * Sets up the requested instruments.
      *
      * @throws CommandException if a file cannot be read or written
      */
-    public Instruments(DebugOptions.Counters wanted) {
-        this.wanted = wanted;
-        if (wanted.format() != null) {
-            sight.countUserMode();
+    public Instruments(DebugOptions.Counters requested) {
+        this.requested = requested;
+        if (requested.format() != null) {
+            instrumentation.countUserMode();
         }
-        if (wanted.profile() != null) {
-            prepareProfile(wanted.profile());
+        if (requested.profile() != null) {
+            prepareProfile(requested.profile());
         }
-        if (wanted.dumpRegion() != null) {
-            prepareDump(wanted.dumpRegion());
+        if (requested.dumpRegion() != null) {
+            prepareDump(requested.dumpRegion());
         }
     }
 
-    /** What the CPU is given. */
-    Instrumentation sight() {
-        return sight;
+    /** The hooks to give to the software CPU. */
+    Instrumentation instrumentation() {
+        return instrumentation;
     }
 
     private void prepareProfile(String file) {
-        Path map = wanted.systemMap();
+        Path map = requested.systemMap();
         if (map != null) {
             try {
                 symbols = SymbolMap.read(map);
             } catch (IOException e) {
                 throw new CommandException(
                         ErrorCode.INVALID_ARGUMENT,
-                        "--system-map: '%s' cannot be read (%s).".formatted(map, e.getMessage()));
+                        "--system-map: cannot read '%s' (%s).".formatted(map, e.getMessage()));
             }
             if (symbols.size() < FEWEST_SYMBOLS) {
                 throw new CommandException(
                         ErrorCode.INVALID_ARGUMENT,
-                        ("--system-map: '%s' names hardly any function; save the guest's own"
-                                        + " /proc/kallsyms and name that.")
+                        ("--system-map: '%s' has almost no symbols; save the guest's /proc/kallsyms and use that file.")
                                 .formatted(map));
             }
         }
@@ -73,29 +72,29 @@ public final class Instruments {
             } catch (IOException e) {
                 throw new CommandException(
                         ErrorCode.HOST_FAILURE,
-                        "--profile: '%s' cannot be written (%s).".formatted(file, e.getMessage()));
+                        "--profile: cannot write '%s' (%s).".formatted(file, e.getMessage()));
             }
         }
         profiler = new Profiler(Profiler.DEFAULT_RATE);
-        sight.profile(profiler);
+        instrumentation.profile(profiler);
     }
 
     private void prepareDump(String which) {
         try {
-            Files.createDirectories(wanted.dumpFolder());
+            Files.createDirectories(requested.dumpFolder());
         } catch (IOException e) {
             throw new CommandException(
                     ErrorCode.HOST_FAILURE,
-                    "--dump-dir: '%s' cannot be made (%s)."
-                            .formatted(wanted.dumpFolder(), e.getMessage()));
+                    "--dump-dir: cannot create '%s' (%s)."
+                            .formatted(requested.dumpFolder(), e.getMessage()));
         }
         if (which.equals("all")) {
-            sight.dump(wanted.dumpFolder());
+            instrumentation.dump(requested.dumpFolder());
             return;
         }
         try {
             String digits = which.startsWith("0x") ? which.substring(2) : which;
-            sight.dump(wanted.dumpFolder(), Long.parseUnsignedLong(digits, 16));
+            instrumentation.dump(requested.dumpFolder(), Long.parseUnsignedLong(digits, 16));
         } catch (NumberFormatException e) {
             throw new CommandException(
                     ErrorCode.INVALID_ARGUMENT,
@@ -104,7 +103,7 @@ public final class Instruments {
         }
     }
 
-    /** Takes the map that lies beside a kernel, if none was named and it has one worth the name. */
+    /** Uses the System.map beside a kernel, if none was named and that one has real symbols. */
     public void kernel(Path file) {
         String name = String.valueOf(file.getFileName());
         if (profiler == null || symbols != null || !name.startsWith("vmlinuz-")) {
@@ -117,18 +116,18 @@ public final class Instruments {
                 symbols = read.size() < FEWEST_SYMBOLS ? null : read;
             }
         } catch (IOException e) {
-            symbols = null; // nobody asked for it
+            symbols = null; // the map is optional
         }
     }
 
     /**
-     * Prints what was asked for, after the guest has ended.
+     * Prints the requested reports, after the guest has ended.
      *
-     * @param counters what the accelerator has counted
+     * @param counters those of the accelerator
      */
     public void report(PrintStream err, Map<String, Map<String, Number>> counters) {
         Profiler p = profiler;
-        String file = wanted.profile();
+        String file = requested.profile();
         if (p != null && file != null) {
             p.stop();
             String text = ProfileReport.text(p.profile(symbols), symbols != null);
@@ -139,19 +138,19 @@ public final class Instruments {
                     Files.writeString(Path.of(file), text);
                 } catch (IOException e) {
                     err.println(
-                            "queztl: --profile: '%s' cannot be written (%s)."
+                            "queztl: --profile: cannot write '%s' (%s)."
                                     .formatted(file, e.getMessage()));
                 }
             }
         }
-        if (wanted.format() != null) {
+        if (requested.format() != null) {
             StatisticsReport report = new StatisticsReport(counters);
-            err.print(wanted.format().equals("json") ? report.json() : report.table());
+            err.print(requested.format().equals("json") ? report.json() : report.table());
         }
-        if (wanted.dumpRegion() != null) {
+        if (requested.dumpRegion() != null) {
             err.println(
                     "queztl: --dump-region: %d regions written to %s"
-                            .formatted(sight.dumped(), wanted.dumpFolder()));
+                            .formatted(instrumentation.dumped(), requested.dumpFolder()));
         }
     }
 }

@@ -2,13 +2,13 @@ package io.queztl.runner.cpu;
 
 import io.queztl.emulator.instrumentation.Profiler;
 
-/** What {@code --profile} prints. */
+/** Formats the report of {@code --profile}. */
 final class ProfileReport {
     private static final int MAX_LINES = 60;
 
     private ProfileReport() {}
 
-    /** The text; {@code named} says whether the kernel's functions have names. */
+    /** Returns the report; {@code named} says whether kernel symbols are available. */
     static String text(Profiler.Profile p, boolean named) {
         StringBuilder s = new StringBuilder();
         s.append(

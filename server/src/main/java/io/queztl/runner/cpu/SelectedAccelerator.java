@@ -14,7 +14,7 @@ import io.queztl.machine.cpu.AcceleratorException;
 import java.io.PrintStream;
 import org.jspecify.annotations.Nullable;
 
-/** What runs the CPUs of one VM, and what only the software CPU can be asked. */
+/** The accelerator that runs one VM's vCPUs, with the features that only the software CPU has. */
 public final class SelectedAccelerator {
     private final Accelerator accelerator;
     private final Instruments instruments;
@@ -30,27 +30,26 @@ public final class SelectedAccelerator {
     }
 
     /**
-     * Makes it.
+     * Selects and opens the accelerator for a VM.
      *
-     * @param err hears why it is the software CPU where that was not certain, a sentence
-     * @throws CommandException if the host does not have what is wanted
+     * @param err receives the reason if {@code --accel auto} falls back to the software CPU
+     * @throws CommandException if the host lacks the requested accelerator
      */
     public static SelectedAccelerator of(Home home, VmSpec spec, PrintStream err) {
         Instruments instruments = new Instruments(spec.inspection().counters());
         DebugOptions inspection = spec.inspection();
         CacheFolder cache = CacheFolder.of(home);
-        boolean looksInside =
+        boolean needsSoftware =
                 inspection.check() != DebugOptions.Check.NONE
                         || inspection.counters().profile() != null
                         || inspection.counters().dumpRegion() != null;
         switch (spec.accelerator()) {
             case SOFTWARE -> {}
             case KVM -> {
-                if (looksInside) {
+                if (needsSoftware) {
                     throw new CommandException(
                             ErrorCode.INVALID_ARGUMENT,
-                            "--check, --profile and --dump-region look into the software CPU; leave"
-                                    + " '--accel kvm' out.");
+                            "--check, --profile and --dump-region need the software CPU; omit '--accel kvm'.");
                 }
                 try {
                     return kvm(spec, cache, instruments);
@@ -61,10 +60,10 @@ public final class SelectedAccelerator {
             }
             case AUTO -> {
                 String reason;
-                if (looksInside) {
-                    reason = "--check, --profile and --dump-region look into it";
+                if (needsSoftware) {
+                    reason = "--check, --profile and --dump-region need it";
                 } else if (spec.guest() instanceof Guest.Saved) {
-                    reason = "it can be any CPU that a saved guest has seen";
+                    reason = "it can emulate the CPU of any snapshot";
                 } else {
                     try {
                         return kvm(spec, cache, instruments);
@@ -72,12 +71,14 @@ public final class SelectedAccelerator {
                         reason = String.valueOf(e.getMessage()).replaceFirst("[.]$", "");
                     }
                 }
-                err.println("queztl: --accel auto takes the software CPU: " + reason + ".");
+                err.println("queztl: --accel auto uses the software CPU: " + reason + ".");
             }
         }
         SoftwareAccelerator software =
                 new SoftwareAccelerator(
-                        ExecutionMode.byDefault(), check(inspection.check()), instruments.sight());
+                        ExecutionMode.byDefault(),
+                        check(inspection.check()),
+                        instruments.instrumentation());
         return new SelectedAccelerator(software, software, instruments);
     }
 
@@ -105,25 +106,25 @@ public final class SelectedAccelerator {
 
     private static SelectedAccelerator kvm(VmSpec spec, CacheFolder cache, Instruments instruments)
             throws AcceleratorException {
-        SelectedAccelerator processor =
+        SelectedAccelerator selected =
                 new SelectedAccelerator(HostKvm.open(cache, spec.cpus()), null, instruments);
         SoftwareAccelerator.leave();
-        return processor;
+        return selected;
     }
 
-    /** Drops what can be made again. */
+    /** Drops the decoded form of code that ran rarely, such as that of the boot. */
     public void dropCold() {
         if (software != null) {
             software.dropCold();
         }
     }
 
-    /** One line of what was compared so far, or null if nothing is. */
+    /** Returns a line on what {@code --check} has compared, or null without that option. */
     public @Nullable String checked() {
         return software == null ? null : software.checked();
     }
 
-    /** What translated code does otherwise than the interpreter, several lines, or null. */
+    /** Returns the lines on how translated code differed from the interpreter, or null. */
     public @Nullable String difference() {
         return software == null ? null : software.difference();
     }

@@ -12,15 +12,15 @@ import java.util.List;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
 
-/** Leads one VM to the networks of its user. */
+/** Connects one VM to the named networks of its node. */
 public final class NetworkAccess implements NetworkFinder {
     private final Home home;
     private final Supplier<List<String>> names;
 
     /**
-     * @param home of the node
-     * @param names by which other VMs find this one in all its networks, when it joins one; what
-     *     makes none is left out
+     * Creates the access for one VM.
+     *
+     * @param names the VM's host names, read each time it joins a network; invalid ones are skipped
      */
     public NetworkAccess(Home home, Supplier<List<String>> names) {
         this.home = home;
@@ -28,25 +28,25 @@ public final class NetworkAccess implements NetworkFinder {
     }
 
     @Override
-    public Endpoint join(Membership wanted) throws IOException {
+    public Endpoint join(Membership membership) throws IOException {
         NetworkStore store = NetworkStore.of(home);
-        NetworkInfo network = store.find(wanted.network());
+        NetworkInfo network = store.find(membership.network());
         if (network == null) {
             throw new IOException(
-                    "the network '%s' was deleted; 'queztl network create' makes one"
-                            .formatted(wanted.network()));
+                    "network '%s' was deleted; create it again with 'queztl network create'"
+                            .formatted(membership.network()));
         }
         Endpoint endpoint =
                 Endpoint.join(
                         store.place(network),
-                        wanted.address(),
+                        membership.address(),
                         Stream.concat(
                                         names.get().stream()
                                                 .filter(name ->
                                                         NetworkMember.NAME.matcher(name).matches()),
-                                        wanted.aliases().stream())
+                                        membership.aliases().stream())
                                 .toList());
-        endpoint.link(wanted.links());
+        endpoint.link(membership.links());
         return endpoint;
     }
 }

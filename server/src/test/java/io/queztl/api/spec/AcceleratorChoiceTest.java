@@ -59,6 +59,6 @@ class AcceleratorChoiceTest {
                 .singleElement()
                 .asString()
                 .contains("--check")
-                .endsWith("look into it.");
+                .endsWith("need it.");
     }
 }

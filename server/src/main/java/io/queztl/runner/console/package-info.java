@@ -1,0 +1,2 @@
+/** Connects a guest's console, command streams and status port to this process. */
+package io.queztl.runner.console;
