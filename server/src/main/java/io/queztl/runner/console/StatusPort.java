@@ -25,7 +25,7 @@ public final class StatusPort extends OutputStream implements Snapshottable<Stat
 
     private final StringBuilder line = new StringBuilder();
     private final Event ready = new Event("ready");
-    private final Event hears = new Event("hears");
+    private final Event listening = new Event("hears");
     private final Event prepared = new Event("prepared");
     private final Event ended = new Event("status=");
     private final Event started = new Event("started");
@@ -71,7 +71,7 @@ public final class StatusPort extends OutputStream implements Snapshottable<Stat
                 line.append((char) (bytes[i] & 0xff));
             }
         }
-        Runnable first = hears.due();
+        Runnable first = listening.due();
         Runnable second = ready.due();
         Runnable third = prepared.due();
         Runnable fourth = started.due();
@@ -94,7 +94,7 @@ public final class StatusPort extends OutputStream implements Snapshottable<Stat
         }
         started.seen |= text.contains(started.text);
         ready.seen |= text.contains(ready.text);
-        hears.seen |= text.contains(hears.text);
+        listening.seen |= text.contains(listening.text);
         prepared.seen |= text.contains(prepared.text);
         outOfMemory |= text.strip().equals("oom");
         Matcher m = STATUS.matcher(text);
@@ -106,12 +106,12 @@ public final class StatusPort extends OutputStream implements Snapshottable<Stat
 
     /** Whether the guest's init listens to the {@link InitChannel}. */
     synchronized boolean isListening() {
-        return hears.seen;
+        return listening.seen;
     }
 
     /** Runs {@code action} once the guest listens: now, or on the port's thread. */
     public void whenListening(Runnable action) {
-        when(hears, action);
+        when(listening, action);
     }
 
     /** Runs {@code action} once the guest's command starts: now, or on the port's thread. */
@@ -172,7 +172,7 @@ public final class StatusPort extends OutputStream implements Snapshottable<Stat
     public synchronized StatusPortState state() {
         return new StatusPortState(
                 ready.seen,
-                hears.seen,
+                listening.seen,
                 status.isPresent() ? (Integer) status.getAsInt() : null,
                 line.toString());
     }
@@ -182,7 +182,7 @@ public final class StatusPort extends OutputStream implements Snapshottable<Stat
     public void restore(StatusPortState state) {
         synchronized (this) {
             ready.seen = state.ready();
-            hears.seen = state.hears();
+            listening.seen = state.hears();
             Integer saved = state.status();
             status = saved == null ? OptionalInt.empty() : OptionalInt.of(saved & 0xff);
             ended.seen = saved != null;

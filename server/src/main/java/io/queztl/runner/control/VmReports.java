@@ -2,7 +2,6 @@ package io.queztl.runner.control;
 
 import io.queztl.api.control.Operation;
 import io.queztl.api.control.StatisticsReport;
-import io.queztl.api.spec.PublishedPorts;
 import io.queztl.images.disk.NoRoomException;
 import io.queztl.machine.time.TrafficMeter;
 import io.queztl.vmm.builder.VirtualMachine;
@@ -27,7 +26,7 @@ final class VmReports {
         this.resources = resources;
         this.probes = probes;
         machine = vm.machine();
-        ports = PublishedPorts.shown(machine);
+        ports = PortReports.list(machine);
     }
 
     Operation.Summary summary() {

@@ -1,0 +1,63 @@
+package io.queztl.runner.control;
+
+import io.queztl.api.spec.PublishedPorts;
+import io.queztl.devices.net.PublishedPort;
+import io.queztl.devices.net.user.PortForward;
+import io.queztl.devices.virtio.net.VirtioNet;
+import io.queztl.vmm.builder.VirtualMachine;
+import io.queztl.vmm.config.VmConfig;
+import java.io.PrintStream;
+import java.util.ArrayList;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/** Describes the host ports that a built VM has published. */
+public final class PortReports {
+    private PortReports() {}
+
+    /** Returns the ports in the format of {@code docker ps}; null if there are none. */
+    static @Nullable List<String> list(VirtualMachine vm) {
+        List<String> ports = new ArrayList<>();
+        for (PublishedPort port : published(vm)) {
+            ports.add(
+                    "%s->%d/%s"
+                            .formatted(
+                                    address(port), port.guestPort(), port.udp() ? "udp" : "tcp"));
+        }
+        return ports.isEmpty() ? null : ports;
+    }
+
+    /** Prints the host port that was chosen for each request for any free port. */
+    public static void printChosen(VmConfig config, VirtualMachine vm, PrintStream err) {
+        List<PortForward> requested = PublishedPorts.of(config.devices());
+        if (requested.isEmpty()) {
+            return;
+        }
+        List<PublishedPort> published = published(vm);
+        for (int i = 0; i < requested.size(); i++) {
+            if (requested.get(i).host().getPort() == 0) {
+                PublishedPort port = published.get(i);
+                err.printf(
+                        "queztl: port %d%s of the guest is %s.%n",
+                        port.guestPort(), port.udp() ? "/udp" : "", address(port));
+            }
+        }
+    }
+
+    private static List<PublishedPort> published(VirtualMachine vm) {
+        List<PublishedPort> ports = new ArrayList<>();
+        for (VirtioNet card : vm.devices(VirtioNet.class)) {
+            ports.addAll(card.published());
+        }
+        return ports;
+    }
+
+    private static String address(PublishedPort port) {
+        String address =
+                port.host().getAddress().getHostAddress().replaceFirst("(^|:)(0(:|$)){2,}", "::");
+        return "%s:%d"
+                .formatted(
+                        address.indexOf(':') < 0 ? address : "[" + address + "]",
+                        port.host().getPort());
+    }
+}
