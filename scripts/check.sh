@@ -16,7 +16,7 @@ echo "dev: shellcheck passes ${#scripts[@]} scripts."
 # Another compiler makes other bytes of the same source.
 compiler=12.2.0
 if [ "$(gcc -dumpfullversion)" != $compiler ] || [ "$(uname -m)" != x86_64 ]; then
-    echo "dev: the checked-in binaries are NOT compared: that takes Debian 12's gcc $compiler for x86-64." >&2
+    echo "dev: the checked-in binaries are NOT compared: that needs Debian 12's gcc $compiler for x86-64." >&2
     exit 0
 fi
 built=$(mktemp -d)

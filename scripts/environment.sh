@@ -80,8 +80,8 @@ set_java_options() {
     if [ "$(ulimit -v)" != unlimited ]; then
         java_odd=1
         if [ "$(ulimit -v)" -lt 2000000 ]; then
-            echo "queztl: 'ulimit -v' is $(ulimit -v), and Queztl needs 2000000 and what the guest" \
-                "has; raise it." >&2
+            echo "queztl: 'ulimit -v' is $(ulimit -v), but Queztl needs 2000000 plus the guest's" \
+                "memory; raise it." >&2
             exit 4
         fi
         java_small="-Xmx512m -XX:CompressedClassSpaceSize=64m -XX:ReservedCodeCacheSize=128m"

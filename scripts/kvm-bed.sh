@@ -22,7 +22,7 @@ find_jdk || exit 125
 export PATH="$PATH:/usr/sbin:/sbin"
 for tool in qemu-system-x86_64 apt-get dpkg-deb mke2fs cpio; do
     command -v $tool >/dev/null || {
-        echo "kvm-bed: there is no $tool here; './dev deps' installs what tests need." >&2
+        echo "kvm-bed: $tool was not found; './dev deps' installs what tests need." >&2
         exit 125
     }
 done
@@ -91,7 +91,7 @@ make_bed() {
 made=$(sed "/^# One is as good/,\$d" scripts/kvm-bed.sh | cat - "$JAVA_HOME/release" | cksum)
 if [ "$(cat "$bed/made" 2>/dev/null)" != "$made" ]; then
     make_bed >"$bed/log" 2>&1 </dev/null || {
-        echo "kvm-bed: it cannot be made; the end of $bed/log:" >&2
+        echo "kvm-bed: cannot build the test machine; the end of $bed/log:" >&2
         tail -n 5 "$bed/log" >&2
         exit 125
     }

@@ -18,7 +18,7 @@ name=queztl-$version-linux-$machine
 home=$package/$name
 rm -rf "$package"
 mkdir -p "$home/scripts"
-echo "queztl: making a Java of its own ..." >&2
+echo "queztl: building the bundled Java runtime ..." >&2
 "$JAVA_HOME/bin/jlink" --add-modules "$modules" --strip-java-debug-attributes --no-header-files \
     --no-man-pages --generate-cds-archive --output "$home/runtime" >"$package/jlink.log" 2>&1 || {
     tail -n 5 "$package/jlink.log" >&2
@@ -70,7 +70,7 @@ Recommends: uidmap
 Section: admin
 Priority: optional
 Description: runs Linux VMs without KVM and without root
- A hypervisor with an x86-64 CPU of its own: kernels, whole distributions, and OCI
+ A hypervisor with its own x86-64 CPU: kernels, whole distributions, and OCI
  images as VMs.
 CONTROL
 dpkg-deb --root-owner-group -Zxz --build "$root" "$package/queztl_$(echo "$version" | tr - '~')_$(dpkg --print-architecture).deb" >/dev/null

@@ -23,7 +23,8 @@ import org.junit.jupiter.params.provider.ValueSource;
 class NetworkTest extends ProcessesFixture {
     /** Sizes around what one frame, one page and one IP packet hold. */
     private static final String PINGS =
-            "for s in 1 2 17 56 1471 1472 1473 2952 4095 4096 9000 16384 32768 65000 65506 65507; do"
+            "for s in 1 2 17 56 1471 1472 1473 2952 4095 4096 9000 16384 32768 65000 65506 65507;"
+                    + " do"
                     + " ping -c 1 -W 10 -s $s %s >/tmp/p || { echo lost $s; cat /tmp/p; }; done\n";
 
     private Process guest(String name, String net, String script, String... more)
@@ -140,7 +141,8 @@ class NetworkTest extends ProcessesFixture {
             String script =
                     "tar xf /dev/vda -C /; ip addr add 10.3.0.2/24 dev eth0\n"
                             + "until ping -c 1 -W 1 10.3.0.1 >/dev/null; do :; done\n"
-                            + "PATH=$PATH:/usr/bin; iperf3 -c 10.3.0.1 -t 5 --bidir && iperf3 -c 10.3.0.1 -u -b 20M -t 2";
+                            + "PATH=$PATH:/usr/bin; iperf3 -c 10.3.0.1 -t 5 --bidir && iperf3 -c"
+                            + " 10.3.0.1 -u -b 20M -t 2";
             List<String> line =
                     Queztl.command(
                             "run",

@@ -128,7 +128,8 @@ class OciImageTest {
             put(tar, "etc/hosts", (byte) '0', 0644, 0, text("# localhost queztl\n1.2.3.4 other"));
             put(tar, "home/app/", TarConstants.LF_DIR, 0700, 1000, new byte[0]);
             String init =
-                    "#!/bin/sh\necho I am $$; cat /run/made\ncat /mnt/src/*\nexec /bin/busybox poweroff -f\n";
+                    "#!/bin/sh\necho I am $$; cat /run/made\ncat /mnt/src/*\nexec /bin/busybox"
+                            + " poweroff -f\n";
             put(tar, "sbin/init", (byte) '0', 0755, 0, text(init));
             put(tar, "run/made", (byte) '0', 0644, 0, text("of the image\n"));
             put(tar, "gone", (byte) '0', 0644, 0, text("x"));
@@ -245,7 +246,8 @@ class OciImageTest {
         publish();
         String name = host + "/team/app:1";
         String look =
-                "b=/bin/busybox; $b dmesg | $b head -n 100 | $b md5sum; $b head -c 16 /dev/urandom | $b md5sum";
+                "b=/bin/busybox; $b dmesg | $b head -n 100 | $b md5sum; $b head -c 16 /dev/urandom"
+                        + " | $b md5sum";
         try {
             List<List<String>> seen = new ArrayList<>();
             for (String option : List.of("--quiet", "--quiet", "--cold")) {
@@ -268,7 +270,8 @@ class OciImageTest {
         String name = host + "/team/app:1";
         String twice =
                 "b=/bin/busybox; $b dmesg | $b head -n 100 | $b md5sum;"
-                        + " [ ! -e /again ] || exit 7; touch /again; $b sync; $b reboot -f; sleep 100";
+                        + " [ ! -e /again ] || exit 7; touch /again; $b sync; $b reboot -f; sleep"
+                        + " 100";
         try {
             List<List<String>> seen = new ArrayList<>();
             for (int i = 0; i < 2; i++) {

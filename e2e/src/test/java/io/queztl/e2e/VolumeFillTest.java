@@ -48,7 +48,8 @@ class VolumeFillTest extends OwnFoldersFixture {
         Files.writeString(parts.resolve("file"), "part\n");
         Files.createSymbolicLink(parts.resolve("../../link"), Path.of("a/b"));
         String script =
-                "cat /sbin/part/file '/run/a b/file'; ls /etc/passwd; touch /etc/new || echo read-only";
+                "cat /sbin/part/file '/run/a b/file'; ls /etc/passwd; touch /etc/new || echo"
+                        + " read-only";
         String out =
                 own.done(
                         "run",

@@ -211,7 +211,8 @@ final class GuestTime {
             MemorySegment argument = MemorySegment.ofAddress(kilohertz);
             if (Request.SET_TSC_KHZ.attempt(vcpu, argument) < 0) {
                 throw new IllegalArgumentException(
-                        ("its guest's TSC runs at %d MHz, but KVM on this host supports only %d; the software CPU supports both")
+                        ("its guest's TSC runs at %d MHz, but KVM on this host supports only %d;"
+                                        + " the software CPU supports both")
                                 .formatted(kilohertz / 1000, hertz / 1_000_000));
             }
         }

@@ -25,7 +25,8 @@ public final class KvmProvider implements AcceleratorProvider {
                     new Finding(
                             false,
                             true,
-                            "KVM on this host cannot run ordinary kernels, as happens inside some virtual machines; use the software CPU.");
+                            "KVM on this host cannot run ordinary kernels, as happens inside some"
+                                    + " virtual machines; use the software CPU.");
         };
     }
 

@@ -9,11 +9,14 @@ final class Refusal {
     static final int ENODEV = 19, EMFILE = 24;
 
     static final String MISSING =
-            "this host has no /dev/kvm; load the kernel module kvm_intel or kvm_amd, or enable virtualization in the firmware.";
+            "this host has no /dev/kvm; load the kernel module kvm_intel or kvm_amd, or enable"
+                    + " virtualization in the firmware.";
     static final String FORBIDDEN =
-            "permission denied for /dev/kvm; join its group with 'sudo usermod -aG kvm $USER', and log in again.";
+            "permission denied for /dev/kvm; join its group with 'sudo usermod -aG kvm $USER', and"
+                    + " log in again.";
     static final String BUSY =
-            "another hypervisor, such as VirtualBox, is using the CPU's virtualization; stop it first.";
+            "another hypervisor, such as VirtualBox, is using the CPU's virtualization; stop it"
+                    + " first.";
 
     private Refusal() {}
 
@@ -25,7 +28,8 @@ final class Refusal {
                     case EACCES, EPERM -> FORBIDDEN;
                     case EBUSY -> BUSY;
                     case ENOMEM ->
-                            "the host's kernel has no memory left for a KVM VM; stop other VMs, or give this one less memory.";
+                            "the host's kernel has no memory left for a KVM VM; stop other VMs, or"
+                                    + " give this one less memory.";
                     case EMFILE ->
                             "the open file limit is too low for a KVM VM; raise 'ulimit -n'.";
                     default ->

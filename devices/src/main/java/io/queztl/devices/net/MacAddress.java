@@ -43,7 +43,8 @@ public record MacAddress(long value) {
         MacAddress address = new MacAddress(HexFormat.fromHexDigitsToLong(text.replace(":", "")));
         if (address.group() || address.value == 0) {
             throw new IllegalArgumentException(
-                    "%s is not a unicast address: its first byte must be even, and it must not be all zeroes"
+                    ("%s is not a unicast address: its first byte must be even, and it must not be"
+                                    + " all zeroes")
                             .formatted(text));
         }
         return address;

@@ -125,13 +125,15 @@ public final class TapNetwork implements NetworkBackend {
         String which = name.isEmpty() ? "a TAP interface" : "the TAP interface " + name;
         return switch (e.errno()) {
             case EPERM, EACCES ->
-                    "permission denied for %s; as root, create one for this user with 'ip tuntap add"
+                    ("permission denied for %s; as root, create one for this user with 'ip tuntap"
+                                            + " add")
                                     .formatted(which)
                             + " dev NAME mode tap user USER'";
             case EBUSY -> which + " is in use by another program";
             case EINVAL ->
                     which
-                            + " has the wrong type: it must be a TAP, created with 'multi_queue' for several queues";
+                            + " has the wrong type: it must be a TAP, created with 'multi_queue'"
+                            + " for several queues";
             case ENOENT, ENODEV -> "this host has no /dev/net/tun; load the module tun as root";
             default -> "cannot open %s: %s".formatted(which, e.getMessage());
         };

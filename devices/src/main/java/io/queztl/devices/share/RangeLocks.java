@@ -90,7 +90,10 @@ public final class RangeLocks {
     private void warnIfSharedMemory(Target target) {
         if (isSharedMemory(target.name)) {
             share.warn(
-                    "'%s' is in use by another VM or by the host, and VMs cannot share its memory mapping, so the database is locked for this VM until the other side closes it; with SQLite, use journal_mode=DELETE instead of WAL",
+                    "'%s' is in use by another VM or by the host, and VMs cannot share its memory"
+                            + " mapping, so the database is locked for this VM until the other"
+                            + " side closes it; with SQLite, use journal_mode=DELETE instead of"
+                            + " WAL",
                     target.name);
         }
     }

@@ -192,7 +192,8 @@ public final class Share implements AutoCloseable {
     /** Warns that a restored guest does not get the lock on a file back. */
     public void warnOfLostLock(String name) {
         warn(
-                "the guest lost its lock on '%s' to another VM or the host; its programs get errors until they reopen the file",
+                "the guest lost its lock on '%s' to another VM or the host; its programs get"
+                        + " errors until they reopen the file",
                 name);
     }
 

@@ -30,7 +30,8 @@ public final class FormatRule {
             case "qcow2" -> ImageFormat.QCOW2;
             case "qcow", "qed", "vdi", "vhd", "vhdx", "vmdk", "vpc" ->
                     throw new ImageException(
-                            "the name of %s suggests the format %s, which is not supported; specify raw or qcow2"
+                            ("the name of %s suggests the format %s, which is not supported;"
+                                            + " specify raw or qcow2")
                                     .formatted(name, ending));
             default -> null;
         };
@@ -49,7 +50,8 @@ public final class FormatRule {
         ImageFormat named = ofName(location);
         if (named == ImageFormat.RAW && looksLikeQcow2(Path.of(location))) {
             throw new ImageException(
-                    "the image %s is named like a raw image but looks like qcow2; specify its format"
+                    ("the image %s is named like a raw image but looks like qcow2; specify its"
+                                    + " format")
                             .formatted(location));
         }
         return named;
@@ -110,7 +112,8 @@ public final class FormatRule {
         boolean qcow2 = ByteBuffer.wrap(magic).getInt() == Qcow2Header.MAGIC;
         if (qcow2 && recorded == ImageFormat.QCOW2) {
             throw new ImageException(
-                    "the image %s was created as qcow2, and a guest that writes to it as raw would destroy it; use it as qcow2, or use a copy"
+                    ("the image %s was created as qcow2, and a guest that writes to it as raw"
+                                    + " would destroy it; use it as qcow2, or use a copy")
                             .formatted(path));
         }
         if (!qcow2 && recorded != ImageFormat.RAW) {

@@ -378,7 +378,8 @@ final class ImageFile implements Closeable {
                             "free some space in " + existingFolder());
             case LinuxException.EFBIG ->
                     new NoRoomException(
-                            "the disk %s has reached the size limit of 'ulimit -f' or of its file system"
+                            ("the disk %s has reached the size limit of 'ulimit -f' or of its file"
+                                            + " system")
                                     .formatted(path),
                             "raise the limit with 'prlimit --fsize=unlimited --pid %d'"
                                     .formatted(ProcessHandle.current().pid()));
@@ -528,7 +529,8 @@ final class ImageFile implements Closeable {
             String left = host.procPath().replace("self", "" + ProcessHandle.current().pid());
             return !Integer.valueOf(0).equals(links)
                     ? null
-                    : "the image %s was deleted or replaced while in use, and will be lost when it is closed; save it with 'cp %s NEWFILE'"
+                    : ("the image %s was deleted or replaced while in use, and will be lost when"
+                                    + " it is closed; save it with 'cp %s NEWFILE'")
                             .formatted(path, left);
         } catch (IOException | UnsupportedOperationException e) {
             return null;

@@ -61,7 +61,9 @@ final class Qcow2Image implements DiskImage {
                         path,
                         header.corrupt()
                                 ? "it is marked corrupt, so it can only be opened read-only"
-                                : "it was not closed cleanly and its refcounts may be wrong; repair it with 'qemu-img check -r all', or open it read-only");
+                                : "it was not closed cleanly and its refcounts may be wrong;"
+                                        + " repair it with 'qemu-img check -r all', or open it"
+                                        + " read-only");
             }
             Qcow2Image image = new Qcow2Image(file, header, options.readOnly(), backing);
             if (!options.readOnly() && !image.tables.countsItself()) {
@@ -94,7 +96,8 @@ final class Qcow2Image implements DiskImage {
                     path,
                     "it names the backing file '"
                             + name
-                            + "', which is opened only on request: add 'backing' to --disk, or use --backing");
+                            + "', which is opened only on request: add 'backing' to --disk, or use"
+                            + " --backing");
         }
         if (depth >= 16) {
             throw Qcow2Header.bad(path, "its chain of backing files is too long");
@@ -579,7 +582,8 @@ final class Qcow2Image implements DiskImage {
                     || backing != null && newSize < oldSize && header.version() < 3) {
                 throw Qcow2Header.bad(
                         file.path(),
-                        "it cannot be resized to this size because of its snapshots or backing file");
+                        "it cannot be resized to this size because of its snapshots or backing"
+                                + " file");
             }
             if (newSize < oldSize) {
                 writeZeroes(newSize, oldSize - newSize, true);

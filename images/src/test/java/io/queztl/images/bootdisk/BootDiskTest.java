@@ -63,7 +63,8 @@ class BootDiskTest {
                         Map.of(
                                 "boot/grub/grub.cfg",
                                 "menuentry gone { linux /boot/none }\n"
-                                        + "menuentry x { linux /boot/k a=b\ninitrd /boot/i /boot/j\n}",
+                                        + "menuentry x { linux /boot/k a=b\ninitrd /boot/i"
+                                        + " /boot/j\n}",
                                 "boot/k",
                                 "kernel",
                                 "boot/i",

@@ -186,7 +186,8 @@ class GrubMenuTest {
                                         + "options root=UUID=1 ro $kernelopts\noptions more\n")
                         .with(
                                 "loader/entries/id-6.10.0.conf",
-                                "# comment\ntitle\tFedora (6.10)\nversion 6.10.0\nlinux /vmlinuz-6.10.0\n")
+                                "# comment\ntitle\tFedora (6.10)\nversion 6.10.0\nlinux"
+                                        + " /vmlinuz-6.10.0\n")
                         .with("loader/entries/other.conf", "title EFI\nefi /x.efi\n")
                         .with(
                                 "loader/entries/arm.conf",

@@ -104,12 +104,12 @@ class NbdKitTest {
                         }
                     }
                 } catch (IOException e) {
-                    assertThat(e).hasMessageContaining("answers error 5");
+                    assertThat(e).hasMessageContaining("returned error 5");
                     failed++;
                 }
             }
         } catch (IOException e) {
-            assertThat(e).as("the flush of close").hasMessageContaining("answers error 5");
+            assertThat(e).as("the flush of close").hasMessageContaining("returned error 5");
         }
         System.out.println("nbdkit failed " + failed + " of 2000 requests");
         assertThat(failed).isBetween(50, 500);

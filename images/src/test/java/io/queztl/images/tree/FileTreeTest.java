@@ -215,7 +215,7 @@ class FileTreeTest {
     @Test
     void hostileEntries_areRefused() throws Exception {
         assertThatThrownBy(() -> apply(new Layer().link("a", "b").link("b", "a").file("a/x", "")))
-                .hasMessageContaining("circles");
+                .hasMessageContaining("form a loop");
         assertThatThrownBy(() -> apply(new Layer().add("x", TarConstants.LF_LINK, "missing")))
                 .hasMessageContaining("hard link to missing");
         assertThatThrownBy(() -> apply(new Layer().folder("d").add("x", TarConstants.LF_LINK, "d")))

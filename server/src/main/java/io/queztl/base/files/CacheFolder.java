@@ -68,7 +68,8 @@ public final class CacheFolder {
         }
         throw new CommandException(
                 ErrorCode.HOST_FAILURE,
-                "cannot find a home folder to store files in; set HOME, or XDG_CACHE_HOME and XDG_DATA_HOME.");
+                "cannot find a home folder to store files in; set HOME, or XDG_CACHE_HOME and"
+                        + " XDG_DATA_HOME.");
     }
 
     /** Returns the node that owns this cache; the programs that fill it run in its environment. */
@@ -93,7 +94,8 @@ public final class CacheFolder {
         } catch (IOException e) {
             throw new CommandException(
                     ErrorCode.HOST_FAILURE,
-                    "cannot create the cache folder %s (%s); set XDG_CACHE_HOME to a writable folder."
+                    ("cannot create the cache folder %s (%s); set XDG_CACHE_HOME to a writable"
+                                    + " folder.")
                             .formatted(folder, reason(e)),
                     e);
         }

@@ -59,7 +59,8 @@ public final class RuntimeFolder {
         } catch (IOException | UnsupportedOperationException e) {
             throw new CommandException(
                     ErrorCode.HOST_FAILURE,
-                    ("cannot use the control socket folder %s (%s); set XDG_RUNTIME_DIR to a usable folder.")
+                    ("cannot use the control socket folder %s (%s); set XDG_RUNTIME_DIR to a"
+                                    + " usable folder.")
                             .formatted(path == null ? "" : path, e.getMessage()),
                     e);
         }
@@ -122,7 +123,8 @@ public final class RuntimeFolder {
                     if (endpoint == null) {
                         throw new CommandException(
                                 ErrorCode.INVALID_ARGUMENT,
-                                ("VM '%s' is already running; choose another name or stop it with 'queztl stop %s'.")
+                                ("VM '%s' is already running; choose another name or stop it with"
+                                                + " 'queztl stop %s'.")
                                         .formatted(name, name));
                     }
                     return endpoint;
@@ -138,7 +140,8 @@ public final class RuntimeFolder {
         } catch (IOException e) {
             throw new CommandException(
                     ErrorCode.HOST_FAILURE,
-                    "cannot create a control socket in %s (%s); set XDG_RUNTIME_DIR to a folder that supports sockets."
+                    ("cannot create a control socket in %s (%s); set XDG_RUNTIME_DIR to a folder"
+                                    + " that supports sockets.")
                             .formatted(path(), e.getMessage()),
                     e);
         }
@@ -148,7 +151,8 @@ public final class RuntimeFolder {
         if (!NAME.matcher(name).matches()) {
             throw new CommandException(
                     ErrorCode.INVALID_ARGUMENT,
-                    ("invalid VM name '%s': use at most 63 letters, digits, '.', '_' and '-', starting with a letter or digit.")
+                    ("invalid VM name '%s': use at most 63 letters, digits, '.', '_' and '-',"
+                                    + " starting with a letter or digit.")
                             .formatted(name));
         }
         if (socket(name).toString().length() > MAX_PATH) {

@@ -102,7 +102,8 @@ final class Bootstrap {
             if (guard.full()) {
                 throw new CommandException(
                         ErrorCode.HOST_FAILURE,
-                        "cannot build Debian: no space left in %s; free some, or set TMPDIR to a folder with more space."
+                        ("cannot build Debian: no space left in %s; free some, or set TMPDIR to a"
+                                        + " folder with more space.")
                                 .formatted(work));
             }
             if (!ended || process.exitValue() != 0) {
@@ -203,7 +204,8 @@ final class Bootstrap {
         String advice =
                 root
                         ? "check the network and the host's apt sources."
-                        : "run it as root once, or install the package uidmap and add this user to /etc/subuid and /etc/subgid.";
+                        : "run it as root once, or install the package uidmap and add this user to"
+                                + " /etc/subuid and /etc/subgid.";
         String message = "cannot build Debian: mmdebstrap failed: %s; %s".formatted(cause, advice);
         return damage == null
                 ? new CommandException(ErrorCode.HOST_FAILURE, message)

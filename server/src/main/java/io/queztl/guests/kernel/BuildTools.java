@@ -52,7 +52,8 @@ final class BuildTools {
             }
             throw new CommandException(
                     ErrorCode.HOST_FAILURE,
-                    "apt-get could not install the kernel build tools; as root, check the output of 'apt-get install "
+                    "apt-get could not install the kernel build tools; as root, check the output"
+                            + " of 'apt-get install "
                             + packages
                             + "'.");
         }

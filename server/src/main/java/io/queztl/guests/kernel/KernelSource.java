@@ -29,7 +29,8 @@ record KernelSource(Path top, Path objects) {
                 || !Files.isRegularFile(folder.resolve("Kconfig"))) {
             throw new CommandException(
                     ErrorCode.INVALID_ARGUMENT,
-                    "%s is not a Linux source tree; name the top folder, which has a Makefile and a Kconfig."
+                    ("%s is not a Linux source tree; name the top folder, which has a Makefile and"
+                                    + " a Kconfig.")
                             .formatted(folder));
         }
         Path top = folder.toRealPath();

@@ -55,7 +55,8 @@ public final class KernelStore {
         if (!name.matches(NAME) || name.equals(STOCK)) {
             throw new CommandException(
                     ErrorCode.INVALID_ARGUMENT,
-                    "invalid kernel name '%s': use at most 64 letters, digits, '.', '_' and '-', starting with a letter or digit; 'stock' is reserved."
+                    ("invalid kernel name '%s': use at most 64 letters, digits, '.', '_' and '-',"
+                                    + " starting with a letter or digit; 'stock' is reserved.")
                             .formatted(name));
         }
     }
@@ -106,7 +107,8 @@ public final class KernelStore {
         if (found == null && damaged().contains(name)) {
             throw new CommandException(
                     ErrorCode.BAD_KERNEL,
-                    "kernel '%s' is damaged; build it again, or delete it with 'queztl kernel rm %s'."
+                    ("kernel '%s' is damaged; build it again, or delete it with 'queztl kernel rm"
+                                    + " %s'.")
                             .formatted(name, name));
         }
         if (found == null) {

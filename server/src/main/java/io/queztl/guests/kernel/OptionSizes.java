@@ -59,7 +59,8 @@ final class OptionSizes {
         sizes.measure();
         StringBuilder text =
                 new StringBuilder(
-                        "Bytes of code and data in the files that each option adds; a folder's line counts the files that are always built.\n");
+                        "Bytes of code and data in the files that each option adds; a folder's"
+                                + " line counts the files that are always built.\n");
         sizes.bytes.entrySet().stream()
                 .sorted(Map.Entry.<String, Long>comparingByValue().reversed())
                 .forEach(each ->

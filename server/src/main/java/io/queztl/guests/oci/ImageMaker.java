@@ -106,7 +106,8 @@ final class ImageMaker {
     private static void check(JsonDocument manifest) throws IOException {
         if (manifest.get("schemaVersion").number() == 1) {
             throw new IOException(
-                    "its manifest uses Docker's obsolete schema 1; push the image again with a newer tool");
+                    "its manifest uses Docker's obsolete schema 1; push the image again with a"
+                            + " newer tool");
         }
         JsonDocument config = manifest.get("config");
         if (!isImage(manifest)) {

@@ -200,7 +200,8 @@ public final class ImageStore {
                     return null;
                 }
                 throw new IOException(
-                        "it is damaged (%s); pull or build it again, or delete it with 'queztl image rm'"
+                        ("it is damaged (%s); pull or build it again, or delete it with 'queztl"
+                                        + " image rm'")
                                 .formatted(e.getMessage()),
                         e);
             }

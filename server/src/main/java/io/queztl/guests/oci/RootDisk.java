@@ -253,7 +253,8 @@ public final class RootDisk {
         if (!name.matches("[A-Za-z0-9][A-Za-z0-9_.-]{0,63}")) {
             throw new CommandException(
                     ErrorCode.INVALID_ARGUMENT,
-                    "invalid disk name '%s': use at most 64 letters, digits, '.', '_' and '-', starting with a letter or digit."
+                    ("invalid disk name '%s': use at most 64 letters, digits, '.', '_' and '-',"
+                                    + " starting with a letter or digit.")
                             .formatted(name));
         }
         return DataFolder.of(home).resolve("disks/" + name + ".qcow2");

@@ -82,7 +82,8 @@ final class EnvironmentProxies extends ProxySelector implements AutoCloseable {
         }
         if (!socks && !scheme.equals("http")) {
             throw new IOException(
-                    "the variable %s uses the proxy scheme %s://, but only http:// and socks5:// are supported"
+                    ("the variable %s uses the proxy scheme %s://, but only http:// and socks5://"
+                                    + " are supported")
                             .formatted(name, scheme));
         }
         InetSocketAddress address = new InetSocketAddress(m.group(3), port);

@@ -138,7 +138,8 @@ final class RegistryAccess {
         }
         if (realm.isEmpty()) {
             throw new IOException(
-                    "the registry requires a login; run 'docker login %s', whose credentials Queztl reads%s"
+                    ("the registry requires a login; run 'docker login %s', whose credentials"
+                                    + " Queztl reads%s")
                             .formatted(image.registry(), trouble(credentials)));
         }
         Set<String> scopes = new LinkedHashSet<>(List.of(scope.split(" ")));

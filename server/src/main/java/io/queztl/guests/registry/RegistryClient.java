@@ -264,13 +264,15 @@ final class RegistryClient implements AutoCloseable {
                                     + suffix);
             case 403 ->
                     new IOException(
-                            "the registry denied read access; ask the image's owner, or log in as another user with "
+                            "the registry denied read access; ask the image's owner, or log in as"
+                                    + " another user with "
                                     + login
                                     + suffix);
             case 404 -> new IOException("the registry has no such image" + suffix);
             case 407 ->
                     new IOException(
-                            "the proxy requires a user name and password; put them in https_proxy, as in http://NAME:PASSWORD@HOST:PORT");
+                            "the proxy requires a user name and password; put them in https_proxy,"
+                                    + " as in http://NAME:PASSWORD@HOST:PORT");
             case TOO_MANY ->
                     new TransientException(
                             "the registry's rate limit was reached; "

@@ -354,13 +354,15 @@ public final class RegistryPush implements AutoCloseable {
                 switch (response.statusCode()) {
                     case 401 -> loginRequired();
                     case 403 ->
-                            "the registry denied write access to %s; ask its owner, or log in as another user with %s"
+                            ("the registry denied write access to %s; ask its owner, or log in as"
+                                            + " another user with %s")
                                     .formatted(image.repository(), login);
                     case 404, 405 ->
                             "the registry does not accept images for %s; check the name"
                                     .formatted(image.repository());
                     case TOO_LARGE ->
-                            "the registry, or a proxy in front of it, rejects requests of %d KiB; raise its limit"
+                            ("the registry, or a proxy in front of it, rejects requests of %d KiB;"
+                                            + " raise its limit")
                                     .formatted(LEAST_PART >> 10);
                     default -> "";
                 };

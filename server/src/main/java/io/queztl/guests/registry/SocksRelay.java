@@ -217,7 +217,8 @@ final class SocksRelay implements AutoCloseable {
         } else if (method != 0) {
             throw new RefusedException(
                     name
-                            + " requires a user name and password; put them in https_proxy, as in socks5://NAME:PASSWORD@HOST:PORT");
+                            + " requires a user name and password; put them in https_proxy, as in"
+                            + " socks5://NAME:PASSWORD@HOST:PORT");
         }
     }
 

@@ -137,7 +137,8 @@ public final class StockModules {
             if (NONE.equals(index.getProperty(kind.getFirst(), NONE))) {
                 throw new CommandException(
                         ErrorCode.HOST_FAILURE,
-                        "the guest's kernel lacks the driver %s, which a device of this VM needs; remove"
+                        ("the guest's kernel lacks the driver %s, which a device of this VM needs;"
+                                                + " remove")
                                         .formatted(kind.getFirst())
                                 + " the device or name a kernel with --kernel.");
             }

@@ -139,7 +139,7 @@ class KernelBuildTest {
         assertThat(StockModules.files(kernel.folder(), List.of(StockModules.ENTROPY))).isEmpty();
         assertThatThrownBy(() -> StockModules.files(kernel.folder(), List.of(StockModules.SHARE)))
                 .isInstanceOf(CommandException.class)
-                .hasMessageContaining("no driver 9p");
+                .hasMessageContaining("lacks the driver 9p");
     }
 
     @Test
@@ -159,8 +159,10 @@ class KernelBuildTest {
             value = {
                 "as: can't write: No space left on device      | no space left in",
                 "gcc: fatal error: Killed signal terminated program cc1 | --jobs 1",
-                "mm/one.c:1:2: error: no such thing            | mm/one.c:1:2: error: no such thing",
-                "mm/one.c:1:2: fatal error: a.h: No such file or directory | the file a.h is missing",
+                "mm/one.c:1:2: error: no such thing            | mm/one.c:1:2: error: no such"
+                        + " thing",
+                "mm/one.c:1:2: fatal error: a.h: No such file or directory | the file a.h is"
+                        + " missing",
                 "/bin/sh: 1: perl: not found                   | the program perl is missing",
                 "*** The source tree is not clean, please run  | 'make mrproper'",
                 "ld: undefined reference to x                  | linking failed",

@@ -117,7 +117,8 @@ class ManifestChoiceTest {
                 """);
         assertThatThrownBy(() -> store.pull(images.name()))
                 .hasMessageContaining(
-                        "it is not an image, but an artifact of type 'application/vnd.example.sbom'");
+                        "it is not an image, but an artifact of type"
+                                + " 'application/vnd.example.sbom'");
         images.manifest("{\"schemaVersion\":1,\"fsLayers\":[]}");
         assertThatThrownBy(() -> store.pull(images.name()))
                 .hasMessageContaining("Docker's obsolete schema 1");

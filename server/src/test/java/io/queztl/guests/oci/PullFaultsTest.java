@@ -141,7 +141,7 @@ class PullFaultsTest {
         fail(layerPath, Fault.cutAfter(100_000), Fault.status("500 A"), Fault.status("500 B"));
         assertThatThrownBy(() -> store.pull(images.name()))
                 .isInstanceOf(CommandException.class)
-                .hasMessageContaining("HTTP status 500 (it says: no? luck)");
+                .hasMessageContaining("HTTP status 500 (registry message: no? luck)");
         registry.details.clear();
         assertThat(store.pull(images.name()).disk()).isRegularFile();
         assertThat(parts()).hasSize(1);
@@ -179,12 +179,13 @@ class PullFaultsTest {
         Map<String, String> sentences =
                 Map.of(
                         "429 Slow\nRetry-After: 3600",
-                        "rate limit was reached; try again in 60 minutes, or log in with 'docker login "
+                        "rate limit was reached; try again in 60 minutes, or log in with 'docker"
+                                + " login "
                                 + host,
                         "403 No",
                         "denied read access; ask the image's owner",
                         "404 None",
-                        "the registry has no such image (it says: no? luck)",
+                        "the registry has no such image (registry message: no? luck)",
                         "418 Teapot",
                         "the registry returned HTTP status 418");
         sentences.forEach((status, sentence) -> {

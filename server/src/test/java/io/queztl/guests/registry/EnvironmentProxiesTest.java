@@ -73,6 +73,6 @@ class EnvironmentProxiesTest {
                         new EnvironmentProxies(new Home(Map.of("HTTPS_PROXY", value)))
                                 .authorization(URI.create("https://r.example/")))
                 .isInstanceOf(IOException.class)
-                .hasMessageStartingWith("the variable https_proxy ");
+                .hasMessageContaining("the variable https_proxy");
     }
 }

@@ -152,9 +152,10 @@ class RegistryLoginTest {
             Map<String, String> sentences =
                     Map.of(
                             "",
-                                    "the proxy requires a user name and password; put them in https_proxy",
+                            "the proxy requires a user name and password; put them in"
+                                    + " https_proxy",
                             "me:p%40ss@",
-                                    "the proxy refused to connect to r.invalid (HTTP status 403)");
+                            "the proxy refused to connect to r.invalid (HTTP status 403)");
             for (var each : sentences.entrySet()) {
                 ImageStore store =
                         new ImageStore(

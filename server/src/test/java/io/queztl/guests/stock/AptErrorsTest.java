@@ -15,7 +15,8 @@ class AptErrorsTest {
             delimiter = '|',
             quoteCharacter = '"',
             value = {
-                "W: Failed to fetch http://deb.debian.org/debian/dists/x/InRelease  Temporary failure"
+                "W: Failed to fetch http://deb.debian.org/debian/dists/x/InRelease  Temporary"
+                        + " failure"
                         + " resolving 'deb.debian.org' | cannot reach deb.debian.org",
                 "E: Could not connect to mirror.example:80 (192.0.2.1), connection timed out"
                         + " | cannot reach mirror.example:80",
@@ -27,7 +28,8 @@ class AptErrorsTest {
                 "W: Problem unlinking - write (28: No space left on device)"
                         + " | no space left in /c/q",
                 "E: The repository 'http://x trixie InRelease' is not signed."
-                        + " | apt says: The repository 'http://x trixie InRelease' is not signed.",
+                        + " | apt failed: The repository 'http://x trixie InRelease' is not"
+                        + " signed.",
                 "Reading package lists... | silent",
             })
     void output_becomesACause(String output, String cause) {

@@ -88,7 +88,7 @@ class StockGuestTest {
         assertThat(guest.modules().resolve("other.ko")).doesNotExist();
         assertThatThrownBy(() -> names(guest, StockModules.SHARE))
                 .isInstanceOf(CommandException.class)
-                .hasMessageContaining("no driver 9p");
+                .hasMessageContaining("lacks the driver 9p");
 
         progress.clear();
         assertThat(obtain(StockGuest.Flavour.CLOUD)).isEqualTo(guest);
@@ -104,7 +104,7 @@ class StockGuestTest {
                 .containsExactly("virtio.ko", "virtio_pci.ko", "virtio_rng.ko");
         assertThat(names(cloud, StockModules.DISK)).endsWith("virtio_blk.ko");
         assertThatThrownBy(() -> names(cloud, StockModules.SHARE))
-                .hasMessageContaining("no driver 9p");
+                .hasMessageContaining("lacks the driver 9p");
         assertThat(obtain(StockGuest.Flavour.CLOUD)).isEqualTo(cloud);
 
         // Its kernel has the file system of disks as a module, which was not kept.
@@ -213,6 +213,8 @@ class StockGuestTest {
         assertThatThrownBy(() -> obtain(StockGuest.Flavour.CLOUD))
                 .isInstanceOf(CommandException.class)
                 .hasMessage(
-                        "cannot fetch Debian's kernel: package linux-image-cloud-amd64 was not found in this host's apt sources; set QUEZTL_APT_SOURCES to a file with Debian's sources, or name a kernel with --kernel.");
+                        "cannot fetch Debian's kernel: package linux-image-cloud-amd64 was not"
+                                + " found in this host's apt sources; set QUEZTL_APT_SOURCES to a"
+                                + " file with Debian's sources, or name a kernel with --kernel.");
     }
 }

@@ -43,7 +43,8 @@ public final class BootException extends RuntimeException {
     static BootException noRam(String kernel, long from, long to) {
         return new BootException(
                 Code.MEMORY_TOO_SMALL,
-                "kernel %s needs RAM at 0x%x to 0x%x, which the guest does not have: give it more memory",
+                "kernel %s needs RAM at 0x%x to 0x%x, which the guest does not have: give it more"
+                        + " memory",
                 kernel,
                 from,
                 to);

@@ -125,7 +125,8 @@ public final class BootLoader {
         if (bytes.length - 1 > limit) {
             throw new BootException(
                     Code.COMMAND_LINE,
-                    "the kernel command line has %d bytes, but this kernel accepts at most %d: shorten it",
+                    "the kernel command line has %d bytes, but this kernel accepts at most %d:"
+                            + " shorten it",
                     bytes.length - 1,
                     limit);
         }

@@ -111,13 +111,15 @@ final class BzImage {
             if (!version.isEmpty() && !Character.isDigit(version.charAt(0))) {
                 throw new BootException(
                         Code.KERNEL_FORMAT,
-                        "kernel %s has a Linux boot header but is %s: put it on a disk with a boot loader and boot that with --firmware",
+                        "kernel %s has a Linux boot header but is %s: put it on a disk with a boot"
+                                + " loader and boot that with --firmware",
                         name,
                         version);
             }
             throw new BootException(
                     Code.KERNEL_FORMAT,
-                    "kernel %s has a payload in an unknown compression format: use its vmlinux instead",
+                    "kernel %s has a payload in an unknown compression format: use its vmlinux"
+                            + " instead",
                     name);
         }
         long packed = compression == Compression.GZIP ? bytes : Math.max(0, bytes - SIZE_TRAILER);

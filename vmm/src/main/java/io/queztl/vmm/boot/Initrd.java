@@ -72,7 +72,8 @@ record Initrd(long address, long bytes) {
         if (!known && Compression.detect(data, at) == null) {
             throw new BootException(
                     Code.INITRD_DAMAGED,
-                    "initrd %s is neither a cpio archive, compressed or not, nor a file system: use the initial RAM disk that belongs to the kernel",
+                    "initrd %s is neither a cpio archive, compressed or not, nor a file system:"
+                            + " use the initial RAM disk that belongs to the kernel",
                     file);
         }
     }
@@ -102,7 +103,8 @@ record Initrd(long address, long bytes) {
     private static BootException tooBig(Path file, long bytes, long room) {
         return new BootException(
                 Code.MEMORY_TOO_SMALL,
-                "initrd %s needs %d bytes, but only %d are left after the kernel: give the guest more memory",
+                "initrd %s needs %d bytes, but only %d are left after the kernel: give the guest"
+                        + " more memory",
                 file,
                 bytes,
                 room);

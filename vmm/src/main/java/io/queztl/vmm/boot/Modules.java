@@ -39,7 +39,8 @@ final class Modules {
             if (bytes > end - at) {
                 throw new BootException(
                         Code.MEMORY_TOO_SMALL,
-                        "module %s needs %d bytes, but only %d are left: give the guest more memory",
+                        "module %s needs %d bytes, but only %d are left: give the guest more"
+                                + " memory",
                         module.file(),
                         bytes,
                         Math.max(0, end - at));

@@ -85,7 +85,8 @@ final class MultibootLoader {
         } else {
             throw new BootException(
                     Code.KERNEL_FORMAT,
-                    "kernel %s has a multiboot header without addresses and is not an ELF file: link it as ELF",
+                    "kernel %s has a multiboot header without addresses and is not an ELF file:"
+                            + " link it as ELF",
                     name);
         }
         memory.write(Layout.COMMAND_LINE, commandLine);

@@ -36,7 +36,8 @@ final class DiskCopies implements AutoCloseable {
             if (image.remote()) {
                 throw new VmException(
                         VmException.Code.CONFIGURATION,
-                        "cannot save the VM: its disk %s is a writable disk on a server; attach it with 'ro' to allow saving."
+                        ("cannot save the VM: its disk %s is a writable disk on a server; attach"
+                                        + " it with 'ro' to allow saving.")
                                 .formatted(config.location()));
             }
             try {

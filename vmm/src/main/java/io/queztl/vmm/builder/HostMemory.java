@@ -66,7 +66,9 @@ record HostMemory(long bytes, boolean limited) {
         if (!limited || guest <= bytes - OWN) {
             return "";
         }
-        return ("a guest of %s plus up to %dM for Queztl itself exceeds the %dM limit of this control group or container; the VM is killed if the guest uses all its memory, so give it less with -m.")
+        return ("a guest of %s plus up to %dM for Queztl itself exceeds the %dM limit of this"
+                        + " control group or container; the VM is killed if the guest uses all its"
+                        + " memory, so give it less with -m.")
                 .formatted(MemorySize.format(guest), OWN >> 20, bytes >> 20);
     }
 

@@ -68,7 +68,8 @@ final class Limiter {
         } catch (LinuxException e) {
             throw new VmException(
                     VmException.Code.HOST,
-                    "only root can raise a VM's CPU shares above their current value or above 1024.",
+                    "only root can raise a VM's CPU shares above their current value or above"
+                            + " 1024.",
                     e);
         }
     }

@@ -129,7 +129,8 @@ public final class MachineBuilder {
                     "%s %dM of memory, so a guest of %s does not fit; give it less."
                             .formatted(
                                     host.limited()
-                                            ? "this process's control group or container is limited to"
+                                            ? "this process's control group or container is"
+                                                    + " limited to"
                                             : "the host has",
                                     host.bytes() >> 20,
                                     MemorySize.format(config.memoryBytes())));
@@ -163,7 +164,8 @@ public final class MachineBuilder {
                     (limited
                                     ? "a guest of %s needs a larger 'ulimit -f'; raise it, or give"
                                             + " the guest less."
-                                    : "the host does not have enough free memory for a guest of %s; give it less.")
+                                    : "the host does not have enough free memory for a guest of"
+                                            + " %s; give it less.")
                             .formatted(MemorySize.format(config.memoryBytes())),
                     e);
         } catch (RuntimeException e) {

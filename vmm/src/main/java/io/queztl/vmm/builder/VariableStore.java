@@ -63,7 +63,8 @@ final class VariableStore implements Pflash.Store, AutoCloseable {
                 if (channel.size() != fresh.length) {
                     throw new VmException(
                             VmException.Code.CONFIGURATION,
-                            "the variables file %s has %d bytes, but this firmware needs %d; name another file."
+                            ("the variables file %s has %d bytes, but this firmware needs %d; name"
+                                            + " another file.")
                                     .formatted(file, channel.size(), fresh.length));
                 }
                 ByteBuffer bytes = ByteBuffer.allocate(fresh.length);

@@ -104,7 +104,8 @@ public final class VmNetworks {
         if (interfaces.isEmpty()) {
             throw new VmException(
                     VmException.Code.CONFIGURATION,
-                    "the VM has no user-mode network interface to publish ports on; add --net user.");
+                    "the VM has no user-mode network interface to publish ports on; add --net"
+                            + " user.");
         }
         try {
             interfaces.getFirst().forward(ports);

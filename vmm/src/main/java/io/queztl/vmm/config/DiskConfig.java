@@ -83,7 +83,8 @@ public record DiskConfig(
                 writeThrough = true;
             } else {
                 throw invalid(
-                        "--disk expects %s; '%s' in '%s' is not valid there; write a comma in PATH as ',,'."
+                        ("--disk expects %s; '%s' in '%s' is not valid there; write a comma in"
+                                        + " PATH as ',,'.")
                                 .formatted(SYNTAX, part, text));
             }
         }
@@ -95,7 +96,8 @@ public record DiskConfig(
         }
         if (Images.isNbd(location) != (format == ImageFormat.NBD)) {
             throw invalid(
-                    "disk '%s': an nbd:// or nbd+unix:// URI needs the format nbd, and that format needs such a URI."
+                    ("disk '%s': an nbd:// or nbd+unix:// URI needs the format nbd, and that"
+                                    + " format needs such a URI.")
                             .formatted(location));
         }
         return new DiskConfig(location, format, readOnly, serial, writeThrough, backing, snapshot);
@@ -131,7 +133,8 @@ public record DiskConfig(
         }
         if (format == null) {
             throw invalid(
-                    "the format of disk '%s' must be specified: --disk PATH,format=raw or format=qcow2%s."
+                    ("the format of disk '%s' must be specified: --disk PATH,format=raw or"
+                                    + " format=qcow2%s.")
                             .formatted(location, why));
         }
         return format;

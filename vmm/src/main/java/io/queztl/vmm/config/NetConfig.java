@@ -222,7 +222,8 @@ public record NetConfig(Link link, @Nullable MacAddress mac, int mtu, @Nullable 
     public NetConfig reaching(List<String> places) {
         if (!(link instanceof UserLink user)) {
             throw invalid(
-                    "--allow works only with user-mode networks; remove the other interfaces, or restrict them with a firewall.");
+                    "--allow works only with user-mode networks; remove the other interfaces, or"
+                            + " restrict them with a firewall.");
         }
         try {
             return new NetConfig(
@@ -249,7 +250,8 @@ public record NetConfig(Link link, @Nullable MacAddress mac, int mtu, @Nullable 
         }
         if (!name.matches("[A-Za-z0-9][A-Za-z0-9_.-]{0,30}")) {
             throw invalid(
-                    "--net switch: invalid switch name '%s': use at most 31 letters, digits, '.', '_' and"
+                    ("--net switch: invalid switch name '%s': use at most 31 letters, digits, '.',"
+                                            + " '_' and")
                                     .formatted(name)
                             + " '-', starting with a letter or digit.");
         }
@@ -286,7 +288,8 @@ public record NetConfig(Link link, @Nullable MacAddress mac, int mtu, @Nullable 
             String name = values.remove(key);
             if (name != null && !name.matches("[!-~&&[^/:]]{1," + Tap.MAX_NAME + "}")) {
                 throw invalid(
-                        "--net %s: invalid interface name '%s': use at most %d characters, without spaces, '/' or ':'."
+                        ("--net %s: invalid interface name '%s': use at most %d characters,"
+                                        + " without spaces, '/' or ':'.")
                                 .formatted(text, name, Tap.MAX_NAME));
             }
             return name;

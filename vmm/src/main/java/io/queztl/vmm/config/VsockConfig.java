@@ -16,7 +16,8 @@ public record VsockConfig(long cid, Path socket) implements DeviceConfig {
     public VsockConfig {
         if (cid < FIRST_CID || cid > LAST_CID) {
             throw invalid(
-                    "a guest's vsock address must be a number from %d to %d, not %d; choose another cid."
+                    ("a guest's vsock address must be a number from %d to %d, not %d; choose"
+                                    + " another cid.")
                             .formatted(FIRST_CID, LAST_CID, cid));
         }
     }

@@ -67,7 +67,8 @@ public record PortForward(boolean udp, InetSocketAddress host, int guestPort) {
                 boolean any = host.last == 0;
                 if (!any && host.size() != guest.size()) {
                     throw new IllegalArgumentException(
-                            "'%s' maps %d host ports to %d guest ports; both ranges must have the same size."
+                            ("'%s' maps %d host ports to %d guest ports; both ranges must have the"
+                                            + " same size.")
                                     .formatted(text, host.size(), guest.size()));
                 }
                 boolean udp = "udp".equals(m.group("protocol"));

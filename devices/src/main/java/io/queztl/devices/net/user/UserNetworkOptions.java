@@ -72,12 +72,14 @@ public record UserNetworkOptions(
         Cidr network = Cidr.parse(subnet);
         if (!network.base().isV4() || network.bits() < 8 || network.bits() > 27) {
             throw new IllegalArgumentException(
-                    "a guest's network must be an IPv4 subnet with a prefix of 8 to 27 bits, not '%s'."
+                    ("a guest's network must be an IPv4 subnet with a prefix of 8 to 27 bits, not"
+                                    + " '%s'.")
                             .formatted(subnet));
         }
         if (!hostname.matches("[A-Za-z0-9]([A-Za-z0-9-]{0,61}[A-Za-z0-9])?")) {
             throw new IllegalArgumentException(
-                    "the guest's host name must be 1 to 63 letters, digits and inner hyphens, not '%s'."
+                    ("the guest's host name must be 1 to 63 letters, digits and inner hyphens, not"
+                                    + " '%s'.")
                             .formatted(hostname));
         }
         if (mtu < MIN_MTU || mtu > MAX_MTU) {

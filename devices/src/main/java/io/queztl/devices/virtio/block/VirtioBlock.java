@@ -126,7 +126,8 @@ public final class VirtioBlock extends VirtioDevice implements Snapshottable<Vir
         synchronized (lanes) {
             if (bytes < image.size() || bytes % SECTOR != 0) {
                 throw new ImageException(
-                        "a disk in use has %d bytes and can only grow, to a multiple of %d, not to %d"
+                        ("a disk in use has %d bytes and can only grow, to a multiple of %d, not"
+                                        + " to %d")
                                 .formatted(image.size(), SECTOR, bytes));
             }
             image.resize(bytes);
