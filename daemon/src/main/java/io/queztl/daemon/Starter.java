@@ -1,24 +1,16 @@
 package io.queztl.daemon;
 
 import io.queztl.base.CommandException;
-import io.queztl.base.ErrorCode;
-import io.queztl.base.process.HostIo;
+import io.queztl.base.files.Home;
 import io.queztl.base.process.QueztlProgram;
 import io.queztl.node.Launcher;
-import io.queztl.runner.ExitStatus;
 import io.queztl.store.vm.StoredVm;
-import java.io.ByteArrayOutputStream;
 import java.io.IOException;
-import java.io.InputStream;
-import java.io.OutputStream;
-import java.io.PrintStream;
-import java.nio.charset.StandardCharsets;
 import java.util.List;
 import java.util.function.Consumer;
 
 /** Starts processes with VMs: they are not this one's, and outlive it. */
 final class Starter {
-    private static final String PREFIX = "queztl: ";
 
     private Starter() {}
 
@@ -30,18 +22,7 @@ final class Starter {
      */
     static void start(StoredVm vm, Consumer<String> progress)
             throws IOException, InterruptedException {
-        Lines errors = new Lines(progress);
-        int status =
-                Launcher.start(
-                        new HostIo(
-                                InputStream.nullInputStream(),
-                                OutputStream.nullOutputStream(),
-                                new PrintStream(errors, true, StandardCharsets.UTF_8),
-                                null),
-                        vm);
-        if (status != ExitStatus.OK) {
-            throw new CommandException(ErrorCode.ofExitStatus(status), errors.sentence(vm.title()));
-        }
+        new Launcher(Home.current()).start(vm, progress);
     }
 
     /**
@@ -51,58 +32,6 @@ final class Starter {
      * @throws CommandException if it ends with another status than 0
      */
     static String run(List<String> arguments) throws IOException, InterruptedException {
-        List<String> command = QueztlProgram.command();
-        command.addAll(arguments);
-        return QueztlProgram.run(command);
-    }
-
-    /**
-     * What a process says: the last sentence of Queztl's own is why it has ended. One that ends
-     * with a colon has the next lines, of which the first one says what it is.
-     */
-    private static final class Lines extends OutputStream {
-        private static final int LONGEST = 4096;
-
-        private final Consumer<String> each;
-        private final ByteArrayOutputStream line = new ByteArrayOutputStream();
-        private String last = "";
-
-        Lines(Consumer<String> each) {
-            this.each = each;
-        }
-
-        @Override
-        public void write(int b) {
-            if (b != '\n' && b != '\r') {
-                if (line.size() < LONGEST) {
-                    line.write(b);
-                }
-                return;
-            }
-            String text = line.toString(StandardCharsets.UTF_8);
-            line.reset();
-            if (!text.isBlank()) {
-                each.accept(text);
-                if (text.startsWith(PREFIX)) {
-                    last = text.substring(PREFIX.length());
-                } else if (last.endsWith(":")) {
-                    last += " " + text.strip() + ".";
-                }
-            }
-        }
-
-        @Override
-        public void write(byte[] bytes, int start, int length) {
-            for (int i = start; i < start + length; i++) {
-                write(bytes[i]);
-            }
-        }
-
-        String sentence(String what) {
-            write('\n');
-            return last.isEmpty()
-                    ? "'%s' has not started, and does not say why.".formatted(what)
-                    : last;
-        }
+        return QueztlProgram.run(Home.current(), arguments);
     }
 }

@@ -1,116 +1,37 @@
 package io.queztl.api;
 
-import io.queztl.api.spec.HealthCheckSpec;
-import io.queztl.api.spec.VmSpec;
-import io.queztl.api.spec.VmSpecJson;
-import io.queztl.base.CommandException;
-import io.queztl.base.json.Json;
-import io.queztl.base.json.RecordJson;
-import io.queztl.linux.DescriptorSocket;
-import java.io.IOException;
-import java.nio.ByteBuffer;
-import java.nio.ByteOrder;
-import java.nio.charset.StandardCharsets;
-import java.util.LinkedHashMap;
-import java.util.Map;
-import java.util.OptionalInt;
+import java.nio.file.Path;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What the process with a waiting VM is told by the one that wants it.
+ * The one message that a runner receives: the VM that it is to run ({@code
+ * docs/formats/launch.md}).
  *
- * @param kind which of {@code PoolKey#kinds} it takes this for
- * @param spec the VM that it wants
- * @param health as {@code VmRunner#asking} takes it
- * @param output the file that gets the output if the VM is to be in the background; else null
- * @param vm id of the one that it is to be, which has never run; null for one that ends with its
- *     run
+ * @param vm the VM; a name in its spec is the one that it runs under, and null asks for a free one
+ * @param id the stored VM that the runner locks and records its run in; null for a transient VM
+ * @param log the file for the VM's output; null for a foreground run in a pool worker, which
+ *     receives the client's standard streams
+ * @param parent the VM ends when the process with this pid does; null if it outlives all others
+ * @param quiet the runner reports warnings, but not the steps of the start
+ * @param pool the key of the pool that the receiver must belong to; null for a new process
  */
 public record LaunchRequest(
-        String kind,
-        VmSpec spec,
-        @Nullable HealthCheckSpec health,
-        @Nullable String output,
-        @Nullable String vm) {
-    private static final String KIND = "kind";
-    private static final String SPEC = "spec";
-    private static final String HEALTH = "health";
-    private static final String OUTPUT = "output";
-    private static final String VM = "vm";
-    private static final int ANSWER_BYTES = 8;
+        VmDefinition vm,
+        @Nullable String id,
+        @Nullable Path log,
+        @Nullable Long parent,
+        boolean quiet,
+        @Nullable String pool) {
+    /** The version of the protocol. A runner rejects requests of any other. */
+    public static final int VERSION = 1;
 
-    /**
-     * What the process answers when the VM has ended, or has started in the background.
-     *
-     * @param reads whether it may still take what others could read, until it has ended
-     */
-    public static byte[] answer(int status, boolean reads) {
-        return ByteBuffer.allocate(ANSWER_BYTES)
-                .order(ByteOrder.nativeOrder())
-                .putInt(status)
-                .putInt(reads ? 1 : 0)
-                .array();
+    /** Returns the request for a foreground run in a pool worker. */
+    public static LaunchRequest foreground(VmDefinition vm, boolean quiet) {
+        return new LaunchRequest(vm, null, null, null, quiet, null);
     }
 
-    /**
-     * Waits for such an answer, and if need be until the process has ended.
-     *
-     * @return the status; empty if the process has gone away
-     */
-    public static OptionalInt status(DescriptorSocket there) throws IOException {
-        DescriptorSocket.Message answer = there.receive();
-        if (answer == null || answer.bytes().length != ANSWER_BYTES) {
-            return OptionalInt.empty();
-        }
-        ByteBuffer numbers = ByteBuffer.wrap(answer.bytes()).order(ByteOrder.nativeOrder());
-        int status = numbers.getInt();
-        if (numbers.getInt() != 0) {
-            there.receive();
-        }
-        return OptionalInt.of(status);
-    }
-
-    public byte[] bytes() {
-        Map<String, @Nullable Object> members = new LinkedHashMap<>();
-        members.put(KIND, kind);
-        members.put(SPEC, VmSpecJson.write(spec));
-        members.put(HEALTH, health == null ? null : RecordJson.PLAIN.write(health));
-        members.put(OUTPUT, output);
-        members.put(VM, vm);
-        return Json.write(members).getBytes(StandardCharsets.UTF_8);
-    }
-
-    /**
-     * Reads it.
-     *
-     * @throws IOException if it is none
-     */
-    public static LaunchRequest of(byte[] bytes) throws IOException {
-        try {
-            if (Json.parse(new String(bytes, StandardCharsets.UTF_8)) instanceof Map<?, ?> all) {
-                return new LaunchRequest(
-                        text(all, KIND),
-                        VmSpecJson.read(text(all, SPEC), "what is wanted"),
-                        all.get(HEALTH) instanceof Map<?, ?> order
-                                ? RecordJson.PLAIN.read(HealthCheckSpec.class, order)
-                                : null,
-                        all.get(OUTPUT) == null ? null : text(all, OUTPUT),
-                        all.get(VM) == null ? null : text(all, VM));
-            }
-        } catch (Json.SyntaxException
-                | RecordJson.ShapeException
-                | IllegalArgumentException
-                | CommandException e) {
-            throw new IOException(e);
-        }
-        throw new IOException("it is no object");
-    }
-
-    private static String text(Map<?, ?> members, String name) {
-        Object value = members.get(name);
-        if (value == null) {
-            throw new IllegalArgumentException("there is no " + name);
-        }
-        return value.toString();
+    /** Returns a copy that is addressed to a worker of a pool. */
+    public LaunchRequest toPool(String key) {
+        return new LaunchRequest(vm, id, log, parent, quiet, key);
     }
 }

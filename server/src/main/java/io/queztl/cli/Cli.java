@@ -1,11 +1,11 @@
 package io.queztl.cli;
 
 import io.queztl.api.Node;
+import io.queztl.api.VmDefinition;
 import io.queztl.api.spec.VmSpec;
 import io.queztl.base.ErrorCode;
 import io.queztl.base.files.Home;
 import io.queztl.base.process.HostIo;
-import io.queztl.base.process.Progress;
 import io.queztl.cli.common.CommandGroup;
 import io.queztl.cli.common.Suggestion;
 import io.queztl.cli.common.Version;
@@ -15,18 +15,17 @@ import io.queztl.cli.image.ImageStoreCommands;
 import io.queztl.cli.resource.KernelCommands;
 import io.queztl.cli.resource.NetworkCommands;
 import io.queztl.cli.resource.VolumeCommands;
+import io.queztl.cli.run.ForegroundRun;
 import io.queztl.cli.run.PoolCommand;
 import io.queztl.cli.run.QuickRun;
 import io.queztl.cli.run.RunArguments;
 import io.queztl.cli.run.RunCommand;
 import io.queztl.cli.run.RunHelp;
-import io.queztl.cli.snapshot.ForkCommand;
 import io.queztl.cli.snapshot.RestoreCommand;
 import io.queztl.cli.vm.VmCommands;
 import io.queztl.node.LocalNode;
 import io.queztl.runner.AotTraining;
 import io.queztl.runner.Failures;
-import io.queztl.runner.KeptRun;
 import java.io.InputStream;
 import java.io.OutputStream;
 import java.io.PrintStream;
@@ -79,23 +78,16 @@ public final class Cli extends CommandGroup {
 
     /** What needs no library to be understood; null for all else. */
     private static @Nullable Callable<Integer> quick(Home home, HostIo io, String... arguments) {
-        if (ForkCommand.isCopy()) {
-            return new ForkCommand(io);
-        }
-        Callable<Integer> waiting = PoolCommand.waiting();
-        if (waiting != null) {
-            return waiting;
-        }
-        Callable<Integer> again = KeptRun.again(io, arguments);
-        if (again != null) {
-            return again;
+        Callable<Integer> worker = PoolCommand.worker(home);
+        if (worker != null) {
+            return worker;
         }
         RestoreCommand restore = RestoreCommand.read(io, arguments);
         if (restore != null) {
             return restore;
         }
         VmSpec run = QuickRun.read(arguments);
-        return run == null ? null : () -> RunCommand.run(run, io, new Progress(io));
+        return run == null ? null : () -> ForegroundRun.run(home, VmDefinition.of(run), io, false);
     }
 
     /** The command line with all commands. */
@@ -106,7 +98,7 @@ public final class Cli extends CommandGroup {
     }
 
     private static CommandLine withRun(Home home, HostIo io) {
-        CommandLine run = new CommandLine(new RunCommand(io));
+        CommandLine run = new CommandLine(new RunCommand(home, io));
         RunHelp.install(run);
         return new CommandLine(new Cli()).addSubcommand(run);
     }
@@ -119,7 +111,7 @@ public final class Cli extends CommandGroup {
         line.addSubcommand(NetworkCommands.line(io, node));
         line.addSubcommand(VolumeCommands.line(io, node));
         VmCommands.addTo(line, home, io);
-        line.addSubcommand(PoolCommand.line(io));
+        line.addSubcommand(PoolCommand.line(home, io));
         line.addSubcommand(new DaemonCommand(io));
         line.addSubcommand(new DoctorCommand(home, io));
         line.addSubcommand(new WebCommand(io));

@@ -4,6 +4,7 @@ import io.queztl.base.files.Home;
 import io.queztl.base.process.HostSupport;
 import io.queztl.base.process.Privileges;
 import io.queztl.base.process.ProcessText;
+import io.queztl.runner.CrashHandler;
 import io.queztl.runner.ExitStatus;
 import io.queztl.runner.VmRunner;
 import io.queztl.store.pool.Pool;
@@ -11,39 +12,26 @@ import java.util.Set;
 
 /** The {@code queztl} command. */
 public final class Main {
-    private static final String NO_MEMORY =
-            "queztl: Java's heap is full; leave -Xmx out of JAVA_TOOL_OPTIONS and JDK_JAVA_OPTIONS, or"
-                    + " run it where there is more memory.";
-
-    /** Commands for a VM that goes on. */
-    private static final Set<String> GOING_ON = Set.of("restore", "fork");
-
     /** Commands that start VMs, or the daemon that does. */
     private static final Set<String> STARTING_VMS =
             Set.of("run", "start", "restart", "restore", "fork", "pool", "daemon", "docker", "web");
 
-    /** What the terminal and the disks have to be left as they should be. */
-    private static final long LAST_MILLIS = 5000;
-
     private Main() {}
 
-    /** Runs one command and ends the JVM with its exit status. */
+    /** Runs one command, and exits with its status. */
     public static void main(String[] arguments) {
-        Thread command = Thread.currentThread();
-        Thread.setDefaultUncaughtExceptionHandler((thread, e) -> failed(thread, e, command));
+        CrashHandler.install();
+        Home home = new Home(System.getenv());
         String problem = HostSupport.problem();
         if (problem != null && startsVms(arguments)) {
             System.err.println("queztl: " + problem + ".");
             System.exit(ExitStatus.HOST);
         }
-        Privileges.ofCommand();
-        // Where VMs wait, this one may not have to be made.
-        if (problem == null
-                && arguments.length > 1
-                && (arguments[0].equals("run") && !Pool.any() || GOING_ON.contains(arguments[0]))) {
+        Privileges.ofCommand(home);
+        if (problem == null && probablyRunsVm(home, arguments)) {
             VmRunner.prepare();
         }
-        System.exit(Cli.run(new Home(System.getenv()), ProcessText.arguments(arguments)));
+        System.exit(Cli.run(home, ProcessText.arguments(arguments)));
     }
 
     private static boolean startsVms(String[] arguments) {
@@ -52,27 +40,11 @@ public final class Main {
                 && !(arguments.length == 2 && Set.of("-h", "--help").contains(arguments[1]));
     }
 
-    /** A thread that has ended so would be waited for, or the one that all is about is gone. */
-    private static void failed(Thread thread, Throwable e, Thread command) {
-        if (!(e instanceof OutOfMemoryError)) {
-            System.err.println("queztl: an error in Queztl, please report it with these lines:");
-            e.printStackTrace();
-            if (thread.equals(command)) {
-                System.exit(ExitStatus.INTERNAL);
-            }
-            return;
+    /** Guesses, before the arguments are parsed, whether a VM will run in this process. */
+    private static boolean probablyRunsVm(Home home, String[] arguments) {
+        if (arguments.length < 2 || arguments[1].equals("-d")) {
+            return false;
         }
-        System.err.println(NO_MEMORY);
-        Thread.ofPlatform()
-                .daemon()
-                .start(() -> {
-                    try {
-                        Thread.sleep(LAST_MILLIS);
-                    } catch (InterruptedException i) {
-                        // As good as the end of the time.
-                    }
-                    Runtime.getRuntime().halt(ExitStatus.HOST);
-                });
-        System.exit(ExitStatus.HOST);
+        return arguments[0].equals("restore") || arguments[0].equals("run") && !Pool.any(home);
     }
 }

@@ -86,10 +86,8 @@ public final class DaemonClient {
     }
 
     private Process start(ProcessBuilder.Redirect log) throws IOException {
-        ProcessBuilder daemon = new ProcessBuilder(QueztlProgram.daemon());
-        daemon.environment().clear();
-        daemon.environment().putAll(home.environment());
-        return daemon.directory(Path.of("/").toFile())
+        return QueztlProgram.daemon(home)
+                .directory(Path.of("/").toFile())
                 .redirectInput(Path.of("/dev/null").toFile())
                 .redirectOutput(log)
                 .redirectErrorStream(true)

@@ -163,7 +163,7 @@ public final class LocalNode implements Node {
             return run(definition, vm -> {}, progress);
         }
         definition.validate();
-        return queue.inTurn(progress, () -> launcher.startTransient(definition.spec(), progress));
+        return queue.inTurn(progress, () -> launcher.startTransient(definition, progress));
     }
 
     /** Runs a new persistent VM with further files, which appear atomically with it. */

@@ -1,180 +1,141 @@
 package io.queztl.node;
 
+import io.queztl.api.LaunchEvent;
+import io.queztl.api.LaunchJson;
 import io.queztl.api.LaunchRequest;
-import io.queztl.api.spec.HealthCheckSpec;
-import io.queztl.api.spec.VmSpec;
+import io.queztl.api.VmDefinition;
 import io.queztl.base.CommandException;
 import io.queztl.base.DebugLog;
 import io.queztl.base.ErrorCode;
+import io.queztl.base.files.Home;
 import io.queztl.base.process.HostIo;
+import io.queztl.base.process.QueztlProgram;
 import io.queztl.base.process.ShutdownHook;
 import io.queztl.linux.DescriptorSocket;
 import io.queztl.linux.Terminal;
-import io.queztl.runner.AotTraining;
-import io.queztl.runner.ExitStatus;
-import io.queztl.runner.pool.PoolWorker;
 import io.queztl.store.pool.Pool;
 import io.queztl.store.pool.PoolKey;
-import io.queztl.store.vm.StoredVm;
 import java.io.IOException;
 import java.nio.file.Path;
-import java.util.List;
 import java.util.OptionalInt;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import org.jspecify.annotations.Nullable;
 
-/**
- * Finds a process of a pool that can be the VM that is wanted, and gives it the command's streams:
- * {@link PoolWorker} says how.
- */
+/** Offers a {@link LaunchRequest} to the workers of the pools that can run its VM. */
 public final class PoolClient {
-    /** As if it had been ended by SIGTERM. */
-    private static final int GONE = 143;
+    /** The exit status of a process that SIGTERM has ended. */
+    private static final int TERMINATED = 143;
 
-    /** How long a process that is ended waits for the terminal to be put back. */
+    /** How long a client that is being terminated waits for the worker to restore the terminal. */
     private static final long LAST_SECONDS = 5;
 
-    private PoolClient() {}
+    private final Home home;
+
+    /** A client of the pools of {@code home}. */
+    public PoolClient(Home home) {
+        this.home = home;
+    }
 
     /**
-     * Runs a VM of a pool, if one waits that could be this one.
+     * Runs a VM in a pool worker, with the standard streams of this process.
      *
-     * @param health as {@code VmRunner#healthCheck} takes it
-     * @return its exit status; empty if the VM is to be made
+     * @param quiet the worker prints warnings, but not the steps of the start
+     * @return its exit status; empty if no worker accepts it
      */
-    public static OptionalInt run(VmSpec spec, @Nullable HealthCheckSpec health, HostIo io) {
-        if (!io.standard() || io.attached() || Launcher.isHere() || AotTraining.isRecording()) {
+    public OptionalInt runInForeground(VmDefinition vm, boolean quiet, HostIo io) {
+        // A background job has no terminal, and must not give the shell's away.
+        if (!io.standard()
+                || io.attached()
+                || io.terminal() == null && new Terminal(0).isTerminal()) {
             return OptionalInt.empty();
         }
-        try {
-            // A job in the background has no terminal, and would give one away.
-            if (io.terminal() == null && new Terminal(0).isTerminal()) {
-                return OptionalInt.empty();
-            }
-            for (String kind : PoolKey.kinds(spec)) {
-                try (DescriptorSocket there =
-                        taken(new LaunchRequest(kind, spec, health, null, null))) {
-                    if (there != null) {
-                        return OptionalInt.of(await(there, io));
-                    }
-                }
-            }
-        } catch (IOException | CommandException e) {
-            DebugLog.ended(PoolClient.class, "the search for a VM that waits", e);
-        }
-        return OptionalInt.empty();
-    }
-
-    /** Whether one waits that could be this one. */
-    public static boolean waits(VmSpec spec) {
-        try {
-            for (String kind :
-                    AotTraining.isRecording() ? List.<String>of() : PoolKey.kinds(spec)) {
-                if (!Pool.ready(kind).isEmpty()) {
-                    return true;
-                }
-            }
-            return false;
-        } catch (IOException | CommandException e) {
-            DebugLog.ended(PoolClient.class, "the search for a VM that waits", e);
-            return false;
+        try (DescriptorSocket worker = offer(LaunchRequest.foreground(vm, quiet), true)) {
+            return worker == null ? OptionalInt.empty() : OptionalInt.of(await(worker, io));
         }
     }
 
     /**
-     * Has a VM of a pool run in the background.
+     * Returns the connection to the first worker that accepts the request; null if none does.
      *
-     * @param log gets what it prints
-     * @param vm the one that it is to be, if that is there already: what has run before needs
-     *     another process than one with a new disk
-     * @param health as {@code VmRunner#healthCheck} takes it
-     * @return 0 once its guest has started, else the status with which it has ended; empty if the
-     *     VM is to be started as usual
+     * @param pristine the VM needs nothing but its image, so a booted guest can become it
      */
-    static OptionalInt start(
-            VmSpec spec, Path log, @Nullable StoredVm vm, @Nullable HealthCheckSpec health) {
+    @Nullable DescriptorSocket offer(LaunchRequest request, boolean pristine) {
+        if (QueztlProgram.isTraining() || !Pool.any(home)) {
+            return null;
+        }
         try {
-            String id = vm == null ? null : vm.id();
-            for (String kind : PoolKey.kinds(spec)) {
-                if (vm != null && vm.run() != null && !kind.equals(PoolKey.any())) {
-                    continue;
-                }
-                try (DescriptorSocket there =
-                        taken(new LaunchRequest(kind, spec, health, log.toString(), id))) {
-                    if (there == null) {
-                        continue;
+            for (String key : PoolKey.kinds(home, request.vm().spec())) {
+                if (pristine || key.equals(PoolKey.any(home))) {
+                    DescriptorSocket worker = offerTo(key, request);
+                    if (worker != null) {
+                        return worker;
                     }
-                    OptionalInt status = LaunchRequest.status(there);
-                    if (status.orElse(ExitStatus.OK) != ExitStatus.OK) {
-                        // Until it ends it has the disk, with which the VM may be started again.
-                        there.receive();
-                    }
-                    return status;
                 }
             }
         } catch (IOException | CommandException e) {
-            DebugLog.ended(PoolClient.class, "the search for a VM that waits", e);
+            DebugLog.ended(PoolClient.class, "the search for a pool worker", e);
         }
-        return OptionalInt.empty();
+        return null;
     }
 
-    /** The first process that takes this; null if none does. */
-    private static @Nullable DescriptorSocket taken(LaunchRequest wish) throws IOException {
-        byte[] bytes = wish.bytes();
-        for (Path socket : Pool.ready(wish.kind())) {
-            DescriptorSocket there = DescriptorSocket.connect(socket);
-            if (there != null && takes(there, bytes)) {
-                return there;
-            }
-            if (there != null) {
-                there.close();
+    private @Nullable DescriptorSocket offerTo(String key, LaunchRequest request)
+            throws IOException {
+        int[] streams = request.log() == null ? new int[] {0, 1, 2} : new int[0];
+        for (Path socket : Pool.ready(home, key)) {
+            byte[] bytes = LaunchJson.write(request.toPool(key), home);
+            DescriptorSocket worker = DescriptorSocket.connect(socket);
+            if (worker != null) {
+                if (accepts(worker, bytes, streams)) {
+                    return worker;
+                }
+                worker.close();
             }
         }
         return null;
     }
 
-    private static boolean takes(DescriptorSocket there, byte[] wish) {
+    private static boolean accepts(DescriptorSocket worker, byte[] request, int... streams) {
         try {
-            there.send(wish, 0, 1, 2);
-            DescriptorSocket.Message answer = there.receive();
-            return answer != null
-                    && answer.bytes().length == 1
-                    && answer.bytes()[0] == PoolWorker.YES;
+            worker.send(request, streams);
+            DescriptorSocket.Message reply = worker.receive();
+            return reply != null && reply.bytes().length == 1 && reply.bytes()[0] == Pool.ACCEPTED;
         } catch (IOException e) {
-            // Another one was quicker.
-            return false;
+            return false; // another client was quicker
         }
     }
 
-    private static int await(DescriptorSocket there, HostIo io) {
+    private static int await(DescriptorSocket worker, HostIo io) {
         CountDownLatch ended = new CountDownLatch(1);
-        AtomicBoolean left = new AtomicBoolean();
-        Runnable leave =
+        AtomicBoolean terminating = new AtomicBoolean();
+        Runnable terminate =
                 () -> {
-                    left.set(true);
-                    there.endSending();
+                    terminating.set(true);
+                    worker.endSending();
                     try {
                         ended.await(LAST_SECONDS, TimeUnit.SECONDS);
                     } catch (InterruptedException e) {
                         Thread.currentThread().interrupt();
                     }
                 };
-        try (ShutdownHook _ = ShutdownHook.add("queztl-shutdown", leave)) {
-            OptionalInt status = LaunchRequest.status(there);
-            if (status.isPresent()) {
-                return status.getAsInt();
+        try (ShutdownHook _ = ShutdownHook.add("queztl-shutdown", terminate)) {
+            DescriptorSocket.Message reply = worker.receive();
+            if (reply != null
+                    && LaunchJson.readEvent(reply.bytes()) instanceof LaunchEvent.Exited exited) {
+                if (exited.reading()) {
+                    worker.receive(); // until it has ended, it could take the shell's input
+                }
+                return exited.status();
             }
-            return left.get()
-                    ? GONE
-                    : io.fail(
-                            ErrorCode.INTERNAL,
-                            "the process with the VM has gone away; run it again.");
         } catch (IOException e) {
-            throw new IllegalStateException(e);
+            DebugLog.ended(PoolClient.class, "the connection to a pool worker", e);
         } finally {
             ended.countDown();
         }
+        return terminating.get()
+                ? TERMINATED
+                : io.fail(
+                        ErrorCode.INTERNAL, "the process with the VM has gone away; run it again.");
     }
 }

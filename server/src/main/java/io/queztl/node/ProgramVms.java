@@ -1,19 +1,17 @@
 package io.queztl.node;
 
+import io.queztl.api.VmDefinition;
 import io.queztl.api.control.ControlClient;
 import io.queztl.api.control.Operation;
 import io.queztl.api.control.Operations;
 import io.queztl.api.spec.VmSpec;
-import io.queztl.api.spec.VmSpecJson;
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
 import io.queztl.base.files.Home;
-import io.queztl.base.process.QueztlProgram;
+import io.queztl.store.snapshot.SnapshotManifest;
 import io.queztl.store.snapshot.SnapshotStore;
 import java.io.IOException;
-import java.nio.file.Files;
 import java.nio.file.Path;
-import java.util.List;
 
 /** VMs of a program, which end with it: processes of their own all the same. */
 public final class ProgramVms {
@@ -26,24 +24,31 @@ public final class ProgramVms {
      * @throws CommandException if it does not start
      */
     public static String start(VmSpec spec) throws IOException, InterruptedException {
-        Path file = Files.createTempFile("queztl", ".json");
-        try {
-            Files.writeString(file, VmSpecJson.write(spec));
-            return run(List.of("run", "-d", "--rm", "--spec", file.toString()));
-        } finally {
-            Files.deleteIfExists(file);
-        }
+        return new Launcher(Home.current())
+                .withParent(ProcessHandle.current().pid())
+                .startTransient(VmDefinition.of(spec), line -> {});
     }
 
     /** Starts a copy of one that runs; returns its name. */
     public static String fork(String vm) throws IOException, InterruptedException {
-        return run(List.of("fork", vm));
+        String[] name = new String[1];
+        SnapshotStore.of(Home.current())
+                .borrow(
+                        "fork",
+                        folder -> {
+                            try (ControlClient client = Vms.of(Home.current()).connect(vm)) {
+                                Operations.ask(client, new Operation.Fork(folder.toString()));
+                            }
+                            String copy = vm + "-" + Long.toHexString(System.nanoTime());
+                            name[0] = start(SnapshotManifest.read(folder).copied(folder, copy));
+                        });
+        return name[0];
     }
 
     /** Starts one that goes on from a snapshot; returns its name. */
     public static String restore(String snapshot) throws IOException, InterruptedException {
-        SnapshotStore.checkName(snapshot);
-        return run(List.of("restore", "-d", snapshot));
+        Path folder = SnapshotStore.of(Home.current()).folder(snapshot);
+        return start(SnapshotManifest.read(folder).restored(folder, null));
     }
 
     /** Waits for the end of one; returns at once if there is none. */
@@ -70,12 +75,5 @@ public final class ProgramVms {
                 throw e;
             }
         }
-    }
-
-    private static String run(List<String> arguments) throws IOException, InterruptedException {
-        List<String> command = QueztlProgram.command();
-        command.add(1, Launcher.parent(ProcessHandle.current().pid()));
-        command.addAll(arguments);
-        return QueztlProgram.run(command);
     }
 }

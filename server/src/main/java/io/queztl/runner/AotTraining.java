@@ -2,6 +2,7 @@ package io.queztl.runner;
 
 import io.queztl.api.spec.VmSpecJson;
 import io.queztl.base.files.Home;
+import io.queztl.base.process.QueztlProgram;
 import io.queztl.runner.start.BootCache;
 import io.queztl.runner.start.BuiltVm;
 import io.queztl.runner.start.GuestHandoff;
@@ -15,14 +16,18 @@ import java.nio.file.Path;
  * launcher script {@code queztl} then builds.
  */
 public final class AotTraining {
-    /** Names the file whose existence tells the script that a guest ran. */
-    private static final String PROPERTY = "queztl.training";
-
     private AotTraining() {}
 
     /** Whether this process is a training run. */
     public static boolean isRecording() {
-        return System.getProperty(PROPERTY) != null;
+        return QueztlProgram.isTraining();
+    }
+
+    /** Loads classes, and those nested in them, that the training run does not use itself. */
+    public static void load(Class<?>... classes) {
+        for (Class<?> each : classes) {
+            Class<?>[] _ = each.getNestMembers();
+        }
     }
 
     /** Exercises the code of warm starts and restores, then marks the recording as usable. */
@@ -35,7 +40,7 @@ public final class AotTraining {
             context.factory().rehearseRestore(built.config(), cache);
         }
         try {
-            Files.createFile(Path.of(System.getProperty(PROPERTY)));
+            Files.createFile(Path.of(System.getProperty(QueztlProgram.TRAINING)));
         } catch (IOException e) {
             // The next run records again.
         }

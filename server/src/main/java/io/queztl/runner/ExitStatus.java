@@ -48,5 +48,8 @@ public final class ExitStatus {
     /** An error in Queztl itself, or the launcher could not build or find a JDK. */
     public static final int INTERNAL = 125;
 
+    /** The process has ended as if by SIGTERM, because its parent or its client has. */
+    public static final int TERMINATED = 143;
+
     private ExitStatus() {}
 }

@@ -1,72 +1,67 @@
 package io.queztl.base.process;
 
-import io.queztl.base.CommandException;
-import io.queztl.base.ErrorCode;
-import io.queztl.runner.ExitStatus;
+import io.queztl.base.files.Home;
 import java.io.File;
-import java.io.IOException;
-import java.io.InputStream;
-import java.nio.charset.StandardCharsets;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 
-/** How another process of Queztl is started: as this one was. */
+/**
+ * Builds the other processes of Queztl. Each gets the Java, the JVM options and the AOT cache of
+ * this process, and the environment of a {@link Home}.
+ */
 public final class QueztlProgram {
-    private static final String MAIN = "io.queztl.cli.Main";
-    private static final String MODULE = "io.queztl.server/" + MAIN;
+    /** The system property that names the folder of a worker's pool. */
+    public static final String POOL = "queztl.pool";
 
-    /** As the script {@code queztl} starts the daemon, which is on no other command's path. */
+    /** The system property of a run that the JVM records for the AOT cache. */
+    public static final String TRAINING = "queztl.training";
+
+    private static final String MAIN = "io.queztl.cli.Main";
+    private static final String RUNNER = "io.queztl.runner.RunnerMain";
+
+    /** The JVM accepts an AOT cache only with the main module that it was trained with. */
+    private static final String RUNNER_IN_MAIN_MODULE = "io.queztl.cli.RunnerEntry";
+
+    /** The script {@code queztl} adds this for the daemon, whose jars no other command needs. */
     private static final String DAEMON_MODULE = "--add-modules=io.queztl.daemon";
 
-    /** What begins a line for the user. */
-    private static final String SAID = "queztl: ";
+    /** Prefixes of the options that are for this process alone. */
+    private static final List<String> NOT_INHERITED =
+            List.of(
+                    "-XX:AOTMode=",
+                    "-XX:AOTConfiguration=",
+                    "-D" + TRAINING + "=",
+                    "-D" + POOL + "=",
+                    DAEMON_MODULE);
 
     private QueztlProgram() {}
 
-    /**
-     * The command of this process with its arguments, but for what records it for a faster start;
-     * empty on hosts that do not tell.
-     */
-    public static List<String> withArguments() {
-        List<String> command = new ArrayList<>(ProcessText.commandLine());
-        command.removeIf(word ->
-                word.startsWith("-XX:AOTMode=")
-                        || word.startsWith("-XX:AOTConfiguration=")
-                        || word.startsWith("-Dqueztl.training=")
-                        || word.equals(DAEMON_MODULE)
-                        || word.startsWith("-Dqueztl.background=")
-                        || word.startsWith("-Dqueztl.vm="));
-        command.replaceAll(QueztlProgram::withoutDaemon);
-        if (!command.isEmpty()) {
-            command.set(0, ProcessHandle.current().info().command().orElse(command.getFirst()));
-        }
-        AotCache.addTo(command);
-        return command;
+    /** Whether the JVM records this process for the AOT cache. */
+    public static boolean isTraining() {
+        return System.getProperty(TRAINING) != null;
     }
 
-    /** A module path as commands have it that are not the daemon. */
-    public static String withoutDaemon(String path) {
-        return path.replaceFirst(":[^:]*/dist/daemon$", "");
+    /** Returns a runner, which reads a launch request from its standard input. */
+    public static ProcessBuilder runner(Home home) {
+        return builder(home, RUNNER_IN_MAIN_MODULE, RUNNER);
     }
 
-    /** The same up to where the arguments begin, for others. */
-    public static List<String> command() {
-        List<String> words = withArguments();
-        for (int i = 0; i < words.size(); i++) {
-            if (words.get(i).equals(MODULE) || words.get(i).equals(MAIN)) {
-                return new ArrayList<>(words.subList(0, i + 1));
-            }
-        }
-        return library();
+    /** Returns a worker of the pool in {@code folder}. */
+    public static ProcessBuilder poolWorker(Home home, Path folder) {
+        ProcessBuilder builder = builder(home, MAIN, MAIN);
+        builder.command().add(1, "-D%s=%s".formatted(POOL, folder));
+        builder.command().add("pool");
+        return builder;
     }
 
-    /** The daemon, which leaves by itself when there is nothing to do. */
-    public static List<String> daemon() {
-        List<String> command = command();
+    /** Returns a daemon that exits when it is idle. */
+    public static ProcessBuilder daemon(Home home) {
+        ProcessBuilder builder = builder(home, MAIN, MAIN);
+        List<String> command = builder.command();
         int path = command.indexOf("--module-path");
         if (path >= 0) {
             String jars = command.get(path + 1);
@@ -74,45 +69,60 @@ public final class QueztlProgram {
             command.add(path + 2, DAEMON_MODULE);
         }
         command.addAll(List.of("daemon", "--idle"));
-        return command;
+        return builder;
+    }
+
+    /** Returns a module path without the daemon's jars. */
+    public static String withoutDaemon(String path) {
+        return path.replaceFirst(":[^:]*/dist/daemon$", "");
+    }
+
+    private static ProcessBuilder builder(Home home, String moduleMain, String classPathMain) {
+        List<String> command = ownCommand();
+        if (command == null) {
+            command = library();
+            command.add(classPathMain);
+        } else {
+            String module = command.removeLast().replace(MAIN, "");
+            command.add(module.isEmpty() ? classPathMain : module + moduleMain);
+        }
+        return HostProgram.builder(command, home);
+    }
+
+    /** Stopgap for the daemon's restore and fork. */
+    public static String run(Home home, List<String> arguments)
+            throws java.io.IOException, InterruptedException {
+        ProcessBuilder builder = builder(home, MAIN, MAIN);
+        builder.command().addAll(arguments);
+        Process process = builder.start();
+        process.getOutputStream().close();
+        String out = String.join("\n", process.inputReader().lines().toList());
+        String err = String.join("\n", process.errorReader().lines().toList());
+        if (process.waitFor() != 0) {
+            throw new io.queztl.base.CommandException(
+                    io.queztl.base.ErrorCode.ofExitStatus(process.exitValue()),
+                    err.replaceFirst("(?s).*queztl: ", ""));
+        }
+        return out;
     }
 
     /**
-     * Has another process do a command.
-     *
-     * @param command that of a whole process
-     * @return the line that it prints, or several
-     * @throws CommandException if it ends with another status than 0, with what it has said last
+     * Returns this process's command up to and including its main class; null if Queztl is a
+     * library of another program.
      */
-    public static String run(List<String> command) throws IOException, InterruptedException {
-        Path errors = Files.createTempFile("queztl", ".err");
-        try {
-            Process process =
-                    new ProcessBuilder(command)
-                            .redirectInput(Path.of("/dev/null").toFile())
-                            .redirectError(errors.toFile())
-                            .start();
-            String out;
-            try (InputStream in = process.getInputStream()) {
-                out = new String(in.readAllBytes(), StandardCharsets.UTF_8).strip();
+    private static @Nullable List<String> ownCommand() {
+        List<String> command = new ArrayList<>();
+        for (String argument : ProcessText.commandLine()) {
+            if (NOT_INHERITED.stream().noneMatch(argument::startsWith)) {
+                command.add(withoutDaemon(argument));
             }
-            int status = process.waitFor();
-            if (status == ExitStatus.OK) {
-                return out;
+            if (argument.equals(MAIN) || argument.endsWith("/" + MAIN)) {
+                command.set(0, ProcessHandle.current().info().command().orElse(command.getFirst()));
+                AotCache.addTo(command);
+                return command;
             }
-            throw new CommandException(ErrorCode.ofExitStatus(status), why(errors));
-        } finally {
-            Files.deleteIfExists(errors);
         }
-    }
-
-    private static String why(Path errors) throws IOException {
-        String last = "another Queztl has failed, and does not say why.";
-        String said = new String(Files.readAllBytes(errors), StandardCharsets.UTF_8);
-        for (String line : said.lines().toList()) {
-            last = line.startsWith(SAID) ? line.substring(SAID.length()) : last;
-        }
-        return last;
+        return null;
     }
 
     /** For a program that has Queztl on its class path, or on its module path. */
@@ -132,7 +142,6 @@ public final class QueztlProgram {
                         "--sun-misc-unsafe-memory-access=allow",
                         "--enable-native-access=ALL-UNNAMED",
                         "-cp",
-                        path,
-                        MAIN));
+                        path));
     }
 }

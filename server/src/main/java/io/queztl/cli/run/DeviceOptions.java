@@ -1,5 +1,6 @@
 package io.queztl.cli.run;
 
+import io.queztl.node.SpecResolver;
 import io.queztl.vmm.config.DeviceConfig;
 import java.util.ArrayList;
 import java.util.List;
@@ -45,19 +46,19 @@ final class DeviceOptions {
     }
 
     /** What the options ask for. */
-    List<DeviceConfig> configs() {
+    List<DeviceConfig> configs(SpecResolver resolver) {
         List<DeviceConfig> configs = new ArrayList<>(disks.configs());
-        configs.addAll(network.configs());
+        configs.addAll(network.configs(resolver));
         configs.addAll(console.configs());
-        configs.addAll(shares.configs());
+        configs.addAll(shares.configs(resolver));
         configs.addAll(small.configs());
         configs.addAll(agent.configs());
         return configs;
     }
 
     /** Where the guest has shared folders, by tag, if the options say it. */
-    Map<String, String> mounts() {
-        return shares.mounts();
+    Map<String, String> mounts(SpecResolver resolver) {
+        return shares.mounts(resolver);
     }
 
     /** How many seconds a disk waits for room, or null. */

@@ -1,14 +1,15 @@
 package io.queztl.cli.run;
 
+import io.queztl.api.VmDefinition;
 import io.queztl.api.spec.ContainerSetup;
 import io.queztl.api.spec.FirstBoot;
 import io.queztl.api.spec.Guest;
 import io.queztl.api.spec.HealthCheckSpec;
 import io.queztl.api.spec.ImageOverrides;
 import io.queztl.api.spec.Restart;
-import io.queztl.api.spec.VmSpec;
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
+import io.queztl.base.files.Home;
 import io.queztl.base.process.ProcessText;
 import io.queztl.guests.debian.DebianImage;
 import io.queztl.vmm.config.AgentConfig;
@@ -137,26 +138,25 @@ final class GuestOptions {
     }
 
     /**
-     * How the guest is to be asked whether it is well; null if it is not.
+     * Returns the requested health check; null for the image's own.
      *
-     * @param agent whether it is to have the agent even if the VM is not in the background
-     * @param ours whether Queztl starts the guest up
-     * @param user whom a command is to run as, or null
-     * @throws CommandException if that is said wrongly, or of another VM
+     * @param agent whether the guest has the agent even if the VM is not detached
+     * @param ours whether the guest has Queztl's init
+     * @throws CommandException if the options are invalid, or the guest cannot run checks
      */
-    @Nullable HealthCheckSpec health(boolean agent, boolean ours, @Nullable String user) {
-        return health.order(detach || agent, ours && !init, image != null && !debian(), user);
+    @Nullable HealthCheckSpec health(boolean agent, boolean ours) {
+        return health.read(detach || agent, ours && !init, image != null && !debian(), null);
     }
 
-    /** The same for a VM that a file describes. */
-    @Nullable HealthCheckSpec health(VmSpec spec) {
-        Guest guest = spec.guest();
+    /** Returns the health check of a VM from a file, with the options applied to it. */
+    @Nullable HealthCheckSpec health(VmDefinition vm) {
+        Guest guest = vm.spec().guest();
         Guest.Image own = guest instanceof Guest.Image it ? it : null;
-        return health.order(
-                spec.devices().stream().anyMatch(AgentConfig.class::isInstance),
+        return health.read(
+                !vm.spec().devices(AgentConfig.class).isEmpty(),
                 guest.ours() && (own == null || !own.init()),
                 own != null,
-                own == null ? null : own.changes().user());
+                vm.health());
     }
 
     /** Whether a command follows the image's name. */
@@ -241,14 +241,18 @@ final class GuestOptions {
      * @throws CommandException if an option is wrong or its file cannot be read
      */
     Guest guest(
-            @Nullable String exec, @Nullable String user, boolean publishAll, Guest.Linux linux) {
+            @Nullable String exec,
+            @Nullable String user,
+            boolean publishAll,
+            Guest.Linux linux,
+            Home home) {
         String name = Objects.requireNonNull(image);
         FirstBoot first = firstBoot.read();
         if (debian()) {
             return new Guest.Debian(first, persist, linux);
         }
         FileAsImage.refuse(name);
-        ImageOverrides changes = container.changes(user, ProcessText.environment());
+        ImageOverrides changes = container.changes(user, ProcessText.environment(home));
         return new Guest.Image(
                 name,
                 pull,

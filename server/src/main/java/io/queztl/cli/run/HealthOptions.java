@@ -61,50 +61,54 @@ final class HealthOptions {
     HealthOptions() {}
 
     /**
-     * What they ask for.
+     * Applies the options to a health check.
      *
-     * @param agent whether the guest is to have the agent, which asks
-     * @param ours whether Queztl starts it up, without which there is none
-     * @param image whether there is an image, which may say what they leave out
-     * @param user whom its command runs as; null for the image's own, else root
-     * @return null if nobody is to ask
-     * @throws CommandException if an option is written differently
+     * @param agent whether the guest has the agent, which runs the check
+     * @param ours whether the guest has Queztl's init, which starts the agent
+     * @param image whether an image may supply what the options leave out
+     * @param base the check of a VM description, or null
+     * @return null if neither asks for anything
+     * @throws CommandException if an option is invalid, or the guest cannot run checks
      */
-    @Nullable HealthCheckSpec order(
-            boolean agent, boolean ours, boolean image, @Nullable String user) {
+    @Nullable HealthCheckSpec read(
+            boolean agent, boolean ours, boolean image, @Nullable HealthCheckSpec base) {
         boolean asked =
                 Stream.of(command, interval, timeout, retries, startPeriod, startInterval)
                         .anyMatch(Objects::nonNull);
         if (none && asked) {
-            throw usage("--no-healthcheck leaves nothing for the other --health options to say.");
+            throw usage("--no-healthcheck cannot be combined with the --health options.");
         }
-        if (none || !asked && !(image && agent && ours)) {
-            return null;
+        if (none) {
+            return image ? HealthCheckSpec.DISABLED : null;
         }
-        if (command == null && !image) {
-            throw usage("--health-interval and the like need a --health-cmd.");
+        if (!asked) {
+            return base;
+        }
+        HealthCheckSpec defaults = base == null || base.disabled() ? HealthCheckSpec.NONE : base;
+        if (command == null && !image && defaults.test().isEmpty()) {
+            throw usage("the --health options need a --health-cmd.");
         }
         if (!agent) {
-            throw usage(
-                    "--health-cmd and the like have the guest's agent ask: say -d, or --agent.");
+            throw usage("the --health options need the guest's agent; add -d or --agent.");
         }
         if (!ours) {
             throw usage(
-                    "--health-cmd is for guests that Queztl starts up, which have an agent that asks;"
-                            + " leave it out.");
+                    "--health-cmd needs a guest with Queztl's init, which starts the agent; leave it"
+                            + " out.");
         }
         if (retries != null && retries < 1) {
-            throw usage("--health-retries takes a number from 1 on, not %d.".formatted(retries));
+            throw usage("--health-retries must be at least 1, not %d.".formatted(retries));
         }
         return new HealthCheckSpec(
-                command == null ? List.of() : List.of("CMD-SHELL", command),
-                List.of(),
-                user == null ? "" : user,
-                nanos("interval", interval),
-                nanos("timeout", timeout),
-                nanos("start-period", startPeriod),
-                nanos("start-interval", startInterval),
-                retries == null ? 0 : retries);
+                        command == null ? List.of() : List.of("CMD-SHELL", command),
+                        List.of(),
+                        "",
+                        nanos("interval", interval),
+                        nanos("timeout", timeout),
+                        nanos("start-period", startPeriod),
+                        nanos("start-interval", startInterval),
+                        retries == null ? 0 : retries)
+                .or(defaults);
     }
 
     /** 0 if nothing is said. */

@@ -3,7 +3,6 @@ package io.queztl.cli.run;
 import io.queztl.api.spec.PublishedPorts;
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
-import io.queztl.base.files.Home;
 import io.queztl.devices.net.user.PortForward;
 import io.queztl.node.SpecResolver;
 import io.queztl.vmm.config.Membership;
@@ -69,11 +68,11 @@ final class NetworkOptions {
     }
 
     /** The interfaces asked for. */
-    List<NetConfig> configs() {
+    List<NetConfig> configs(SpecResolver resolver) {
         List<NetConfig> configs = new ArrayList<>();
         boolean connected = byDefault || !ports.isEmpty() || !places.isEmpty();
         for (String net : nets.isEmpty() && connected ? List.of("user") : nets) {
-            NetConfig config = new SpecResolver(Home.current()).network(kind(net));
+            NetConfig config = resolver.network(kind(net));
             if (config != null) {
                 configs.add(places.isEmpty() ? config : config.reaching(places));
             }

@@ -135,13 +135,6 @@ final class OptionTable {
                 : Decision.values()["+=!-".indexOf(row.decisions.charAt(kind.ordinal()))];
     }
 
-    /** Whether an option belongs to a run in the background, and not to the VM's description. */
-    static boolean isBesideDescription(String option) {
-        return option.equals("--restart")
-                || option.equals("--no-healthcheck")
-                || option.startsWith("--health-");
-    }
-
     /**
      * Refuses or warns of the options that were typed.
      *
@@ -163,10 +156,6 @@ final class OptionTable {
                 warnings.add("%s has no effect without %s.".formatted(option, needed));
             } else if (option.equals("--expose") && typed.contains("--publish-all")) {
                 warnings.add("--expose has no effect on -P; publish the port with -p PORT.");
-            } else if (isBesideDescription(option) && typed.contains("--print-spec")) {
-                warnings.add(
-                        "%s is no part of a VM's description; give it again beside --spec."
-                                .formatted(option));
             }
         }
         warnings.forEach(warn);

@@ -14,15 +14,9 @@ import io.queztl.cli.snapshot.RestoreCommand;
 import io.queztl.guests.oci.ImageStore;
 import io.queztl.node.SpecResolver;
 import io.queztl.runner.ExitStatus;
-import io.queztl.runner.Failures;
-import io.queztl.runner.KeptRun;
-import io.queztl.runner.RunEnd;
-import io.queztl.runner.VmRunner;
 import io.queztl.runner.pool.PoolWorker;
 import io.queztl.store.pool.Pool;
 import io.queztl.store.pool.PoolKey;
-import io.queztl.store.vm.StoredVm;
-import io.queztl.store.vm.VmLock;
 import io.queztl.vmm.config.MemorySize;
 import io.queztl.vmm.config.VmConfig;
 import java.io.IOException;
@@ -32,7 +26,6 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.Callable;
-import java.util.function.BiFunction;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
@@ -52,6 +45,7 @@ import picocli.CommandLine.Parameters;
         },
         mixinStandardHelpOptions = true)
 public final class PoolCommand implements Callable<Integer> {
+    private final Home home;
     private final HostIo io;
 
     @Parameters(
@@ -91,15 +85,16 @@ public final class PoolCommand implements Callable<Integer> {
             description = "for runs with this folder at that path; as often as they have it")
     private List<String> folders = new ArrayList<>();
 
-    private PoolCommand(HostIo io) {
+    private PoolCommand(Home home, HostIo io) {
+        this.home = home;
         this.io = io;
     }
 
     /** With the commands below it. */
-    public static CommandLine line(HostIo io) {
-        return new CommandLine(new PoolCommand(io))
-                .addSubcommand(new Ls(io))
-                .addSubcommand(new Rm(io));
+    public static CommandLine line(Home home, HostIo io) {
+        return new CommandLine(new PoolCommand(home, io))
+                .addSubcommand(new Ls(home, io))
+                .addSubcommand(new Rm(home, io));
     }
 
     @Override
@@ -123,7 +118,6 @@ public final class PoolCommand implements Callable<Integer> {
                             .formatted(Pool.MOST, any ? "--any" : image));
         }
         Progress progress = new Progress(io);
-        Home home = Home.current();
         if (image != null) {
             new ImageStore(CacheFolder.of(home), home, progress)
                     .obtain(ImageReference.parse(image));
@@ -135,7 +129,7 @@ public final class PoolCommand implements Callable<Integer> {
 
     private VmSpec vm(String image) {
         FileAsImage.refuse(image);
-        List<Volume> volumes = new SpecResolver(Home.current()).volumes(folders);
+        List<Volume> volumes = new SpecResolver(home).volumes(folders);
         return PoolKey.vm(
                 image,
                 cpus,
@@ -144,35 +138,16 @@ public final class PoolCommand implements Callable<Integer> {
                 Volume.paths(volumes));
     }
 
-    /** What this process does if it is one of those that wait; null if not. */
-    public static @Nullable Callable<Integer> waiting() {
-        Pool pool = Pool.here();
-        return pool == null ? null : () -> PoolWorker.serve(pool, new Runner());
+    /** Returns the work of this process if it is a pool worker; else null. */
+    public static @Nullable Callable<Integer> worker(Home home) {
+        Pool pool = Pool.here(home);
+        return pool == null ? null : () -> PoolWorker.serve(home, pool, PoolCommand::parse);
     }
 
-    /** Runs what was taken. */
-    private static final class Runner implements PoolWorker.Runner {
-        @Override
-        public @Nullable VmSpec read(String... words) {
-            VmSpec run = QuickRun.read(words);
-            RestoreCommand restore = run == null ? RestoreCommand.read(HostIo.NONE, words) : null;
-            return restore == null || restore.isDetached() ? run : restore.spec();
-        }
-
-        @Override
-        public int run(Callable<VmRunner> session, HostIo streams) {
-            return guarded(streams, () -> session.call().run(end -> RunEnd.status(end, streams)));
-        }
-
-        @Override
-        public int keep(
-                StoredVm vm, HostIo streams, BiFunction<HostIo, VmLock, VmRunner> sessions) {
-            return guarded(streams, () -> KeptRun.run(vm, false, streams, sessions));
-        }
-
-        private static int guarded(HostIo streams, Callable<Integer> work) {
-            return streams.checked(Failures.guarded(streams, work));
-        }
+    private static @Nullable VmSpec parse(String... arguments) {
+        VmSpec run = QuickRun.read(arguments);
+        RestoreCommand restore = run == null ? RestoreCommand.read(HostIo.NONE, arguments) : null;
+        return restore == null || restore.isDetached() ? run : restore.spec();
     }
 
     /** Lists them. */
@@ -180,19 +155,22 @@ public final class PoolCommand implements Callable<Integer> {
     static final class Ls implements Callable<Integer> {
         private static final String FORMAT = "%-32s %5s %5s %8s %6s %s%n";
 
+        private final Home home;
+
         private final HostIo io;
 
         @Option(names = "--json", description = "one JSON array instead of a table")
         private boolean json;
 
-        Ls(HostIo io) {
+        Ls(Home home, HostIo io) {
+            this.home = home;
             this.io = io;
         }
 
         @Override
         public Integer call() {
             PrintStream out = io.lines();
-            List<Pool.State> pools = Pool.list();
+            List<Pool.State> pools = Pool.list(home);
             if (json) {
                 List<Map<String, @Nullable Object>> all = new ArrayList<>();
                 for (Pool.State each : pools) {
@@ -229,6 +207,7 @@ public final class PoolCommand implements Callable<Integer> {
             description = "Ends all VMs of an image that wait. Those that were taken go on.",
             mixinStandardHelpOptions = true)
     static final class Rm implements Callable<Integer> {
+        private final Home home;
         private final HostIo io;
 
         @Parameters(paramLabel = "IMAGE", arity = "0..*")
@@ -237,14 +216,15 @@ public final class PoolCommand implements Callable<Integer> {
         @Option(names = "--any", description = "the processes without a VM")
         private boolean any;
 
-        Rm(HostIo io) {
+        Rm(Home home, HostIo io) {
+            this.home = home;
             this.io = io;
         }
 
         @Override
         public Integer call() {
             int status = ExitStatus.OK;
-            if (any && !Pool.remove(null)) {
+            if (any && !Pool.remove(home, null)) {
                 status = io.fail(ErrorCode.NOT_FOUND, "there is no pool '--any'.");
             }
             if (!any && images.isEmpty()) {
@@ -253,7 +233,7 @@ public final class PoolCommand implements Callable<Integer> {
                         "no image is named; 'queztl pool ls' lists the pools.");
             }
             for (String image : images) {
-                if (!Pool.remove(image)) {
+                if (!Pool.remove(home, image)) {
                     status =
                             io.fail(
                                     ErrorCode.NOT_FOUND,

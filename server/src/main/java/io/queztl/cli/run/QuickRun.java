@@ -7,7 +7,6 @@ import io.queztl.api.spec.ImageOverrides;
 import io.queztl.api.spec.VmSpec;
 import io.queztl.base.CommandException;
 import io.queztl.guests.debian.DebianImage;
-import io.queztl.node.Launcher;
 import io.queztl.vmm.config.MemorySize;
 import io.queztl.vmm.config.VmConfig;
 import io.queztl.vmm.config.VmException;
@@ -81,7 +80,7 @@ public final class QuickRun {
 
     /** The VM that these words ask for; null if the library has to read them. */
     public static @Nullable VmSpec read(String... words) {
-        if (words.length < 2 || !words[0].equals("run") || Launcher.isHere()) {
+        if (words.length < 2 || !words[0].equals("run")) {
             return null;
         }
         try {

@@ -1,5 +1,8 @@
 package io.queztl.cli.run;
 
+import io.queztl.api.Node;
+import io.queztl.api.VmDefinition;
+import io.queztl.api.VmDefinitionJson;
 import io.queztl.api.spec.AcceleratorChoice;
 import io.queztl.api.spec.DebugOptions;
 import io.queztl.api.spec.Guest;
@@ -11,34 +14,25 @@ import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
 import io.queztl.base.files.Home;
 import io.queztl.base.process.HostIo;
-import io.queztl.base.process.Progress;
 import io.queztl.cli.common.CpuAmount;
 import io.queztl.cli.common.Version;
 import io.queztl.guests.kernel.KernelCommandLine;
 import io.queztl.guests.kernel.KernelStore;
-import io.queztl.node.DaemonClient;
 import io.queztl.node.Launcher;
-import io.queztl.node.PoolClient;
+import io.queztl.node.LocalNode;
+import io.queztl.node.SpecResolver;
+import io.queztl.node.StartQueue;
 import io.queztl.runner.ExitStatus;
-import io.queztl.runner.KeptRun;
-import io.queztl.runner.RunEnd;
-import io.queztl.runner.StartReport;
-import io.queztl.runner.VmRunner;
-import io.queztl.store.pool.Pool;
-import io.queztl.store.vm.VmMetadata;
 import io.queztl.vmm.config.Limits;
 import io.queztl.vmm.config.MemorySize;
 import io.queztl.vmm.config.VmConfig;
 import java.io.IOException;
-import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.Objects;
-import java.util.OptionalInt;
 import java.util.concurrent.Callable;
-import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
@@ -89,10 +83,11 @@ import picocli.CommandLine.Spec;
             "129, 130, 143:ended by SIGHUP, SIGINT or SIGTERM",
         })
 public final class RunCommand implements Callable<Integer> {
-    /** What is no matter of the VM. */
+    /** The options that go with {@code --spec}, beside those for health checks. */
     private static final List<String> WITH_SPEC =
-            List.of("--spec", "--print-spec", "--detach", "--rm");
+            List.of("--spec", "--print-spec", "--detach", "--rm", "--restart", "--no-healthcheck");
 
+    private final Home home;
     private final HostIo io;
 
     @Option(
@@ -266,131 +261,79 @@ public final class RunCommand implements Callable<Integer> {
 
     @Mixin private InstrumentationOptions sightOptions = new InstrumentationOptions();
 
-    public RunCommand(HostIo io) {
+    public RunCommand(Home home, HostIo io) {
+        this.home = home;
         this.io = io;
     }
 
     @Override
     public Integer call() throws IOException, InterruptedException {
-        VmMetadata facts = VmMetadata.now(guestOptions.restart());
-        HealthCheckSpec health = health();
-        if (guestOptions.detached() && !printSpec && !Launcher.isHere()) {
-            return startInBackground(facts, health);
-        }
-        VmSpec spec = wanted(this::warn);
+        VmDefinition vm = definition();
         if (printSpec) {
-            io.out().write((VmSpecJson.write(spec) + "\n").getBytes(StandardCharsets.UTF_8));
+            io.lines().println(VmDefinitionJson.write(vm, home));
             return ExitStatus.OK;
         }
-        HostIo streams = Launcher.isHere() ? Launcher.streams(io, spec.interactive()) : io;
-        Consumer<String> progress = guestOptions.quiet() ? what -> {} : new Progress(streams);
-        if (Launcher.isHere() && !guestOptions.removes()) {
-            return KeptRun.run(spec, facts, health, streams, progress);
+        if (guestOptions.detached()) {
+            Launcher launcher =
+                    guestOptions.quiet() ? new Launcher(home).quiet() : new Launcher(home);
+            Node node = new LocalNode(home, launcher, StartQueue.unlimited(), null);
+            io.lines().println(node.run(vm, io.err()::println));
+            return ExitStatus.OK;
         }
-        return run(spec, health, streams, progress);
+        return ForegroundRun.run(home, vm, io, guestOptions.quiet());
     }
 
-    private int startInBackground(VmMetadata facts, @Nullable HealthCheckSpec health)
-            throws IOException, InterruptedException {
-        OptionalInt pooled = Pool.any() ? fromPool(facts, health) : OptionalInt.empty();
-        if (guestOptions.removes()) {
-            return pooled.isPresent() ? pooled.getAsInt() : Launcher.start(io);
-        }
-        int status = pooled.isPresent() ? pooled.getAsInt() : Launcher.startKept(io);
-        if (status == ExitStatus.OK && !facts.restart().equals(Restart.NO)) {
-            DaemonClient.ensure();
-        }
-        return status;
+    private void warn(String message) {
+        io.err().println("queztl: warning: " + message);
     }
 
-    private OptionalInt fromPool(VmMetadata facts, @Nullable HealthCheckSpec health)
-            throws IOException {
-        List<String> warnings = new ArrayList<>();
-        VmSpec spec = wanted(warnings::add);
-        OptionalInt status =
-                guestOptions.removes()
-                        ? Launcher.fromPool(io, spec, health)
-                        : KeptRun.fromPool(spec, facts, health, io);
-        // Else the process in the background warns.
-        status.ifPresent(_ -> warnings.forEach(this::warn));
-        return status;
-    }
-
-    /**
-     * Runs a VM.
-     *
-     * @param progress told what takes long, a line each
-     * @return the exit status
-     */
-    public static int run(VmSpec spec, HostIo streams, Consumer<String> progress)
-            throws IOException, InterruptedException {
-        return run(spec, null, streams, progress);
-    }
-
-    private static int run(
-            VmSpec spec,
-            @Nullable HealthCheckSpec health,
-            HostIo streams,
-            Consumer<String> progress)
-            throws IOException, InterruptedException {
-        if (Pool.any()) {
-            OptionalInt status = PoolClient.run(spec, health, streams);
-            if (status.isPresent()) {
-                return status.getAsInt();
-            }
-            VmRunner.prepare();
-        }
-        return new VmRunner(Home.current(), spec, streams, new StartReport(progress, null))
-                .healthCheck(health)
-                .run(ending -> RunEnd.status(ending, streams));
-    }
-
-    private @Nullable HealthCheckSpec health() {
-        if (specFile == null) {
-            return guestOptions.health(
-                    devices.hasAgent(), !hasOwnSystem() && !hasOwnFiles(), diskBoot.user());
-        }
-        boolean asked = typed().stream().anyMatch(name -> name.startsWith("--health-"));
-        return asked ? guestOptions.health(described(specFile)) : null;
-    }
-
-    private void warn(String sentence) {
-        io.err().println("queztl: warning: " + sentence);
-    }
-
-    /** The longest names of the options that were typed. */
+    /** Returns the longest names of the options on the command line. */
     private List<String> typed() {
         ParseResult typed = Objects.requireNonNull(command).commandLine().getParseResult();
         return typed.matchedOptions().stream().map(OptionSpec::longestName).distinct().toList();
     }
 
-    /** The VM of the options or of the file; {@code warn} takes what has no effect on it. */
-    private VmSpec wanted(Consumer<String> warn) {
-        VmSpec spec = specFile == null ? spec() : described(specFile);
-        OptionTable.Kind kind = OptionTable.Kind.of(spec.guest());
-        OptionTable.check(typed(), kind, warn);
+    /** Returns the VM of the options or of the file, and warns of settings without effect. */
+    private VmDefinition definition() {
+        Restart restart = guestOptions.restart();
+        VmDefinition vm = specFile == null ? fromOptions() : fromFile(specFile);
+        OptionTable.Kind kind = OptionTable.Kind.of(vm.spec().guest());
+        OptionTable.check(typed(), kind, this::warn);
         if (specFile != null) {
-            OptionTable.check(VmSpecJson.members(spec), kind, warn);
+            OptionTable.check(VmSpecJson.members(vm.spec(), home), kind, this::warn);
         }
         if (exec != null && guestOptions.hasCommand()) {
-            warn.accept("--exec runs in place of the COMMAND behind IMAGE; give only one of them.");
+            warn("--exec replaces the COMMAND after IMAGE; give only one of them.");
         }
-        return spec;
+        if (typed().contains("--restart")) {
+            vm = vm.withRestart(restart);
+        }
+        boolean stored = guestOptions.detached() && !guestOptions.removes();
+        if (!stored && !printSpec && (!vm.restart().equals(Restart.NO) || !vm.labels().isEmpty())) {
+            warn("'restart' and 'labels' have no effect without -d, or with --rm.");
+            vm = vm.withRestart(Restart.NO).withLabels(Map.of());
+        }
+        return vm.withAutoRemove(!stored);
     }
 
-    private VmSpec described(Path file) {
+    private VmDefinition fromOptions() {
+        HealthCheckSpec health =
+                guestOptions.health(devices.hasAgent(), !hasOwnSystem() && !hasOwnFiles());
+        return VmDefinition.of(spec()).withHealth(health);
+    }
+
+    private VmDefinition fromFile(Path file) {
         List<String> others =
                 typed().stream()
-                        .filter(name ->
-                                !WITH_SPEC.contains(name) && !OptionTable.isBesideDescription(name))
+                        .filter(name -> !WITH_SPEC.contains(name) && !name.startsWith("--health-"))
                         .toList();
         if (!others.isEmpty() || guestOptions.named()) {
-            throw new CommandException(
-                    ErrorCode.INVALID_ARGUMENT,
-                    "--spec says all of a VM; leave %s out."
+            throw CommandException.usage(
+                    "--spec describes the whole VM; leave %s out."
                             .formatted(others.isEmpty() ? "IMAGE" : String.join(", ", others)));
         }
-        return VmSpecJson.read(file);
+        VmDefinition vm = VmDefinitionJson.readDescription(file, home);
+        return vm.withHealth(guestOptions.health(vm));
     }
 
     private boolean hasOwnSystem() {
@@ -422,6 +365,7 @@ public final class RunCommand implements Callable<Integer> {
         if (!ownSystem && !files && guestOptions.hasAgentIfDetached()) {
             devices.bringAgent();
         }
+        SpecResolver resolver = new SpecResolver(home);
         return new VmSpec(
                 control.name(),
                 guest(),
@@ -429,8 +373,8 @@ public final class RunCommand implements Callable<Integer> {
                 MemorySize.parse(memory),
                 cpuModel,
                 AcceleratorChoice.parse(accelerator),
-                devices.configs(),
-                devices.mounts(),
+                devices.configs(resolver),
+                devices.mounts(resolver),
                 devices.patience(),
                 guestOptions.asksTerminal(),
                 guestOptions.interactive(),
@@ -455,7 +399,7 @@ public final class RunCommand implements Callable<Integer> {
             return new Guest.Disk(diskBoot.cloudInit(guestOptions.firstBoot()), linux);
         }
         if (guestOptions.named()) {
-            return guestOptions.guest(exec, diskBoot.user(), devices.publishesAll(), linux);
+            return guestOptions.guest(exec, diskBoot.user(), devices.publishesAll(), linux, home);
         }
         Path file = linux.kernel() == null ? kernel : null;
         return file == null && initrd == null
@@ -466,9 +410,7 @@ public final class RunCommand implements Callable<Integer> {
     /** What {@code --kernel} says, if that is no file and the name of a kernel. */
     private @Nullable String kernelName() {
         String name = String.valueOf(kernel);
-        return kernel != null
-                        && Files.notExists(kernel)
-                        && KernelStore.of(Home.current()).knows(name)
+        return kernel != null && Files.notExists(kernel) && KernelStore.of(home).knows(name)
                 ? name
                 : null;
     }

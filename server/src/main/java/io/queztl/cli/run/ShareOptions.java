@@ -1,7 +1,6 @@
 package io.queztl.cli.run;
 
 import io.queztl.api.spec.Volume;
-import io.queztl.base.files.Home;
 import io.queztl.node.SpecResolver;
 import io.queztl.vmm.config.ShareConfig;
 import io.queztl.vmm.config.VmException;
@@ -43,7 +42,7 @@ final class ShareOptions {
     ShareOptions() {}
 
     /** What the options ask for. */
-    List<ShareConfig> configs() {
+    List<ShareConfig> configs(SpecResolver resolver) {
         List<ShareConfig> configs = new ArrayList<>();
         Set<String> tags = new HashSet<>();
         for (String share : shares) {
@@ -56,17 +55,17 @@ final class ShareOptions {
             }
             configs.add(config);
         }
-        configs.addAll(Volume.shares(volumes()));
+        configs.addAll(Volume.shares(volumes(resolver)));
         return configs;
     }
 
     /** Folders that the guest has at paths. */
-    private List<Volume> volumes() {
+    private List<Volume> volumes(SpecResolver resolver) {
         List<Volume> parsed = volumes;
         if (parsed == null) {
             List<String> all = new ArrayList<>(volumeTexts);
-            mountTexts.forEach(mount -> all.add(new SpecResolver(Home.current()).mount(mount)));
-            parsed = new SpecResolver(Home.current()).volumes(all);
+            mountTexts.forEach(mount -> all.add(resolver.mount(mount)));
+            parsed = resolver.volumes(all);
             volumes = parsed;
         }
         return parsed;
@@ -78,7 +77,7 @@ final class ShareOptions {
     }
 
     /** Where the guest has the volumes: paths by tag. */
-    Map<String, String> mounts() {
-        return Volume.paths(volumes());
+    Map<String, String> mounts(SpecResolver resolver) {
+        return Volume.paths(volumes(resolver));
     }
 }

@@ -1,20 +1,16 @@
 package io.queztl.cli.snapshot;
 
+import io.queztl.api.VmDefinition;
 import io.queztl.api.spec.AcceleratorChoice;
 import io.queztl.api.spec.VmSpec;
 import io.queztl.base.files.Home;
 import io.queztl.base.process.HostIo;
+import io.queztl.cli.run.ForegroundRun;
 import io.queztl.node.Launcher;
-import io.queztl.node.PoolClient;
-import io.queztl.runner.RunEnd;
-import io.queztl.runner.StartReport;
-import io.queztl.runner.VmRunner;
-import io.queztl.store.pool.Pool;
 import io.queztl.store.snapshot.SnapshotManifest;
 import io.queztl.store.snapshot.SnapshotStore;
 import java.io.IOException;
 import java.nio.file.Path;
-import java.util.OptionalInt;
 import java.util.concurrent.Callable;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
@@ -107,18 +103,11 @@ public final class RestoreCommand implements Callable<Integer> {
 
     @Override
     public Integer call() throws IOException, InterruptedException {
-        if (detached && !Launcher.isHere()) {
-            OptionalInt pooled =
-                    Pool.any() ? Launcher.fromPool(io, spec(), null) : OptionalInt.empty();
-            return pooled.isPresent() ? pooled.getAsInt() : Launcher.start(io);
+        VmDefinition vm = VmDefinition.of(spec());
+        if (detached) {
+            io.lines().println(new Launcher(Home.current()).startTransient(vm, io.err()::println));
+            return 0;
         }
-        VmSpec spec = spec();
-        OptionalInt pooled = Pool.any() ? PoolClient.run(spec, null, io) : OptionalInt.empty();
-        if (pooled.isPresent()) {
-            return pooled.getAsInt();
-        }
-        HostIo streams = Launcher.isHere() ? Launcher.streams(io, spec.interactive()) : io;
-        return new VmRunner(Home.current(), spec, streams, new StartReport(line -> {}, null))
-                .run(ending -> RunEnd.status(ending, streams));
+        return ForegroundRun.run(Home.current(), vm, io, true);
     }
 }

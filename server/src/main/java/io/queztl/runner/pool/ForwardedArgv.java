@@ -1,6 +1,9 @@
 package io.queztl.runner.pool;
 
+import io.queztl.api.LaunchEvent;
+import io.queztl.base.files.Home;
 import java.nio.ByteBuffer;
+import java.nio.ByteOrder;
 import java.nio.charset.CharacterCodingException;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
@@ -11,14 +14,14 @@ import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A command line that a process of a pool gets as it was typed, from the program that the script
- * {@code queztl} asks with before it starts a Java ({@code server/src/main/client}): a NUL, then
- * the script, the environment, an empty string and the words, each with a NUL behind it.
+ * A command line that the native client ({@code src/main/client}) forwards to a pool worker, before
+ * the script {@code queztl} starts a JVM: a NUL, then the script, the environment, an empty string
+ * and the arguments, each terminated by a NUL.
  */
 final class ForwardedArgv {
     private static final String SCRIPT = "queztl.script";
 
-    /** What Queztl looks for in its environment, but for where other programs are. */
+    /** The variables that Queztl reads, except for {@code PATH}. */
     private static final List<String> NAMES =
             List.of(
                     "HOME",
@@ -38,16 +41,25 @@ final class ForwardedArgv {
 
     private ForwardedArgv() {}
 
-    /** Whether a message is one. */
+    /** Whether a message is a forwarded command line. */
     static boolean is(byte[] message) {
         return message.length > 0 && message[0] == 0;
     }
 
+    /** Encodes the end of the VM for the native client, which reads two integers. */
+    static byte[] reply(LaunchEvent.Exited exited) {
+        return ByteBuffer.allocate(2 * Integer.BYTES)
+                .order(ByteOrder.nativeOrder())
+                .putInt(exited.status())
+                .putInt(exited.reading() ? 1 : 0)
+                .array();
+    }
+
     /**
-     * Its words; null if they would mean something else here than where they were typed, or are no
-     * text.
+     * Returns the arguments; null if they are not UTF-8, or if the client has another script or
+     * other settings than this worker.
      */
-    static String @Nullable [] words(byte[] message) {
+    static String @Nullable [] arguments(byte[] message, Home home) {
         List<String> all = new ArrayList<>();
         try {
             String text =
@@ -73,7 +85,7 @@ final class ForwardedArgv {
                     each.substring(Math.max(0, equals + 1)));
         }
         for (String name : NAMES) {
-            if (!Objects.equals(environment.get(name), System.getenv(name))) {
+            if (!Objects.equals(environment.get(name), home.environment().get(name))) {
                 return null;
             }
         }

@@ -1,89 +1,77 @@
 package io.queztl.runner.pool;
 
+import io.queztl.api.LaunchEvent;
+import io.queztl.api.LaunchJson;
 import io.queztl.api.LaunchRequest;
+import io.queztl.api.VmDefinition;
 import io.queztl.api.spec.Guest;
 import io.queztl.api.spec.VmSpec;
 import io.queztl.base.CommandException;
 import io.queztl.base.DebugLog;
 import io.queztl.base.files.Home;
 import io.queztl.base.process.HostIo;
+import io.queztl.base.process.Progress;
 import io.queztl.linux.DescriptorSocket;
 import io.queztl.linux.Terminal;
-import io.queztl.node.Launcher;
-import io.queztl.node.VolumeUse;
+import io.queztl.runner.DetachedRun;
+import io.queztl.runner.EventChannel;
 import io.queztl.runner.ExitStatus;
-import io.queztl.runner.VmRunner;
+import io.queztl.runner.Failures;
+import io.queztl.runner.RunEnd;
+import io.queztl.runner.RunListener;
 import io.queztl.store.pool.Pool;
 import io.queztl.store.pool.PoolKey;
-import io.queztl.store.vm.StoredVm;
-import io.queztl.store.vm.VmLock;
-import io.queztl.store.vm.VmStore;
+import io.queztl.store.volume.VolumeLocks;
 import java.io.IOException;
 import java.io.OutputStream;
-import java.io.UncheckedIOException;
 import java.nio.file.Path;
-import java.util.concurrent.Callable;
-import java.util.function.BiFunction;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A process that waits with what a VM needs, and the {@code queztl run} that takes it. That one
- * sends what it wants and its standard streams; from then on the other process is what it would
- * have been itself, and tells its exit status:
+ * A runner that waits on a socket, with a {@link Standby}, for the one request that it will run
+ * ({@code docs/formats/launch.md}).
  *
  * <pre>
- *   queztl run                     the process that waits
- *       ── LaunchRequest, streams 0 1 2 ──▶ compares what it has with what is wanted
- *       ◀── yes, or no ──              no: another one is tried, or the VM is made as usual
- *       ◀── exit status ──
+ *   client                                       worker
+ *     ── LaunchRequest, or ForwardedArgv ──▶     compares it with what it has prepared
+ *     ◀── accepted, or rejected ──               rejected: the client tries elsewhere
+ *     ◀── LaunchEvents ──
  * </pre>
  *
- * <p>Whoever goes away first takes the other with him. In the background the status is 0 as soon as
- * the guest has the command, and the VM's process stays alone with a file for its output.
+ * <p>For a foreground run the client sends its standard streams, too, and each of the two processes
+ * ends when the other does. A detached VM runs on alone, and writes to its log.
  */
 public final class PoolWorker {
-    public static final byte YES = 1;
-
-    private static final byte NO = 0;
     private static final int STREAMS = 3;
     private static final int BACKLOG = 8;
 
-    /** As if it had been ended by SIGTERM. */
-    private static final int CLIENT_GONE = 143;
+    private final Home home;
+    private final Standby standby;
+    private final ArgumentParser parser;
 
-    private final Standby prepared;
-    private final Runner runner;
-
-    private PoolWorker(Standby prepared, Runner runner) {
-        this.prepared = prepared;
-        this.runner = runner;
+    private PoolWorker(Home home, Standby standby, ArgumentParser parser) {
+        this.home = home;
+        this.standby = standby;
+        this.parser = parser;
     }
 
-    /** What runs sessions as {@code queztl run} does. */
-    public interface Runner {
+    /** Parses the command lines that the native client forwards. */
+    @FunctionalInterface
+    public interface ArgumentParser {
         /**
-         * The VM that a command line asks for, without a name for a file that belongs to a folder;
-         * null if another process has to read it.
+         * Returns the VM of a foreground command that does not depend on the working directory;
+         * null if the client has to start a JVM for it.
          */
-        @Nullable VmSpec read(String... words);
-
-        /** Runs a session to its end; its status. */
-        int run(Callable<VmRunner> session, HostIo streams);
-
-        /**
-         * The same for a VM in the background that is there also when it does not run.
-         *
-         * @param sessions makes the session, with the streams of its command
-         */
-        int keep(StoredVm vm, HostIo streams, BiFunction<HostIo, VmLock, VmRunner> sessions);
+        @Nullable VmSpec parse(String... arguments);
     }
 
     /**
-     * Makes ready what the pool is for, waits for who takes it, and runs the VM.
+     * Prepares what the pool is for, waits for a request, and runs its VM.
      *
-     * @return the status of this process
+     * @return the exit status for this process
      */
-    public static int serve(Pool pool, Runner runner) throws IOException, InterruptedException {
+    public static int serve(Home home, Pool pool, ArgumentParser parser)
+            throws IOException, InterruptedException {
         Terminal.leaveSession();
         if (!pool.join()) {
             return ExitStatus.OK;
@@ -91,126 +79,127 @@ public final class PoolWorker {
         // Once a guest runs, this process can start no other.
         OutputStream successor = pool.successor();
         VmSpec vm = pool.vm();
-        try (VolumeUse.Locks _ = VolumeUse.lock(vm);
-                Standby prepared =
-                        vm.guest() instanceof Guest.Image ? new StandbyVm(vm) : new StandbyJvm(vm);
+        try (VolumeLocks _ = VolumeLocks.acquire(vm);
+                Standby standby =
+                        vm.guest() instanceof Guest.Image
+                                ? new StandbyVm(home, vm)
+                                : new StandbyJvm(home, vm);
                 DescriptorSocket listener = DescriptorSocket.listen(pool.socket(), BACKLOG)) {
-            PoolWorker process = new PoolWorker(prepared, runner);
+            PoolWorker worker = new PoolWorker(home, standby, parser);
             while (true) {
                 DescriptorSocket client = listener.accept();
-                DescriptorSocket.Message message = message(client);
-                LaunchRequest wish = message == null ? null : process.wish(client, message);
-                if (message == null || wish == null) {
+                DescriptorSocket.Message message = receive(client);
+                LaunchRequest request = message == null ? null : worker.match(client, message);
+                if (message == null || request == null) {
                     client.close();
                     continue;
                 }
                 pool.leave();
                 successor.write('\n');
                 successor.close();
-                if (!prepared.isCurrent(wish)) {
-                    client.send(new byte[] {NO});
+                if (!standby.isCurrent(request)) {
+                    client.send(new byte[] {Pool.REJECTED});
                     return ExitStatus.OK;
                 }
-                client.send(new byte[] {YES});
-                for (int i = 0; i < STREAMS; i++) {
-                    DescriptorSocket.replace(i, message.descriptors()[i]);
-                }
-                return process.run(client, wish);
+                client.send(new byte[] {Pool.ACCEPTED});
+                Path log = request.log();
+                return log == null
+                        ? worker.runInForeground(client, message, request)
+                        : worker.runDetached(client, request, log);
             }
         }
     }
 
-    private static DescriptorSocket.@Nullable Message message(DescriptorSocket client) {
+    private static DescriptorSocket.@Nullable Message receive(DescriptorSocket client) {
         try {
             return client.receive();
         } catch (IOException e) {
-            DebugLog.ended(PoolWorker.class, "one that may have wanted a VM", e);
+            DebugLog.ended(PoolWorker.class, "the connection to a client", e);
             return null;
         }
     }
 
-    /** What a message wants that this process can do; null, and its streams are closed, if not. */
-    private @Nullable LaunchRequest wish(
+    /** Returns the request if this worker can run it; else rejects it and closes its streams. */
+    private @Nullable LaunchRequest match(
             DescriptorSocket client, DescriptorSocket.Message message) {
         try {
-            if (message.descriptors().length == STREAMS) {
-                LaunchRequest wish =
-                        ForwardedArgv.is(message.bytes())
-                                ? typed(message.bytes())
-                                : LaunchRequest.of(message.bytes());
-                if (wish != null && prepared.suits(wish)) {
-                    return wish;
-                }
-                client.send(new byte[] {NO});
+            LaunchRequest request =
+                    ForwardedArgv.is(message.bytes())
+                            ? parse(message.bytes())
+                            : LaunchJson.readRequest(message.bytes(), home);
+            if (request != null
+                    && standby.key().equals(request.pool())
+                    && message.descriptors().length == (request.log() == null ? STREAMS : 0)) {
+                return request;
             }
+            client.send(new byte[] {Pool.REJECTED});
         } catch (IOException | CommandException e) {
-            DebugLog.ended(PoolWorker.class, "a wish that makes no sense", e);
+            DebugLog.ended(PoolWorker.class, "an invalid request", e);
         }
         message.discard();
         return null;
     }
 
-    private @Nullable LaunchRequest typed(byte[] line) {
-        String[] words = ForwardedArgv.words(line);
-        VmSpec spec = words == null ? null : runner.read(words);
-        if (spec == null) {
-            return null;
-        }
-        for (String kind : PoolKey.kinds(spec)) {
-            LaunchRequest wish = new LaunchRequest(kind, spec, null, null, null);
-            if (prepared.suits(wish)) {
-                return wish;
-            }
-        }
-        return null;
+    private @Nullable LaunchRequest parse(byte[] message) {
+        String[] arguments = ForwardedArgv.arguments(message, home);
+        VmSpec spec = arguments == null ? null : parser.parse(arguments);
+        return spec != null && PoolKey.kinds(home, spec).contains(standby.key())
+                ? LaunchRequest.foreground(VmDefinition.of(spec), false).toPool(standby.key())
+                : null;
     }
 
-    private int run(DescriptorSocket client, LaunchRequest wish) throws IOException {
-        VmSpec spec = wish.spec();
-        String output = wish.output();
-        StoredVm vm = wish.vm() == null ? null : VmStore.of(Home.current()).get(wish.vm());
-        HostIo io;
-        if (output == null) {
-            watch(client);
-            io = HostIo.ofProcess();
-        } else {
-            DescriptorSocket.replace(0, Path.of("/dev/null"));
-            DescriptorSocket.replace(1, Path.of(output));
-            DescriptorSocket.replace(2, Path.of(output));
-            Launcher.replace(output, () -> tell(client, ExitStatus.OK, false));
-            io = Launcher.streams(HostIo.ofProcess(), spec.interactive());
+    private int runInForeground(
+            DescriptorSocket client, DescriptorSocket.Message message, LaunchRequest request) {
+        for (int i = 0; i < STREAMS; i++) {
+            DescriptorSocket.replace(i, message.descriptors()[i]);
         }
+        exitWith(client);
+        HostIo io = HostIo.ofProcess();
+        VmDefinition vm = request.vm();
+        RunListener listener =
+                request.quiet() ? RunListener.NONE : RunListener.of(new Progress(io));
         int status =
-                vm == null
-                        ? runner.run(
-                                () -> prepared.session(spec, io, null).healthCheck(wish.health()),
-                                io)
-                        : runner.keep(vm, io, (streams, hold) -> kept(wish, streams, hold));
-        tell(client, status, io.terminal() != null || spec.interactive());
+                io.checked(
+                        Failures.guarded(
+                                io,
+                                () ->
+                                        standby.create(vm.spec(), io, listener, null)
+                                                .healthCheck(vm.effectiveHealth())
+                                                .run(ending -> RunEnd.status(ending, io))));
+        LaunchEvent.Exited exited =
+                new LaunchEvent.Exited(status, io.terminal() != null || vm.spec().interactive());
+        try {
+            client.send(
+                    ForwardedArgv.is(message.bytes())
+                            ? ForwardedArgv.reply(exited)
+                            : LaunchJson.write(exited));
+        } catch (IOException e) {
+            DebugLog.ended(PoolWorker.class, "the connection to the client", e);
+        }
         return status;
     }
 
-    private VmRunner kept(LaunchRequest wish, HostIo streams, VmLock hold) {
-        try {
-            return prepared.session(wish.spec(), streams, hold).healthCheck(wish.health());
-        } catch (IOException e) {
-            throw new UncheckedIOException(e);
-        }
+    private int runDetached(DescriptorSocket client, LaunchRequest request, Path log)
+            throws IOException {
+        DescriptorSocket.replace(0, Path.of("/dev/null"));
+        DescriptorSocket.replace(1, log);
+        DescriptorSocket.replace(2, log);
+        EventChannel channel =
+                new EventChannel() {
+                    @Override
+                    public void send(LaunchEvent event) throws IOException {
+                        client.send(LaunchJson.write(event));
+                    }
+
+                    @Override
+                    public void close(Path current) {
+                        client.close();
+                    }
+                };
+        return DetachedRun.run(home, request, channel, standby);
     }
 
-    /**
-     * @param reads whether this process may still take what others could read, until it has ended
-     */
-    private static void tell(DescriptorSocket client, int status, boolean reads) {
-        try {
-            client.send(LaunchRequest.answer(status, reads));
-        } catch (IOException e) {
-            DebugLog.ended(PoolWorker.class, "the process that wanted the VM", e);
-        }
-    }
-
-    /** This process ends as that one does. */
-    private static void watch(DescriptorSocket client) {
+    private static void exitWith(DescriptorSocket client) {
         Thread.ofPlatform()
                 .daemon()
                 .name("queztl-client")
@@ -218,9 +207,9 @@ public final class PoolWorker {
                     try {
                         client.receive();
                     } catch (IOException e) {
-                        // As good as its end.
+                        // The client is gone either way.
                     }
-                    System.exit(CLIENT_GONE);
+                    System.exit(ExitStatus.TERMINATED);
                 });
     }
 }

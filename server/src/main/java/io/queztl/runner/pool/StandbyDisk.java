@@ -14,22 +14,29 @@ import java.io.IOException;
 import java.nio.file.Path;
 import org.jspecify.annotations.Nullable;
 
-/** The folder with the disk of a VM that waits for who takes it. It goes with this process. */
+/** The folder with the disk of a {@link StandbyVm}. It is deleted when this process ends. */
 final class StandbyDisk implements AutoCloseable {
-    private final VmStore store = VmStore.of(Home.current());
-    private final StoredVm vm = store.draft();
-    private final VmLock hold = VmLock.take(vm);
-    private final ShutdownHook hook = ShutdownHook.add("queztl-draft", this::delete);
+    private final VmStore store;
+    private final StoredVm vm;
+    private final VmLock lock;
+    private final ShutdownHook hook;
 
-    /** Where its disk is. */
+    StandbyDisk(Home home) {
+        store = VmStore.of(home);
+        vm = store.draft();
+        lock = VmLock.take(vm);
+        hook = ShutdownHook.add("queztl-draft", this::delete);
+    }
+
+    /** Returns the folder that holds the disk. */
     Path folder() {
         return vm.folder();
     }
 
     /**
-     * Whether its disk can be that of a VM that is there already.
+     * Whether the disk can become that of a stored VM.
      *
-     * @param id of that one; null for none, which is as good
+     * @param id of that VM; null for a transient one, which any disk fits
      */
     boolean fits(@Nullable String id) throws IOException {
         StoredVm other = id == null ? null : store.find(id);
@@ -39,12 +46,12 @@ final class StandbyDisk implements AutoCloseable {
                         && RootDisk.sameImage(vm.folder(), other.folder());
     }
 
-    /** Gives its disk to such a VM, which this process holds. */
-    void give(StoredVm other) {
+    /** Gives the disk to a stored VM that this process has locked. */
+    void giveTo(StoredVm other) {
         if (other.run() != null) {
             throw new CommandException(
                     ErrorCode.CONFLICT,
-                    "the VM '%s' has run meanwhile; start it again.".formatted(other.title()));
+                    "VM '%s' has run meanwhile; start it again.".formatted(other.title()));
         }
         try {
             ImageStore.keep(vm.folder(), other.folder());
@@ -52,7 +59,7 @@ final class StandbyDisk implements AutoCloseable {
         } catch (IOException e) {
             throw new CommandException(
                     ErrorCode.HOST_FAILURE,
-                    "the disk of the VM '%s' cannot be kept: %s."
+                    "cannot store the disk of VM '%s': %s."
                             .formatted(other.title(), CacheFolder.reason(e)),
                     e);
         }
@@ -66,6 +73,6 @@ final class StandbyDisk implements AutoCloseable {
     public void close() {
         hook.close();
         delete();
-        hold.close();
+        lock.close();
     }
 }

@@ -5,10 +5,8 @@ import io.queztl.api.spec.VmSpec;
 import io.queztl.base.files.FileIdentity;
 import io.queztl.base.files.Home;
 import io.queztl.base.process.HostIo;
-import io.queztl.base.process.Progress;
 import io.queztl.runner.ExitStatus;
 import io.queztl.runner.RunListener;
-import io.queztl.runner.StartReport;
 import io.queztl.runner.VmRunner;
 import io.queztl.runner.console.BufferedOutput;
 import io.queztl.runner.cpu.IdleMemory;
@@ -18,24 +16,26 @@ import java.io.IOException;
 import org.jspecify.annotations.Nullable;
 
 /**
- * No VM yet, but a JVM that has run some, for any that is wanted. Most of a start is what a JVM
- * does for the first time.
+ * A JVM that has already run some VMs, and can run any other. Most of a start is work that a JVM
+ * does only once.
  */
 final class StandbyJvm implements Standby {
-    /** With more of them the next start is not quicker. */
+    /** More would not make the next start quicker. */
     private static final int REHEARSALS = 10;
 
+    private final Home home;
     private final String program = FileIdentity.ofProgram();
 
     /**
-     * Runs some.
+     * Warms up.
      *
-     * @param vm of ours, since this process keeps all that a later VM may need
+     * @param vm a trusted guest: this process keeps its privileges for the VM that follows
      */
-    StandbyJvm(VmSpec vm) throws IOException, InterruptedException {
+    StandbyJvm(Home home, VmSpec vm) throws IOException, InterruptedException {
+        this.home = home;
         VmRunner.prepare();
         for (int i = 0; i < REHEARSALS; i++) {
-            new VmRunner(Home.current(), vm, new BufferedOutput().streams(), RunListener.NONE)
+            new VmRunner(home, vm, new BufferedOutput().streams(), RunListener.NONE)
                     .rehearsal()
                     .run(ending -> ExitStatus.OK);
         }
@@ -43,20 +43,19 @@ final class StandbyJvm implements Standby {
     }
 
     @Override
-    public boolean suits(LaunchRequest wish) {
-        return wish.kind().equals(PoolKey.any());
+    public String key() {
+        return PoolKey.any(home);
     }
 
     @Override
-    public boolean isCurrent(LaunchRequest wish) throws IOException {
+    public boolean isCurrent(LaunchRequest request) throws IOException {
         return FileIdentity.ofProgram().equals(program);
     }
 
     @Override
-    public VmRunner session(VmSpec spec, HostIo streams, @Nullable VmLock hold) {
-        return new VmRunner(
-                        Home.current(), spec, streams, new StartReport(new Progress(streams), hold))
-                .persistent(hold);
+    public VmRunner create(
+            VmSpec spec, HostIo streams, RunListener listener, @Nullable VmLock lock) {
+        return new VmRunner(home, spec, streams, listener).persistent(lock);
     }
 
     @Override

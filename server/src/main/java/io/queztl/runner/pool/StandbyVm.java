@@ -9,7 +9,7 @@ import io.queztl.base.files.Home;
 import io.queztl.base.process.HostIo;
 import io.queztl.guests.oci.ImageStore;
 import io.queztl.guests.oci.RootDisk;
-import io.queztl.runner.StartReport;
+import io.queztl.runner.RunListener;
 import io.queztl.runner.VmRunner;
 import io.queztl.runner.console.BufferedOutput;
 import io.queztl.runner.console.StdioMode;
@@ -25,73 +25,72 @@ import java.nio.file.attribute.BasicFileAttributes;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
-/** A VM of an image whose guest stands where the command begins. */
+/** A VM of an image, booted and paused just before its command. */
 final class StandbyVm implements Standby {
     private static final int REHEARSALS = 20;
 
+    private final Home home;
     private final VmSpec vm;
-    private final String kind;
+    private final String key;
     private final BufferedOutput console = new BufferedOutput();
-    private final StandbyDisk draft = new StandbyDisk();
-    private final BuiltVm ready;
-    private final String madeOf;
+    private final StandbyDisk disk;
+    private final BuiltVm paused;
+    private final String inputs;
 
     /** Boots it. */
-    StandbyVm(VmSpec vm) throws IOException, InterruptedException {
+    StandbyVm(Home home, VmSpec vm) throws IOException, InterruptedException {
+        this.home = home;
         this.vm = vm;
-        kind = Objects.requireNonNull(PoolKey.kind(vm));
-        ready =
-                EntrypointBoot.standby(
-                        Home.current(), vm, console.streams(), draft.folder(), REHEARSALS);
-        madeOf = madeOf();
+        key = Objects.requireNonNull(PoolKey.kind(home, vm));
+        disk = new StandbyDisk(home);
+        paused = EntrypointBoot.standby(home, vm, console.streams(), disk.folder(), REHEARSALS);
+        inputs = inputs();
     }
 
     @Override
-    public boolean suits(LaunchRequest wish) {
-        return wish.kind().equals(kind);
+    public String key() {
+        return key;
     }
 
     @Override
-    public boolean isCurrent(LaunchRequest wish) throws IOException {
-        return madeOf().equals(madeOf) && draft.fits(wish.vm());
+    public boolean isCurrent(LaunchRequest request) throws IOException {
+        return inputs().equals(inputs) && disk.fits(request.id());
     }
 
     @Override
-    public VmRunner session(VmSpec spec, HostIo streams, @Nullable VmLock hold) throws IOException {
+    public VmRunner create(VmSpec spec, HostIo streams, RunListener listener, @Nullable VmLock lock)
+            throws IOException {
         console.become(StdioMode.of(spec, streams, false).piped() ? streams.err() : streams.out());
-        if (hold == null) {
-            RootDisk.leaveUnnamed(draft.folder());
+        if (lock == null) {
+            RootDisk.leaveUnnamed(disk.folder());
         } else {
-            draft.give(hold.vm());
+            disk.giveTo(lock.vm());
         }
-        return new VmRunner(Home.current(), spec, streams, new StartReport(line -> {}, hold))
-                .persistent(hold)
-                .standby(ready);
+        return new VmRunner(home, spec, streams, listener).persistent(lock).standby(paused);
     }
 
-    /** All that the VM is made of: the text is another one if the next would be another VM. */
-    private String madeOf() throws IOException {
-        CacheFolder cache = CacheFolder.of(Home.current());
-        BootCache start = BootCache.of(Home.current(), vm, ready.accelerator().name());
-        ImageStore images = new ImageStore(cache, Home.current(), line -> {});
+    /** Returns a text that changes whenever a new boot would yield another VM. */
+    private String inputs() throws IOException {
+        BootCache cache = BootCache.of(home, vm, paused.accelerator().name());
+        ImageStore images = new ImageStore(CacheFolder.of(home), home, line -> {});
         String image =
                 vm.guest() instanceof Guest.Image named
                         ? images.stored(ImageReference.parse(named.image())).digest()
                         : "";
         StringBuilder folders = new StringBuilder();
         for (ShareConfig share : vm.devices(ShareConfig.class)) {
-            // Another one may be at its place now.
+            // The folder may have been replaced.
             folders.append(
                     Files.exists(share.folder())
                             ? Files.readAttributes(share.folder(), BasicFileAttributes.class)
                                     .fileKey()
                             : "none");
         }
-        return image + folders + " " + (start == null ? null : start.key());
+        return image + folders + " " + (cache == null ? null : cache.key());
     }
 
     @Override
     public void close() {
-        draft.close();
+        disk.close();
     }
 }

@@ -1,5 +1,6 @@
 package io.queztl.store.pool;
 
+import io.queztl.api.LaunchRequest;
 import io.queztl.api.spec.Guest;
 import io.queztl.api.spec.ImageReference;
 import io.queztl.api.spec.VmSpec;
@@ -9,7 +10,6 @@ import io.queztl.base.ErrorCode;
 import io.queztl.base.files.CacheFolder;
 import io.queztl.base.files.Home;
 import io.queztl.base.files.RuntimeFolder;
-import io.queztl.base.process.HostProgram;
 import io.queztl.base.process.QueztlProgram;
 import io.queztl.devices.host.PrivateFolder;
 import io.queztl.vmm.config.ShareConfig;
@@ -39,14 +39,18 @@ public final class Pool {
     /** The maximum size of a pool. */
     public static final int MOST = 100;
 
-    /** The system property that tells a worker which pool it belongs to. */
-    private static final String PROPERTY = "queztl.pool";
+    /** The first reply of a worker that runs the requested VM. */
+    public static final byte ACCEPTED = 1;
+
+    /** The reply of a worker that does not. */
+    public static final byte REJECTED = 0;
 
     /** The delay keeps a short run from competing for CPUs with the start of its replacement. */
     private static final String SUCCESSOR = "read -r _ && sleep 1 && exec \"$@\" </dev/null";
 
     private static final String SPEC = "vm.json";
     private static final String WANTED = "wanted";
+    private static final String PROTOCOL = "protocol";
     private static final String LOG = "log";
     private static final String SOCKET = ".sock";
     private static final String LOCK = ".lock";
@@ -317,6 +321,9 @@ public final class Pool {
     void fill() throws IOException {
         all.locked(() -> {
             if (Files.exists(folder.resolve(SPEC))) {
+                if (isOutdated(folder)) {
+                    endOutdatedWorkers();
+                }
                 List<Path> processes = processes();
                 int wanted = wanted();
                 for (int i = processes.size(); i < wanted; i++) {
@@ -330,20 +337,30 @@ public final class Pool {
         });
     }
 
+    /** Whether another version of Queztl, whose workers read other requests, filled a pool. */
+    private static boolean isOutdated(Path folder) throws IOException {
+        Path file = folder.resolve(PROTOCOL);
+        return !Files.exists(file)
+                || !Files.readString(file).equals(String.valueOf(LaunchRequest.VERSION));
+    }
+
+    /** The caller holds the lock. */
+    private void endOutdatedWorkers() throws IOException {
+        for (Path worker : processes()) {
+            process(worker).ifPresent(ProcessHandle::destroy);
+            Files.deleteIfExists(socket(worker));
+            Files.deleteIfExists(worker);
+        }
+        Files.writeString(folder.resolve(PROTOCOL), String.valueOf(LaunchRequest.VERSION));
+    }
+
     private void start() throws IOException {
-        Process process = process(command()).redirectInput(Path.of("/dev/null").toFile()).start();
+        Process process = worker().redirectInput(Path.of("/dev/null").toFile()).start();
         Files.writeString(folder.resolve(String.valueOf(process.pid())), "");
     }
 
-    private List<String> command() {
-        List<String> command = QueztlProgram.command();
-        command.add(1, "-D%s=%s".formatted(PROPERTY, folder));
-        command.add("pool");
-        return command;
-    }
-
-    private ProcessBuilder process(List<String> command) {
-        return HostProgram.builder(command, home)
+    private ProcessBuilder worker() {
+        return QueztlProgram.poolWorker(home, folder)
                 .directory(folder.toFile())
                 .redirectOutput(ProcessBuilder.Redirect.appendTo(folder.resolve(LOG).toFile()))
                 .redirectErrorStream(true);
@@ -353,7 +370,7 @@ public final class Pool {
 
     /** Returns the pool that this process is a worker of, or null. */
     public static @Nullable Pool here(Home home) {
-        String folder = System.getProperty(PROPERTY);
+        String folder = System.getProperty(QueztlProgram.POOL);
         return folder == null ? null : new Pool(home, Path.of(folder), open(root(home)));
     }
 
@@ -387,9 +404,9 @@ public final class Pool {
      * @return a stream that starts the replacement when a line is written to it
      */
     public OutputStream successor() throws IOException {
-        List<String> arguments = command();
-        arguments.addAll(0, List.of("sh", "-c", SUCCESSOR, "queztl"));
-        return process(arguments).start().getOutputStream();
+        ProcessBuilder worker = worker();
+        worker.command().addAll(0, List.of("sh", "-c", SUCCESSOR, "queztl"));
+        return worker.start().getOutputStream();
     }
 
     /** Returns the socket on which clients reach this worker. */
@@ -403,39 +420,20 @@ public final class Pool {
         Files.deleteIfExists(own());
     }
 
-    /** Returns the sockets of the ready workers with this {@link PoolKey}. */
+    /**
+     * Returns the sockets of the ready workers with this {@link PoolKey}; replaces outdated
+     * workers.
+     */
     public static List<Path> ready(Home home, String kind) throws IOException {
         Path folder = root(home).resolve(name(kind));
         if (!Files.exists(folder)) {
             return List.of();
         }
+        if (isOutdated(folder)) {
+            new Pool(home, folder, open(root(home))).fill();
+        }
         try (Stream<Path> files = Files.list(folder)) {
             return files.filter(file -> file.toString().endsWith(SOCKET)).toList();
         }
-    }
-
-    /** Stopgap until every caller passes a Home. */
-    public static boolean any() {
-        return any(Home.current());
-    }
-
-    /** Stopgap until every caller passes a Home. */
-    public static List<State> list() {
-        return list(Home.current());
-    }
-
-    /** Stopgap until every caller passes a Home. */
-    public static @Nullable Pool here() {
-        return here(Home.current());
-    }
-
-    /** Stopgap until every caller passes a Home. */
-    public static boolean remove(@Nullable String image) {
-        return remove(Home.current(), image);
-    }
-
-    /** Stopgap until every caller passes a Home. */
-    public static List<Path> ready(String kind) throws IOException {
-        return ready(Home.current(), kind);
     }
 }

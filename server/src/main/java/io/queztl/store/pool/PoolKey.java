@@ -203,19 +203,4 @@ public final class PoolKey {
                 && all.indexOf("\0") < 0
                 && !ByteText.hasBytes(all.toString());
     }
-
-    /** Stopgap until every caller passes a Home. */
-    public static @Nullable String kind(VmSpec spec) {
-        return kind(Home.current(), spec);
-    }
-
-    /** Stopgap until every caller passes a Home. */
-    public static List<String> kinds(VmSpec spec) {
-        return kinds(Home.current(), spec);
-    }
-
-    /** Stopgap until every caller passes a Home. */
-    public static String any() {
-        return any(Home.current());
-    }
 }

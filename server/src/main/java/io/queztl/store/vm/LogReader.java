@@ -2,7 +2,6 @@ package io.queztl.store.vm;
 
 import io.queztl.base.files.Home;
 import io.queztl.base.files.RuntimeFolder;
-import io.queztl.node.Launcher;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.io.RandomAccessFile;
@@ -50,7 +49,7 @@ public final class LogReader implements AutoCloseable {
         if (kept != null && (kept.running() || !names.contains(vm))) {
             return Files.exists(kept.log()) ? new LogReader(kept.log(), kept::running) : null;
         }
-        Path log = RuntimeFolder.NAME.matcher(vm).matches() ? Launcher.log(vm) : null;
+        Path log = RuntimeFolder.NAME.matcher(vm).matches() ? TransientLogs.file(home, vm) : null;
         return log == null || !Files.exists(log)
                 ? null
                 : new LogReader(log, () -> RuntimeFolder.of(home).names().contains(vm));

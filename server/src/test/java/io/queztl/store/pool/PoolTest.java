@@ -1,12 +1,8 @@
 package io.queztl.store.pool;
 
-import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.queztl.api.LaunchRequest;
 import io.queztl.api.spec.Guest;
-import io.queztl.api.spec.HealthCheckSpec;
 import io.queztl.api.spec.ImageOverrides;
 import io.queztl.api.spec.PublishedPorts;
 import io.queztl.api.spec.VmSpec;
@@ -17,7 +13,6 @@ import io.queztl.vmm.config.Limits;
 import io.queztl.vmm.config.Membership;
 import io.queztl.vmm.config.NetConfig;
 import io.queztl.vmm.config.ShareConfig;
-import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
@@ -95,36 +90,6 @@ class PoolTest {
                 .isNotEqualTo(kind);
         // Its files would be another user's.
         assertThat(PoolKey.kind(HOME, run.sharing(List.of(here), mounts))).isNull();
-    }
-
-    @Test
-    void wish_arrivesAsItWas() throws Exception {
-        VmSpec run = run(changes("A", "\u00fc", "/src"), "make", "a b");
-        HealthCheckSpec health =
-                new HealthCheckSpec(
-                        List.of("CMD-SHELL", "a\nb"), List.of(), "web", 0, 1L << 40, 0, 0, 7);
-        for (LaunchRequest wish :
-                List.of(
-                        new LaunchRequest("kind\nof", run, null, null, null),
-                        new LaunchRequest("kind", run, health, "/log", "0123"))) {
-            LaunchRequest read = LaunchRequest.of(wish.bytes());
-            assertThat(read.spec()).isEqualTo(run);
-            assertThat(read.kind()).isEqualTo(wish.kind());
-            assertThat(read.health()).isEqualTo(wish.health());
-            assertThat(read.output()).isEqualTo(wish.output());
-            assertThat(read.vm()).isEqualTo(wish.vm());
-        }
-    }
-
-    @Test
-    void wishThatMakesNoSense_isRefused() {
-        String spec = new String(new LaunchRequest("", POOL, null, null, null).bytes(), UTF_8);
-        for (String wish :
-                List.of("", "[]", "{}", "{\"kind\":1}", "\0", spec.replace("memoryBytes", "x"))) {
-            assertThatThrownBy(() -> LaunchRequest.of(wish.getBytes(UTF_8)))
-                    .as(wish)
-                    .isInstanceOf(IOException.class);
-        }
     }
 
     @Test

@@ -1,0 +1,47 @@
+package io.queztl.cli.run;
+
+import io.queztl.api.VmDefinition;
+import io.queztl.base.files.Home;
+import io.queztl.base.process.HostIo;
+import io.queztl.base.process.Progress;
+import io.queztl.node.Launcher;
+import io.queztl.node.LocalNode;
+import io.queztl.node.PoolClient;
+import io.queztl.node.StartQueue;
+import io.queztl.runner.AotTraining;
+import io.queztl.runner.RunEnd;
+import io.queztl.runner.RunListener;
+import io.queztl.runner.RunnerMain;
+import io.queztl.runner.VmRunner;
+import io.queztl.store.pool.Pool;
+import java.io.IOException;
+import java.util.OptionalInt;
+
+/** Runs a VM on the streams of this command: in a pool worker, else in this process. */
+public final class ForegroundRun {
+    private ForegroundRun() {}
+
+    /**
+     * Runs the VM to its end, and returns the exit status.
+     *
+     * @param quiet prints warnings, but not the steps of the start
+     */
+    public static int run(Home home, VmDefinition vm, HostIo io, boolean quiet)
+            throws IOException, InterruptedException {
+        if (Pool.any(home)) {
+            OptionalInt status = new PoolClient(home).runInForeground(vm, quiet, io);
+            if (status.isPresent()) {
+                return status.getAsInt();
+            }
+            VmRunner.prepare();
+        }
+        RunListener listener = quiet ? RunListener.NONE : RunListener.of(new Progress(io));
+        if (AotTraining.isRecording()) {
+            RunnerMain.rehearse(home, vm);
+            AotTraining.load(LocalNode.class, Launcher.class, StartQueue.class, PoolClient.class);
+        }
+        return new VmRunner(home, vm.spec(), io, listener)
+                .healthCheck(vm.effectiveHealth())
+                .run(ending -> RunEnd.status(ending, io));
+    }
+}

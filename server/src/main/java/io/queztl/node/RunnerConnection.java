@@ -1,0 +1,143 @@
+package io.queztl.node;
+
+import io.queztl.api.LaunchEvent;
+import io.queztl.api.LaunchJson;
+import io.queztl.api.LaunchRequest;
+import io.queztl.base.DebugLog;
+import io.queztl.base.files.Home;
+import io.queztl.base.process.QueztlProgram;
+import io.queztl.base.process.ShutdownHook;
+import io.queztl.linux.DescriptorSocket;
+import java.io.BufferedReader;
+import java.io.IOException;
+import java.io.OutputStream;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.Optional;
+import java.util.concurrent.BlockingQueue;
+import java.util.concurrent.LinkedBlockingQueue;
+import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The events of one starting runner. Reads of pipes and sockets cannot be interrupted, so a thread
+ * of its own reads them, until the runner closes its end.
+ */
+final class RunnerConnection implements AutoCloseable {
+    /** How long a runner may take to exit after its last event. */
+    private static final Duration EXIT_TIMEOUT = Duration.ofSeconds(30);
+
+    /** An empty element marks the end. */
+    private final BlockingQueue<Optional<LaunchEvent>> events = new LinkedBlockingQueue<>();
+
+    private final @Nullable Process process;
+
+    /** A new process that is still starting ends with this one. */
+    private final @Nullable ShutdownHook hook;
+
+    private final Thread reader;
+
+    private RunnerConnection(@Nullable Process process, Transport transport) {
+        this.process = process;
+        hook = process == null ? null : ShutdownHook.add("queztl-launch-end", process::destroy);
+        reader = Thread.ofPlatform().daemon().name("queztl-launch").start(() -> read(transport));
+    }
+
+    @FunctionalInterface
+    private interface Transport {
+        /** Queues all events that arrive, and closes itself. */
+        void drainTo(BlockingQueue<Optional<LaunchEvent>> events) throws IOException;
+    }
+
+    /** Follows a pool worker that has accepted a request. */
+    static RunnerConnection toWorker(DescriptorSocket socket) {
+        return new RunnerConnection(
+                null,
+                events -> {
+                    try (socket) {
+                        for (DescriptorSocket.Message m; (m = socket.receive()) != null; ) {
+                            events.add(Optional.of(decode(m.bytes())));
+                        }
+                    }
+                });
+    }
+
+    /** Starts a runner process, and sends it the request. */
+    static RunnerConnection toNewProcess(Home home, LaunchRequest request, Path log)
+            throws IOException {
+        byte[] bytes = LaunchJson.write(request, home);
+        Path folder = request.vm().folder();
+        Process process =
+                QueztlProgram.runner(home)
+                        .directory(folder == null ? null : folder.toFile())
+                        .redirectError(ProcessBuilder.Redirect.appendTo(log.toFile()))
+                        .start();
+        RunnerConnection connection =
+                new RunnerConnection(process, events -> readLines(process, events));
+        try (OutputStream in = process.getOutputStream()) {
+            in.write(bytes);
+        } catch (IOException e) {
+            // The process has ended, which the reader finds, too.
+            DebugLog.ended(RunnerConnection.class, "the launch request", e);
+        }
+        return connection;
+    }
+
+    private static void readLines(Process process, BlockingQueue<Optional<LaunchEvent>> events)
+            throws IOException {
+        try (BufferedReader lines = process.inputReader(StandardCharsets.UTF_8)) {
+            for (String line; (line = lines.readLine()) != null; ) {
+                if (!line.isEmpty()) {
+                    events.add(Optional.of(decode(line.getBytes(StandardCharsets.UTF_8))));
+                }
+            }
+        }
+    }
+
+    /** A line that is no event is output of the JVM, which a user's options have turned on. */
+    private static LaunchEvent decode(byte[] message) {
+        LaunchEvent event = LaunchJson.readEvent(message);
+        return event == null
+                ? new LaunchEvent.Progress(new String(message, StandardCharsets.UTF_8))
+                : event;
+    }
+
+    private void read(Transport transport) {
+        try {
+            transport.drainTo(events);
+        } catch (IOException e) {
+            DebugLog.ended(RunnerConnection.class, "the events of a runner", e);
+        } finally {
+            events.add(Optional.empty());
+        }
+    }
+
+    /** Waits for the next event; null if the runner has closed the connection. */
+    @Nullable LaunchEvent next() throws InterruptedException {
+        return events.take().orElse(null);
+    }
+
+    /** Waits for the next event; null if none arrives in time. */
+    @Nullable LaunchEvent next(Duration timeout) throws InterruptedException {
+        Optional<LaunchEvent> event = events.poll(timeout.toMillis(), TimeUnit.MILLISECONDS);
+        return event == null ? null : event.orElse(null);
+    }
+
+    /** Waits for a failed runner to exit; returns its status, or null if that is unknown. */
+    @Nullable Integer awaitExit() throws InterruptedException {
+        if (process == null) {
+            reader.join(EXIT_TIMEOUT);
+            return null;
+        }
+        return process.waitFor(EXIT_TIMEOUT) ? process.exitValue() : null;
+    }
+
+    /** From now on the runner outlives this process. */
+    @Override
+    public void close() {
+        if (hook != null) {
+            hook.close();
+        }
+    }
+}

@@ -1,0 +1,100 @@
+package io.queztl.runner;
+
+import io.queztl.api.LaunchRequest;
+import io.queztl.api.VmDefinition;
+import io.queztl.base.CommandException;
+import io.queztl.base.files.Home;
+import io.queztl.base.process.HostIo;
+import io.queztl.linux.Terminal;
+import io.queztl.store.vm.VmStore;
+import java.io.FileDescriptor;
+import java.io.FileOutputStream;
+import java.io.IOException;
+import java.io.InputStream;
+import java.io.OutputStream;
+import java.io.PrintStream;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Path;
+import java.util.Objects;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CountDownLatch;
+
+/**
+ * Runs the VM of a {@link LaunchRequest} in the background, in a new runner or in a pool worker.
+ * The standard error of this process must be the VM's log.
+ */
+public final class DetachedRun {
+    private DetachedRun() {}
+
+    /** Runs the VM to its end, and returns the exit status for this process. */
+    public static int run(
+            Home home, LaunchRequest request, EventChannel channel, RunnerFactory runners) {
+        Path file = Objects.requireNonNull(request.log());
+        LaunchReporter reporter = new LaunchReporter(home, request, file, channel);
+        OutputStream log = new FileOutputStream(FileDescriptor.err);
+        HostIo io =
+                new HostIo(
+                        request.vm().spec().interactive()
+                                ? new EndlessInput()
+                                : InputStream.nullInputStream(),
+                        log,
+                        new PrintStream(
+                                new StartupErrors(reporter, log), true, StandardCharsets.UTF_8),
+                        null,
+                        true);
+        try {
+            Terminal.leaveSession();
+            if (request.parent() != null) {
+                exitWith(request.parent());
+            }
+            int status = run(home, request, io, reporter, runners);
+            reporter.exited(status);
+            return status;
+        } catch (IOException | InterruptedException | RuntimeException e) {
+            CommandException failure = Failures.classify(e);
+            // A restart policy has no terminal: the log of a VM that has run tells why it stopped.
+            if (reporter.hasStarted() || file.toFile().length() > 0) {
+                new PrintStream(log, true, StandardCharsets.UTF_8)
+                        .println("queztl: " + failure.getMessage());
+            }
+            reporter.failed(failure);
+            return failure.code().exitStatus();
+        }
+    }
+
+    private static int run(
+            Home home,
+            LaunchRequest request,
+            HostIo io,
+            RunListener listener,
+            RunnerFactory runners)
+            throws IOException, InterruptedException {
+        VmDefinition vm = request.vm();
+        if (request.id() != null) {
+            return PersistentRun.run(VmStore.of(home).get(request.id()), vm, io, listener, runners);
+        }
+        return runners.create(vm.spec(), io, listener, null)
+                .healthCheck(vm.effectiveHealth())
+                .run(ending -> RunEnd.status(ending, io));
+    }
+
+    private static void exitWith(long parent) {
+        ProcessHandle.of(parent)
+                .map(ProcessHandle::onExit)
+                .orElseGet(() -> CompletableFuture.completedFuture(null))
+                .thenRun(() -> System.exit(ExitStatus.TERMINATED));
+    }
+
+    /** The input of an interactive VM: it has no data, and no end. */
+    private static final class EndlessInput extends InputStream {
+        @Override
+        public int read() {
+            try {
+                new CountDownLatch(1).await();
+            } catch (InterruptedException e) {
+                Thread.currentThread().interrupt();
+            }
+            return -1;
+        }
+    }
+}

@@ -1,0 +1,115 @@
+package io.queztl.runner;
+
+import io.queztl.api.LaunchEvent;
+import io.queztl.api.LaunchRequest;
+import io.queztl.base.CommandException;
+import io.queztl.base.DebugLog;
+import io.queztl.base.ErrorCode;
+import io.queztl.base.files.Home;
+import io.queztl.store.vm.CappedLog;
+import io.queztl.store.vm.TransientLogs;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Turns the milestones of a detached VM's start into {@link LaunchEvent}s. The VM runs on if its
+ * launcher has gone.
+ */
+final class LaunchReporter implements RunListener {
+    private final Home home;
+    private final LaunchRequest request;
+    private final EventChannel channel;
+
+    // All guarded by this.
+    private Path log;
+    private boolean started;
+    private boolean commandIsRunning;
+    private boolean closed;
+    private LaunchEvent.@Nullable Failed commandFailure;
+
+    LaunchReporter(Home home, LaunchRequest request, Path log, EventChannel channel) {
+        this.home = home;
+        this.request = request;
+        this.log = log;
+        this.channel = channel;
+    }
+
+    @Override
+    public boolean isDetached() {
+        return true;
+    }
+
+    @Override
+    public void progress(String step) {
+        if (!request.quiet()) {
+            line("queztl: " + step + " ...");
+        }
+    }
+
+    /** Sends a line for the launcher's standard error. */
+    void line(String text) {
+        send(new LaunchEvent.Progress(text));
+    }
+
+    /** Whether the guest has started. */
+    synchronized boolean hasStarted() {
+        return started;
+    }
+
+    @Override
+    public synchronized void guestStarted(String name, boolean commandFollows) throws IOException {
+        if (request.id() == null) {
+            Path named = TransientLogs.file(home, name);
+            log = Files.move(log, named, StandardCopyOption.REPLACE_EXISTING);
+        }
+        CappedLog.watch(log);
+        started = true;
+        send(new LaunchEvent.Started(name));
+        if (!commandFollows || commandIsRunning) {
+            commandStarted();
+        }
+    }
+
+    @Override
+    public synchronized void commandStarted() {
+        commandIsRunning = true;
+        if (!started || closed) {
+            return;
+        }
+        send(new LaunchEvent.Running());
+        closed = true;
+        try {
+            channel.close(log);
+        } catch (IOException e) {
+            DebugLog.ended(LaunchReporter.class, "the connection to the launcher", e);
+        }
+    }
+
+    @Override
+    public synchronized void commandFailed(int status, String reason) {
+        commandFailure = new LaunchEvent.Failed(ErrorCode.ofExitStatus(status), reason);
+    }
+
+    /** The run has ended, and has released the VM and its name. */
+    synchronized void exited(int status) {
+        send(commandFailure == null ? new LaunchEvent.Exited(status, false) : commandFailure);
+    }
+
+    /** The run has failed, and has released the VM and its name. */
+    void failed(CommandException e) {
+        send(new LaunchEvent.Failed(e.code(), String.valueOf(e.getMessage())));
+    }
+
+    private synchronized void send(LaunchEvent event) {
+        try {
+            if (!closed) {
+                channel.send(event);
+            }
+        } catch (IOException e) {
+            DebugLog.ended(LaunchReporter.class, "the connection to the launcher", e);
+        }
+    }
+}

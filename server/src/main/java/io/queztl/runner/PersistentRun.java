@@ -1,0 +1,82 @@
+package io.queztl.runner;
+
+import io.queztl.api.VmDefinition;
+import io.queztl.api.spec.VmSpec;
+import io.queztl.base.CommandException;
+import io.queztl.base.DebugLog;
+import io.queztl.base.process.HostIo;
+import io.queztl.store.vm.OutputLog;
+import io.queztl.store.vm.PendingFiles;
+import io.queztl.store.vm.StoredVm;
+import io.queztl.store.vm.VmLock;
+import io.queztl.store.vm.VmRun;
+import io.queztl.vmm.builder.Outcome;
+import java.io.IOException;
+
+/** One run of a stored VM: locks it, runs it, and records how it has ended. */
+final class PersistentRun {
+    private PersistentRun() {}
+
+    /** Runs the VM to its end, and returns the exit status. */
+    static int run(
+            StoredVm vm,
+            VmDefinition definition,
+            HostIo io,
+            RunListener listener,
+            RunnerFactory runners)
+            throws IOException, InterruptedException {
+        try (VmLock lock = VmLock.take(vm);
+                OutputLog output = OutputLog.of(vm)) {
+            HostIo streams = output == null ? io : output.streams(io);
+            try {
+                return runners.create(complete(definition.spec(), vm), streams, listener, lock)
+                        .healthCheck(definition.effectiveHealth())
+                        .run(ending -> record(ending, lock, io));
+            } catch (CommandException e) {
+                lock.failed(e.code().exitStatus());
+                throw e;
+            } catch (IOException | RuntimeException e) {
+                lock.failed(ExitStatus.INTERNAL);
+                throw e;
+            }
+        }
+    }
+
+    /** Adds what the VM's folder holds for this run. The lock keeps it from changing. */
+    private static VmSpec complete(VmSpec spec, StoredVm vm) throws IOException {
+        return PendingFiles.addTo(spec, vm);
+    }
+
+    private static int record(Ending ending, VmLock lock, HostIo io) {
+        int status = RunEnd.status(ending, io);
+        lock.ended(
+                status,
+                ending.outOfMemory() ? VmRun.OUT_OF_MEMORY : describe(ending.outcome()),
+                ending.commanded() && ending.status().isPresent());
+        if (ending.status().isPresent()) {
+            // The guest has unpacked the pending files before its command.
+            try {
+                PendingFiles.done(lock.vm());
+            } catch (IOException e) {
+                // The next start unpacks them again.
+                DebugLog.ended(PersistentRun.class, "the removal of pending files", e);
+            }
+        }
+        return status;
+    }
+
+    /** The values of {@code outcome} in {@code run.json}. */
+    private static String describe(Outcome outcome) {
+        return switch (outcome) {
+            case Outcome.PoweredOff _ -> "powered off";
+            case Outcome.Stopped _ -> "stopped";
+            case Outcome.DebugExit _ -> "debug exit";
+            case Outcome.Reset _ -> "reset itself";
+            case Outcome.Panicked _ -> "kernel panicked";
+            case Outcome.WatchdogExpired _ -> "watchdog expired";
+            case Outcome.Crashed _ -> "crashed";
+            case Outcome.NoRoom _ -> "no room for a disk";
+            case Outcome.Failed _ -> "error in Queztl";
+        };
+    }
+}

@@ -1,0 +1,126 @@
+package io.queztl.runner;
+
+import io.queztl.api.LaunchEvent;
+import io.queztl.api.LaunchJson;
+import io.queztl.api.LaunchRequest;
+import io.queztl.api.VmDefinition;
+import io.queztl.base.CommandException;
+import io.queztl.base.DebugLog;
+import io.queztl.base.ErrorCode;
+import io.queztl.base.files.Home;
+import io.queztl.base.process.HostSupport;
+import io.queztl.base.process.Privileges;
+import io.queztl.linux.DescriptorSocket;
+import io.queztl.store.vm.CappedLog;
+import io.queztl.store.vm.OutputLog;
+import io.queztl.store.vm.PendingFiles;
+import io.queztl.store.vm.StoredVm;
+import io.queztl.store.vm.TransientLogs;
+import io.queztl.store.vm.VmJournal;
+import io.queztl.store.vm.VmLock;
+import io.queztl.store.vm.VmMetadata;
+import io.queztl.store.vm.VmRun;
+import java.io.FileDescriptor;
+import java.io.FileOutputStream;
+import java.io.IOException;
+import java.io.OutputStream;
+import java.nio.file.Path;
+import java.util.Arrays;
+import java.util.List;
+
+/**
+ * The process of one detached VM. It reads a {@link LaunchRequest} from standard input, and writes
+ * {@link LaunchEvent}s to standard output, one a line. Its standard error is the VM's log.
+ */
+public final class RunnerMain {
+    /** Twice the largest VM description, and its labels. */
+    private static final int MAX_REQUEST_BYTES = 48 << 20;
+
+    private RunnerMain() {}
+
+    /** Runs the VM, and exits with its status. There are no arguments. */
+    public static void main(String[] arguments) {
+        CrashHandler.install();
+        System.exit(run(new Home(System.getenv()), new StandardOutput()));
+    }
+
+    private static int run(Home home, EventChannel channel) {
+        LaunchRequest request;
+        try {
+            String problem = HostSupport.problem();
+            if (problem != null) {
+                throw new CommandException(ErrorCode.HOST_FAILURE, problem + ".");
+            }
+            Privileges.ofCommand(home);
+            VmRunner.prepare();
+            request = LaunchJson.readRequest(System.in.readNBytes(MAX_REQUEST_BYTES), home);
+            if (request.log() == null) {
+                throw new CommandException(ErrorCode.INTERNAL, "the launch request has no 'log'.");
+            }
+        } catch (IOException | RuntimeException e) {
+            return reject(channel, Failures.classify(e));
+        }
+        return DetachedRun.run(home, request, channel, RunnerFactory.of(home));
+    }
+
+    private static int reject(EventChannel channel, CommandException e) {
+        try {
+            channel.send(new LaunchEvent.Failed(e.code(), String.valueOf(e.getMessage())));
+        } catch (IOException gone) {
+            DebugLog.ended(RunnerMain.class, "the connection to the launcher", gone);
+        }
+        return e.code().exitStatus();
+    }
+
+    /**
+     * Gets the classes of a detached start into the AOT cache, whose training run is one in the
+     * foreground.
+     */
+    public static void rehearse(Home home, VmDefinition vm) {
+        LaunchRequest request = new LaunchRequest(vm, "", Path.of(""), 1L, false, null);
+        LaunchJson.readRequest(LaunchJson.write(request, home), home);
+        for (LaunchEvent event :
+                List.of(
+                        new LaunchEvent.Progress(""),
+                        new LaunchEvent.Started(""),
+                        new LaunchEvent.Running())) {
+            LaunchJson.readEvent(LaunchJson.write(event));
+        }
+        AotTraining.load(
+                RunnerMain.class,
+                DetachedRun.class,
+                PersistentRun.class,
+                LaunchReporter.class,
+                StartupErrors.class,
+                RunnerFactory.class,
+                CommandWatch.class,
+                DescriptorSocket.class,
+                CappedLog.class,
+                OutputLog.class,
+                PendingFiles.class,
+                StoredVm.class,
+                TransientLogs.class,
+                VmJournal.class,
+                VmLock.class,
+                VmMetadata.class,
+                VmRun.class);
+    }
+
+    /** The pipe to the launcher. */
+    private static final class StandardOutput implements EventChannel {
+        private final OutputStream out = new FileOutputStream(FileDescriptor.out);
+
+        @Override
+        public void send(LaunchEvent event) throws IOException {
+            byte[] json = LaunchJson.write(event);
+            byte[] line = Arrays.copyOf(json, json.length + 1);
+            line[json.length] = '\n';
+            out.write(line);
+        }
+
+        @Override
+        public void close(Path log) throws IOException {
+            DescriptorSocket.replace(1, log);
+        }
+    }
+}
