@@ -11,6 +11,7 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.Map;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -64,12 +65,12 @@ class CliTest {
             delimiter = '|',
             value = {
                 "run --restart always x         | say -d",
-                "run --health-cmd true x        | say -d",
+                "run --health-cmd true x        | add -d",
                 "run -d --health-cmd x --health-interval 5 x | such as 1m30s",
                 "run -d --health-retries 2      | need a --health-cmd",
-                "run --health-retries 2 x       | say -d",
-                "run -d --no-healthcheck --health-retries 2 x | leaves nothing",
-                "run -d --health-cmd x --boot disk --disk a,format=raw | which have an agent",
+                "run --health-retries 2 x       | add -d",
+                "run -d --no-healthcheck --health-retries 2 x | cannot be combined",
+                "run -d --health-cmd x --boot disk --disk a,format=raw | which starts the agent",
                 "run --add-host a:b x           | NAME:ADDRESS",
                 "run --restart no --dns 9 x     | --dns takes an IP address",
                 "run --network host x           | '--net user,host-access'",
@@ -138,7 +139,7 @@ class CliTest {
         assertThat(run("help", "run")).isZero();
         assertThat(printed()).doesNotContain("Other options").contains("Examples:", "Every day:");
         assertThat(printed().lines()).allMatch(line -> line.length() <= COLUMNS);
-        CommandLine command = new CommandLine(new RunCommand(HostIo.NONE));
+        CommandLine command = new CommandLine(new RunCommand(new Home(Map.of()), HostIo.NONE));
         command.getCommandSpec().options().stream()
                 .filter(option -> !option.hidden())
                 .forEach(option -> assertThat(printed()).contains(option.longestName()));

@@ -16,6 +16,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
 import org.assertj.core.api.SoftAssertions;
 import org.junit.jupiter.api.AfterAll;
@@ -131,13 +132,13 @@ class OptionTableTest {
                         System.err,
                         null);
         List<String> options =
-                new CommandLine(new RunCommand(io))
+                new CommandLine(new RunCommand(new Home(Map.of()), io))
                         .getCommandSpec().options().stream().map(OptionSpec::longestName).toList();
         assertThat(OptionTable.options()).containsExactlyInAnyOrderElementsOf(options);
 
         List<String> tried = new ArrayList<>(WITHOUT_SAMPLE);
         samples().forEach(sample -> tried.add(option(sample)));
-        options.stream().filter(OptionTable::isBesideDescription).forEach(tried::add);
+        options.stream().filter(name -> name.matches("--restart|.*health.*")).forEach(tried::add);
         assertThat(tried).containsExactlyInAnyOrderElementsOf(options);
     }
 
@@ -171,13 +172,17 @@ class OptionTableTest {
     }
 
     @Test
-    void printSpec_warnsOfWhatADescriptionDoesNotHold_andSpecTakesItBeside() throws IOException {
-        String beside = "-d --restart=always --health-cmd=true ";
-        Result printed = print(beside + "alpine");
-        assertThat(printed.err()).contains("warning: --restart ", "warning: --health-cmd ");
+    void printSpec_carriesHealthCheckAndRestartPolicy_andOptionsOverrideThem() throws IOException {
+        Result printed = print("-d --restart=always --health-cmd=true --health-retries=7 alpine");
+        assertThat(printed.err()).isEmpty();
+        assertThat(printed.out()).contains("\"restart\":\"always\"", "[\"CMD-SHELL\",\"true\"]");
 
         Files.writeString(folder.resolve("spec"), printed.out());
-        assertThat(print(beside + "--spec=DIR/spec").out()).isEqualTo(printed.out());
+        assertThat(print("--spec=DIR/spec")).isEqualTo(printed);
+        assertThat(print("-d --restart=no --health-retries=2 --spec=DIR/spec").out())
+                .contains("[\"CMD-SHELL\",\"true\"]", "\"retries\":2")
+                .doesNotContain("always");
+        assertThat(print("--no-healthcheck --spec=DIR/spec").out()).contains("[\"NONE\"]");
     }
 
     @Test

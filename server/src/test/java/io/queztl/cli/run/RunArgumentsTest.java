@@ -2,10 +2,12 @@ package io.queztl.cli.run;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.queztl.base.files.Home;
 import io.queztl.base.process.HostIo;
 import java.util.Arrays;
 import java.util.LinkedHashSet;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -91,7 +93,7 @@ class RunArgumentsTest {
             })
     void words_areWhoseTheyAreInDockerRun(
             String typed, String options, String image, String command) {
-        CommandLine run = new CommandLine(new RunCommand(HostIo.NONE));
+        CommandLine run = new CommandLine(new RunCommand(new Home(Map.of()), HostIo.NONE));
         run.setExpandAtFiles(false);
         List<String> arranged = RunArguments.arrange(run.getCommandSpec(), words(typed));
         ParseResult result = run.parseArgs(arranged.toArray(String[]::new));
