@@ -1,5 +1,6 @@
 package io.queztl.node;
 
+import io.queztl.store.snapshot.RestoredState;
 import io.queztl.api.LaunchEvent;
 import io.queztl.api.LaunchRequest;
 import io.queztl.api.VmDefinition;
@@ -112,7 +113,7 @@ public final class Launcher {
 
     /** Whether a guest that a pool has booted from the image can stand in for this VM. */
     private static boolean isPristine(StoredVm vm) throws IOException {
-        return vm.run() == null && PendingFiles.list(vm).isEmpty();
+        return vm.run() == null && PendingFiles.list(vm).isEmpty() && !RestoredState.of(vm.folder()).exists();
     }
 
     private String launch(

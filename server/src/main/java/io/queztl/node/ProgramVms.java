@@ -1,5 +1,7 @@
 package io.queztl.node;
 
+import io.queztl.api.ForkOptions;
+import io.queztl.api.RestoreOptions;
 import io.queztl.api.VmDefinition;
 import io.queztl.api.control.ControlClient;
 import io.queztl.api.control.Operation;
@@ -8,10 +10,7 @@ import io.queztl.api.spec.VmSpec;
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
 import io.queztl.base.files.Home;
-import io.queztl.store.snapshot.SnapshotManifest;
-import io.queztl.store.snapshot.SnapshotStore;
 import java.io.IOException;
-import java.nio.file.Path;
 
 /** VMs of a program, which end with it: processes of their own all the same. */
 public final class ProgramVms {
@@ -31,24 +30,20 @@ public final class ProgramVms {
 
     /** Starts a copy of one that runs; returns its name. */
     public static String fork(String vm) throws IOException, InterruptedException {
-        String[] name = new String[1];
-        SnapshotStore.of(Home.current())
-                .borrow(
-                        "fork",
-                        folder -> {
-                            try (ControlClient client = Vms.of(Home.current()).connect(vm)) {
-                                Operations.ask(client, new Operation.Fork(folder.toString()));
-                            }
-                            String copy = vm + "-" + Long.toHexString(System.nanoTime());
-                            name[0] = start(SnapshotManifest.read(folder).copied(folder, copy));
-                        });
-        return name[0];
+        return node().snapshots()
+                .fork(vm, ForkOptions.of(1).withAutoRemove(true), line -> {})
+                .getFirst();
     }
 
     /** Starts one that goes on from a snapshot; returns its name. */
     public static String restore(String snapshot) throws IOException, InterruptedException {
-        Path folder = SnapshotStore.of(Home.current()).folder(snapshot);
-        return start(SnapshotManifest.read(folder).restored(folder, null));
+        return node().snapshots()
+                .restore(snapshot, RestoreOptions.named(null).withAutoRemove(true), line -> {});
+    }
+
+    private static LocalNode node() {
+        Launcher launcher = new Launcher(Home.current()).withParent(ProcessHandle.current().pid());
+        return new LocalNode(Home.current(), launcher, StartQueue.unlimited(), null);
     }
 
     /** Waits for the end of one; returns at once if there is none. */

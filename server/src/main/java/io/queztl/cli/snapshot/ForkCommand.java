@@ -47,11 +47,6 @@ public final class ForkCommand implements Callable<Integer> {
         this(Home.current(), io);
     }
 
-    /** Stopgap: always false. */
-    public static boolean isCopy() {
-        return false;
-    }
-
     /** Creates the command. */
     public ForkCommand(Home home, HostIo io) {
         this.home = home;
