@@ -1,6 +1,5 @@
 package io.queztl.node;
 
-import io.queztl.store.snapshot.RestoredState;
 import io.queztl.api.LaunchEvent;
 import io.queztl.api.LaunchRequest;
 import io.queztl.api.VmDefinition;
@@ -12,6 +11,7 @@ import io.queztl.base.files.LockFile;
 import io.queztl.base.files.RuntimeFolder;
 import io.queztl.base.process.AotCache;
 import io.queztl.linux.DescriptorSocket;
+import io.queztl.store.snapshot.RestoredState;
 import io.queztl.store.vm.PendingFiles;
 import io.queztl.store.vm.StoredDefinition;
 import io.queztl.store.vm.StoredVm;
@@ -113,7 +113,9 @@ public final class Launcher {
 
     /** Whether a guest that a pool has booted from the image can stand in for this VM. */
     private static boolean isPristine(StoredVm vm) throws IOException {
-        return vm.run() == null && PendingFiles.list(vm).isEmpty() && !RestoredState.of(vm.folder()).exists();
+        return vm.run() == null
+                && PendingFiles.list(vm).isEmpty()
+                && !RestoredState.of(vm.folder()).exists();
     }
 
     private String launch(
