@@ -151,7 +151,7 @@ class LauncherTest {
         assertThat(result.status()).isEqualTo(4);
         assertThat(result.lines()).hasSize(1);
         assertThat(result.lines().getFirst())
-                .startsWith("queztl: Java 31 does not start: Unrecognized option: --sun-misc");
+                .startsWith("queztl: Java 31 failed to start: Unrecognized option: --sun-misc");
     }
 
     @Test

@@ -130,7 +130,7 @@ public final class PacketCapture implements AutoCloseable {
             failed = true;
             LOG.log(
                     System.Logger.Level.WARNING,
-                    "the capture of packets in {0} ends: {1}",
+                    "packet capture to {0} stopped: {1}",
                     file,
                     e.getMessage());
         }

@@ -19,7 +19,7 @@ public interface Accelerator {
         return cpuModels().stream()
                 .filter(model -> model.name().equals(name))
                 .findFirst()
-                .orElseThrow(() -> new IllegalArgumentException("no CPU model " + name));
+                .orElseThrow(() -> new IllegalArgumentException("unknown CPU model " + name));
     }
 
     /**

@@ -253,7 +253,7 @@ public final class GuestMemory implements AutoCloseable {
      */
     public void discard(long guestPhysical, long bytes) {
         if (((guestPhysical | bytes) & SecondStage.PAGE_SIZE - 1) != 0) {
-            throw new IllegalArgumentException("no whole pages: " + guestPhysical + ", " + bytes);
+            throw new IllegalArgumentException("not whole pages: " + guestPhysical + ", " + bytes);
         }
         long offset = offset(guestPhysical, bytes);
         if (file != null) {

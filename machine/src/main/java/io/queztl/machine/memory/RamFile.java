@@ -64,7 +64,8 @@ public final class RamFile implements AutoCloseable {
                 origin = copy;
                 if (!copy.fits(bytes)) {
                     close();
-                    throw new IllegalArgumentException("the file has not " + bytes + " bytes");
+                    throw new IllegalArgumentException(
+                            "the file does not have " + bytes + " bytes");
                 }
                 ram = copy.map(bytes, reserved, arena);
                 still.set(0, pieces());
@@ -138,7 +139,7 @@ public final class RamFile implements AutoCloseable {
      */
     public synchronized HostFile freeze() {
         if (!still.isEmpty()) {
-            throw new IllegalStateException("RAM is still already");
+            throw new IllegalStateException("RAM is already frozen");
         }
         HostFile content = file.open();
         unloaded = Mmap.unload(ram);
@@ -187,7 +188,7 @@ public final class RamFile implements AutoCloseable {
             return true;
         }
         if (origin != null) {
-            throw new IllegalStateException("nobody has prepared this");
+            throw new IllegalStateException("the RAM file was not prepared");
         }
         try (HostFile own = file.open()) {
             do {

@@ -1,0 +1,2 @@
+/** The overview of commands in {@code queztl --help}. */
+package io.queztl.cli.help;
