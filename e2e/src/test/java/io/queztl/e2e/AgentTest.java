@@ -396,7 +396,7 @@ class AgentTest {
         assertThat(execWith(shell, "sh", "-c", put).status()).isZero();
         Path target = Files.createDirectory(folder.resolve("target"));
         Queztl.Result result = Queztl.run("cp", NAME + ":/bait", target.toString());
-        assertThat(result.err()).contains("was not unpacked");
+        assertThat(result.err()).contains("cannot unpack the archive");
         assertThat(result.status()).isEqualTo(4);
         assertThat(folder.resolve("evil")).doesNotExist();
     }

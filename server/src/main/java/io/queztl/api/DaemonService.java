@@ -4,18 +4,18 @@ import java.io.PrintStream;
 import java.nio.file.Path;
 import org.jspecify.annotations.Nullable;
 
-/** The daemon, in a module of its own: a command needs no web server. */
+/** The daemon. It has a module of its own, so that other commands load no web server. */
 public interface DaemonService {
     /**
-     * How the daemon runs.
+     * The daemon's options.
      *
-     * @param address {@code HOST:PORT} where it listens beside its private socket, or null
-     * @param certificate a file with certificates in PEM, or null for no TLS
-     * @param key a file with the private key in PEM
-     * @param idle end when there is nothing to do for a while
-     * @param starts how many VMs start at a time; 0 for what suits the host
-     * @param waiting how many more may wait for their start
-     * @param jsonLog say all as JSON objects, one a line, and what happens to VMs, too
+     * @param address {@code HOST:PORT} to listen on besides the private socket, or null
+     * @param certificate a PEM file with certificates, or null for no TLS
+     * @param key a PEM file with the private key
+     * @param idle exit after a while without work
+     * @param starts how many VMs start at a time; 0 for a default that suits the host
+     * @param waiting how many more starts may be queued
+     * @param jsonLog log one JSON object per line, including the events of VMs
      */
     record Options(
             @Nullable String address,
@@ -27,9 +27,9 @@ public interface DaemonService {
             boolean jsonLog) {}
 
     /**
-     * Runs it until it is told to end.
+     * Runs the daemon until it is terminated.
      *
-     * @param err for what is to be said
+     * @param err receives the log
      * @return an exit status
      * @throws CommandException if it cannot run
      */

@@ -19,7 +19,7 @@ import java.nio.file.Path;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
 
-/** The user's daemon, started when it is needed. Most commands need none. */
+/** Starts the user's daemon on demand, and sends it requests. Most commands need no daemon. */
 public final class DaemonClient {
     private static final String SOCKET = "queztld";
     private static final int POLL_MILLIS = 50;
@@ -47,7 +47,7 @@ public final class DaemonClient {
     }
 
     /**
-     * Starts the daemon unless it is there.
+     * Starts the daemon unless it is running.
      *
      * @throws CommandException if it does not start
      */
@@ -55,7 +55,7 @@ public final class DaemonClient {
         try (SocketChannel _ = connect()) {
             return;
         } catch (IOException e) {
-            // It is not there.
+            // It is not running.
         }
         Path log = VmStore.of(home).logs().resolve("daemon.log");
         Process process = start(ProcessBuilder.Redirect.to(log.toFile()));
@@ -70,7 +70,7 @@ public final class DaemonClient {
                 if (process.exitValue() != 0) {
                     break;
                 }
-                // There was another one, which has just begun, or is about to end.
+                // Another daemon had the lock: it has just started, or is about to exit.
                 Thread.sleep(OTHER_MILLIS);
                 process = start(ProcessBuilder.Redirect.appendTo(log.toFile()));
             }
@@ -82,7 +82,8 @@ public final class DaemonClient {
                             .formatted(process.pid(), START_SECONDS, log));
         }
         throw new CommandException(
-                ErrorCode.HOST_FAILURE, "the daemon does not start; %s says why.".formatted(log));
+                ErrorCode.HOST_FAILURE,
+                "cannot start the daemon; see %s for the reason.".formatted(log));
     }
 
     private Process start(ProcessBuilder.Redirect log) throws IOException {
@@ -100,10 +101,10 @@ public final class DaemonClient {
     }
 
     /**
-     * Asks it for something.
+     * Sends a POST request without a body.
      *
      * @param path such as {@code /v1/web}
-     * @return the members of its answer
+     * @return the members of the JSON response
      */
     public Map<?, ?> request(String path) throws IOException {
         String request =
@@ -132,6 +133,6 @@ public final class DaemonClient {
         } catch (Json.SyntaxException e) {
             throw new IOException(e);
         }
-        throw new IOException("the daemon's answer makes no sense");
+        throw new IOException("invalid response from the daemon");
     }
 }

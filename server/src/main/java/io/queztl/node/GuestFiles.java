@@ -23,7 +23,7 @@ import java.nio.file.Path;
 import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;
 
-/** Copies files between host and guests, as tar archives by the guests' agents. */
+/** Copies files between the host and guests, as tar archives through the guests' agents. */
 public final class GuestFiles {
     private static final int BROKEN_PIPE = 128 + 13;
     private static final int PIPE = 1 << 18;
@@ -48,7 +48,10 @@ public final class GuestFiles {
 
     /** A path in a VM. */
     public record Remote(String vm, String path) {
-        /** Null if it is one of the host: one with a slash before the first colon, say. */
+        /**
+         * Parses {@code NAME:PATH}; null for a host path, such as one with a slash before the first
+         * colon.
+         */
         public static @Nullable Remote of(String text) {
             int colon = text.indexOf(':');
             if (colon < 0 || !RuntimeFolder.NAME.matcher(text.substring(0, colon)).matches()) {
@@ -65,12 +68,12 @@ public final class GuestFiles {
             return s;
         }
 
-        /** Its last name. */
+        /** Returns the last component of the path. */
         String name() {
             return stripped().substring(stripped().lastIndexOf('/') + 1);
         }
 
-        /** The folder that it is in. */
+        /** Returns the parent folder. */
         String parent() {
             int slash = stripped().lastIndexOf('/');
             return slash < 0 ? "." : slash == 0 ? "/" : stripped().substring(0, slash);
@@ -93,7 +96,8 @@ public final class GuestFiles {
     private static String packing(Remote source) {
         String name = source.name();
         if (name.isEmpty() || name.equals("..") || name.equals(".") || name.equals("/")) {
-            throw usage("'%s' has no name; name a file or folder".formatted(source.path()));
+            throw usage(
+                    "'%s' has no last component; name a file or folder".formatted(source.path()));
         }
         return "tar -c -f - -C %s -- %s"
                 .formatted(ShellText.quoted(source.parent()), ShellText.quoted(name));
@@ -103,7 +107,7 @@ public final class GuestFiles {
         return "tar -x -f - -C " + ShellText.quoted(folder);
     }
 
-    /** What the guest sends is not looked at: it goes to whoever has asked for an archive. */
+    /** Writes a guest's file or folder as an archive, without checking its content. */
     public void archiveOut(Remote source, OutputStream out) throws IOException {
         check(run(source.vm(), packing(source), null, out), source);
     }
@@ -124,19 +128,19 @@ public final class GuestFiles {
         }
     }
 
-    /** Copies a file or folder from a guest; into a folder that is there, or to a new name. */
+    /** Copies a file or folder from a guest, into an existing folder or to a new name. */
     public void download(Remote source, Path local) throws IOException {
         String name = source.name();
         if (!HostFolder.available()) {
             throw new CommandException(
-                    ErrorCode.HOST_FAILURE, "cp: copying from a guest needs a host with Linux.");
+                    ErrorCode.HOST_FAILURE, "cp: copying from a guest needs a Linux host.");
         }
         boolean into = Files.isDirectory(local);
         Path absolute = local.toAbsolutePath().normalize();
         Path folder = into ? absolute : absolute.getParent();
         Path last = into ? Path.of(name) : absolute.getFileName();
         if (folder == null || last == null || !Files.isDirectory(folder)) {
-            throw usage("there is no folder for '%s'".formatted(local));
+            throw usage("the parent folder of '%s' does not exist".formatted(local));
         }
         String script = packing(source);
         CompletableFuture<@Nullable IOException> unpacked = new CompletableFuture<>();
@@ -149,12 +153,13 @@ public final class GuestFiles {
                     .start(() -> unpack(in, folder, name, last.toString(), unpacked));
             status = run(source.vm(), script, null, out);
         } catch (IOException e) {
-            // A closed pipe: the reason is the reader's.
+            // If the pipe was closed, the unpacking thread has the real cause.
             IOException reason = unpacked.getNow(null);
             throw failed(reason == null ? e : reason, source);
         }
         IOException failure = unpacked.join();
-        // After a refusal here, tar in the guest dies of SIGPIPE: that is not the reason.
+        // When the host rejects the archive, the guest's tar dies of SIGPIPE, which is not
+        // the cause.
         if (failure == null || status != BROKEN_PIPE) {
             check(status, source);
         }
@@ -166,7 +171,7 @@ public final class GuestFiles {
     private static CommandException failed(IOException reason, Remote source) {
         return new CommandException(
                 ErrorCode.HOST_FAILURE,
-                "cp: what came for '%s' was not unpacked: %s."
+                "cp: cannot unpack the archive of '%s': %s."
                         .formatted(source.path(), reason.getMessage()),
                 reason);
     }
@@ -182,9 +187,9 @@ public final class GuestFiles {
         try (in;
                 HostFolder root = HostFolder.open(path)) {
             long entries = new TarExtractor(root, bytes(name), bytes(localName)).unpack(in);
-            // Padding at the end is nobody's.
+            // Discard the padding at the end.
             in.transferTo(OutputStream.nullOutputStream());
-            failure = entries == 0 ? new IOException("nothing came") : null;
+            failure = entries == 0 ? new IOException("it is empty") : null;
         } catch (IOException e) {
             failure = e;
         } catch (RuntimeException e) {
@@ -193,10 +198,10 @@ public final class GuestFiles {
         done.complete(failure);
     }
 
-    /** Copies a file or folder to a guest; into a folder that is there, or to a new name. */
+    /** Copies a file or folder to a guest, into an existing folder or to a new name. */
     public void upload(Path local, Remote target) throws IOException {
         if (!Files.exists(local, LinkOption.NOFOLLOW_LINKS)) {
-            throw usage("there is no '%s'".formatted(local));
+            throw usage("'%s' does not exist".formatted(local));
         }
         Path last = local.toAbsolutePath().normalize().getFileName();
         if (last == null || target.path().isEmpty()) {
@@ -221,7 +226,7 @@ public final class GuestFiles {
         if (failure != null) {
             throw new CommandException(
                     ErrorCode.HOST_FAILURE,
-                    "cp: '%s' was not copied whole: %s.".formatted(local, failure.getMessage()),
+                    "cp: '%s' was copied only in part: %s.".formatted(local, failure.getMessage()),
                     failure);
         }
     }
@@ -237,7 +242,7 @@ public final class GuestFiles {
                     local,
                     name,
                     out,
-                    path -> err.println("queztl: cp: left out, no file or folder: " + path));
+                    path -> err.println("queztl: cp: skipped a special file: " + path));
         } catch (IOException e) {
             failure = e;
         }

@@ -5,25 +5,25 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 
 /**
- * What a VM's process takes of the host, as Linux counts it (proc(5)).
+ * The host resources that a VM's process uses, as Linux counts them (proc(5)).
  *
- * @param cpuSeconds of all its threads since it began
- * @param residentBytes memory that it has now
+ * @param cpuSeconds of all its threads since it started
+ * @param residentBytes its resident memory
  */
 public record HostUsage(double cpuSeconds, long residentBytes) {
-    /** Linux counts time for programs in hundredths of a second, whatever it does inside. */
+    /** Linux reports CPU time in hundredths of a second, whatever its internal tick rate. */
     private static final double TICKS = 100;
 
     private static final int PAGE = 4096;
 
     /**
-     * That of a process.
+     * Reads the usage of a process.
      *
      * @throws IOException if it has ended
      */
     public static HostUsage of(long pid) throws IOException {
         String stat = Files.readString(Path.of("/proc/" + pid + "/stat"));
-        // Behind the name, which may have anything in it, the third field comes first.
+        // The name may contain any character; field 3 is the first one after it.
         String[] fields = stat.substring(stat.lastIndexOf(')') + 2).split(" ");
         String[] pages = Files.readString(Path.of("/proc/" + pid + "/statm")).split(" ");
         return new HostUsage(

@@ -8,6 +8,7 @@ import io.queztl.api.spec.Restart;
 import io.queztl.api.spec.VmSpec;
 import io.queztl.api.spec.VmSpecJson;
 import io.queztl.base.CommandException;
+import io.queztl.base.ErrorCode;
 import io.queztl.base.files.Home;
 import io.queztl.store.vm.StoredVm;
 import io.queztl.store.vm.VmLock;
@@ -15,6 +16,7 @@ import io.queztl.store.vm.VmStore;
 import io.queztl.vmm.config.Limits;
 import io.queztl.vmm.config.MemorySize;
 import io.queztl.vmm.config.VmConfig;
+import io.queztl.vmm.config.VmException;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
@@ -46,7 +48,12 @@ final class VmUpdater {
             catalog.requireFree(name);
         }
         if (change.limits() != null) {
-            Limits.NONE.parse(change.limits());
+            try {
+                Limits.NONE.parse(change.limits());
+            } catch (VmException e) {
+                throw new CommandException(
+                        ErrorCode.INVALID_ARGUMENT, String.valueOf(e.getMessage()), e);
+            }
         }
         if (change.cpus() != null || change.memoryBytes() != null || change.limits() != null) {
             if (stored == null || stored.running()) {

@@ -5,32 +5,32 @@ import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The members of a JSON object that somebody sent, each looked at only when it is asked for.
+ * The members of a JSON object from a peer; each is checked when it is accessed.
  *
  * @param values by name
  */
 public record Arguments(Map<String, @Nullable Object> values) {
-    /** None. */
+    /** No arguments. */
     public static final Arguments NONE = new Arguments(Map.of());
 
     /**
-     * A JSON object.
+     * Parses a JSON object.
      *
-     * @throws ControlException if the text is something else
+     * @throws ControlException if the text is not one
      */
-    @SuppressWarnings("unchecked") // the parser makes no other maps
+    @SuppressWarnings("unchecked") // the parser creates no other maps
     public static Arguments parse(String text) throws ControlException {
         try {
             if (Json.parse(text) instanceof Map<?, ?> map) {
                 return new Arguments((Map<String, @Nullable Object>) map);
             }
         } catch (Json.SyntaxException e) {
-            throw new ControlException("this is no JSON: " + e.getMessage() + ".", e);
+            throw new ControlException("invalid JSON: " + e.getMessage() + ".", e);
         }
-        throw new ControlException("this is no JSON object.");
+        throw new ControlException("invalid message: it is not a JSON object.");
     }
 
-    /** A string that must be there. */
+    /** Returns a required string. */
     public String string(String name) throws ControlException {
         if (values.get(name) instanceof String s) {
             return s;
@@ -38,8 +38,8 @@ public record Arguments(Map<String, @Nullable Object> values) {
         throw new ControlException("the argument '%s' must be a string.".formatted(name));
     }
 
-    /** An object; empty if it is not there. */
-    @SuppressWarnings("unchecked") // the parser makes no other maps
+    /** Returns an object; empty if it is absent. */
+    @SuppressWarnings("unchecked") // the parser creates no other maps
     public Arguments object(String name) throws ControlException {
         Object value = values.get(name);
         if (value == null) {

@@ -15,7 +15,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import org.jspecify.annotations.Nullable;
 
-/** The other side of a {@link ControlServer}. */
+/** The client of a {@link ControlServer}. */
 public final class ControlClient implements AutoCloseable {
     private final String name;
     private final ControlConnection connection;
@@ -29,13 +29,13 @@ public final class ControlClient implements AutoCloseable {
     /**
      * Connects to a running VM.
      *
-     * @throws CommandException if there is none of that name
+     * @throws CommandException if no VM of that name is running
      */
     public static ControlClient connect(RuntimeFolder folder, String name) {
         CommandException none =
                 new CommandException(
                         ErrorCode.NOT_FOUND,
-                        "no VM called '%s' is running; 'queztl ps' lists those that are."
+                        "no VM called '%s' is running; 'queztl ps' lists the running VMs."
                                 .formatted(name));
         if (!RuntimeFolder.NAME.matcher(name).matches()) {
             throw none;
@@ -49,12 +49,12 @@ public final class ControlClient implements AutoCloseable {
         }
     }
 
-    /** The connection, for commands that go on after the answer. */
+    /** Returns the connection, for commands that stream data after the answer. */
     public ControlConnection connection() {
         return connection;
     }
 
-    /** Whether the VM has let the time for an answer pass. */
+    /** Returns whether a request has timed out. */
     public boolean silent() {
         return silent;
     }
@@ -62,8 +62,8 @@ public final class ControlClient implements AutoCloseable {
     /**
      * Sends a request and waits for its result.
      *
-     * @param seconds how long; after that the connection is of no use
-     * @throws CommandException if the VM refuses it or does not answer
+     * @param seconds the timeout, after which the connection is unusable
+     * @throws CommandException if the VM refuses the request or does not answer
      */
     public Arguments request(String command, Map<String, ?> arguments, int seconds) {
         Map<String, Object> request = new HashMap<>();
@@ -79,7 +79,7 @@ public final class ControlClient implements AutoCloseable {
                             });
             if (line == null) {
                 throw new CommandException(
-                        ErrorCode.NOT_FOUND, "the VM '%s' has ended.".formatted(name));
+                        ErrorCode.NOT_FOUND, "VM '%s' has ended.".formatted(name));
             }
             Arguments answer = Arguments.parse(line);
             if (answer.values().containsKey("error")) {
@@ -89,15 +89,15 @@ public final class ControlClient implements AutoCloseable {
         } catch (ControlException e) {
             throw new CommandException(
                     ErrorCode.NOT_FOUND,
-                    "the VM '%s' answers what makes no sense: %s".formatted(name, e.getMessage()),
+                    "invalid answer from VM '%s': %s".formatted(name, e.getMessage()),
                     e);
         }
     }
 
     /**
-     * Waits until the VM has ended.
+     * Waits until the VM has ended, which closes the connection.
      *
-     * @return false if it has not after so many seconds
+     * @return false on timeout
      */
     public boolean awaitEnd(int seconds) {
         try {
@@ -112,7 +112,9 @@ public final class ControlClient implements AutoCloseable {
         @Nullable String run() throws IOException;
     }
 
-    /** Blocking channels know no time limit: a thread that is left behind does. */
+    /**
+     * A blocking channel has no timeout, so the exchange runs on a thread that can be abandoned.
+     */
     private @Nullable String within(int seconds, Exchange exchange) {
         CompletableFuture<@Nullable String> result = new CompletableFuture<>();
         Thread.ofPlatform()
@@ -123,7 +125,7 @@ public final class ControlClient implements AutoCloseable {
                     try {
                         line = exchange.run();
                     } catch (IOException e) {
-                        // As good as the end.
+                        // Treated as the end of the connection.
                     }
                     boolean unused = result.complete(line);
                 });
@@ -133,7 +135,7 @@ public final class ControlClient implements AutoCloseable {
             silent = true;
             throw new CommandException(
                     ErrorCode.NOT_FOUND,
-                    "the VM '%s' has not answered for %d s; its process hangs or is stopped."
+                    "VM '%s' has not answered for %d s; its process hangs or is stopped."
                             .formatted(name, seconds));
         } catch (ExecutionException e) {
             throw new IllegalStateException(e);
@@ -148,7 +150,7 @@ public final class ControlClient implements AutoCloseable {
         try {
             connection.close();
         } catch (IOException e) {
-            // Nothing more is wanted of it.
+            // The connection is no longer needed.
         }
     }
 }

@@ -11,8 +11,8 @@ import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /**
- * One end of a connection to a control socket: lines of JSON, and for commands that pass data on,
- * bytes. One thread may read while another writes.
+ * One end of a control connection: lines of JSON, and raw bytes for commands that stream data. One
+ * thread may read while another writes.
  */
 public final class ControlConnection implements AutoCloseable {
     /** The longest line, in bytes. */
@@ -24,7 +24,7 @@ public final class ControlConnection implements AutoCloseable {
     private final ByteBuffer input = ByteBuffer.allocate(BUFFER).limit(0);
     private final Object writing = new Object();
 
-    /** Takes over a channel, which must block. */
+    /** Takes ownership of a blocking channel. */
     ControlConnection(SocketChannel channel) {
         this.channel = channel;
     }
@@ -32,7 +32,7 @@ public final class ControlConnection implements AutoCloseable {
     /**
      * Reads some bytes.
      *
-     * @return how many; -1 at the end
+     * @return their number; -1 at the end
      */
     public int read(byte[] target, int start, int bytes) throws IOException {
         if (!fill()) {
@@ -43,13 +43,13 @@ public final class ControlConnection implements AutoCloseable {
         return n;
     }
 
-    /** Reads exactly so many bytes. */
+    /** Reads exactly the given number of bytes. */
     public void readFully(byte[] target, int start, int bytes) throws IOException {
         int done = 0;
         while (done < bytes) {
             int n = read(target, start + done, bytes - done);
             if (n < 0) {
-                throw new EOFException("the other side went away");
+                throw new EOFException("the peer closed the connection");
             }
             done += n;
         }
@@ -66,9 +66,9 @@ public final class ControlConnection implements AutoCloseable {
     }
 
     /**
-     * The next line without its end, or null at the end.
+     * Returns the next line without its terminator, or null at the end.
      *
-     * @throws IOException also if it is longer than {@link #MAX_LINE}
+     * @throws IOException also if the line is longer than {@link #MAX_LINE}
      */
     public @Nullable String readLine() throws IOException {
         byte[] line = new byte[256];
@@ -89,7 +89,7 @@ public final class ControlConnection implements AutoCloseable {
         return null;
     }
 
-    /** Writes bytes, as a whole. */
+    /** Writes bytes without interleaving them with those of other threads. */
     public void write(ByteBuffer bytes) throws IOException {
         synchronized (writing) {
             while (bytes.hasRemaining()) {
@@ -108,12 +108,12 @@ public final class ControlConnection implements AutoCloseable {
         writeLine(Json.write(Map.of("result", result)));
     }
 
-    /** Sends that a request cannot be done. */
+    /** Sends the error message for a request that failed. */
     public void refuse(String message) throws IOException {
         writeLine(Json.write(Map.of("error", message)));
     }
 
-    /** True until one side has closed it, as far as is known. */
+    /** Returns false once this end has been closed. */
     public boolean isOpen() {
         return channel.isOpen();
     }

@@ -1,20 +1,20 @@
 package io.queztl.api.control;
 
-/** A request to a running VM cannot be done; the message is a sentence for the user. */
+/** A request to a running VM has failed; the message is for the user. */
 public final class ControlException extends Exception {
     private static final long serialVersionUID = 1L;
 
-    /** An error for whoever asked. */
+    /** Creates an error for the client. */
     public ControlException(String message) {
         super(message);
     }
 
-    /** The same with the sentence of what led to it. */
+    /** Creates an error with the message of its cause. */
     public ControlException(Exception cause) {
         this(String.valueOf(cause.getMessage()), cause);
     }
 
-    /** An error with what led to it. */
+    /** Creates an error with a cause. */
     public ControlException(String message, Throwable cause) {
         super(message, cause);
     }

@@ -11,20 +11,20 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * Serves the control socket of one VM ({@code docs/use/control.md}): each connection by a thread of
- * its own, so that whoever stalls keeps nobody waiting. When there are too many, the one that has
- * said nothing for the longest is closed.
+ * Serves the control socket of one VM ({@code docs/use/control.md}). Each connection has its own
+ * thread, so that a stalled client blocks no other. When there are too many connections, the one
+ * that has been idle longest is closed.
  */
 public final class ControlServer implements AutoCloseable {
     private static final int MAX_CONNECTIONS = 64;
 
-    /** Does the commands. */
+    /** Executes commands. */
     @FunctionalInterface
     public interface Handler {
         /**
-         * Does a command and answers on the connection.
+         * Executes a command and answers on the connection.
          *
-         * @throws ControlException if it cannot be done, which becomes the answer
+         * @throws ControlException if the command fails; the message becomes the answer
          * @throws IOException to close the connection
          */
         void serve(String command, Arguments arguments, ControlConnection connection)
@@ -46,7 +46,7 @@ public final class ControlServer implements AutoCloseable {
         }
     }
 
-    /** Takes over an endpoint of the folder and serves it until {@link #close}. */
+    /** Takes ownership of an endpoint of the folder, and serves it until {@link #close}. */
     public ControlServer(RuntimeFolder folder, RuntimeFolder.Endpoint endpoint, Handler handler) {
         this.folder = folder;
         this.endpoint = endpoint;
@@ -59,7 +59,7 @@ public final class ControlServer implements AutoCloseable {
         return this;
     }
 
-    /** What the VM is called. */
+    /** Returns the VM's name. */
     public String name() {
         return endpoint.name();
     }
@@ -79,8 +79,8 @@ public final class ControlServer implements AutoCloseable {
             } catch (ClosedChannelException e) {
                 return;
             } catch (IOException e) {
-                // The host has no descriptors left, say, and may have some later.
-                DebugLog.ended(ControlServer.class, "a connection that was to begin", e);
+                // Possibly temporary, for example when the host is out of file descriptors.
+                DebugLog.ended(ControlServer.class, "an incoming connection", e);
                 pause();
             }
         }
@@ -110,7 +110,7 @@ public final class ControlServer implements AutoCloseable {
         try {
             peer.connection.close();
         } catch (IOException e) {
-            // It is gone in any case.
+            // The connection is dropped in any case.
         }
     }
 
@@ -128,15 +128,15 @@ public final class ControlServer implements AutoCloseable {
                     connection.refuse(String.valueOf(e.getMessage()));
                 } catch (RuntimeException e) {
                     DebugLog.ended(ControlServer.class, "a request", e);
-                    connection.refuse("an error in Queztl, please report it: " + e + ".");
+                    connection.refuse("internal error in Queztl; please report it: " + e + ".");
                 }
                 peer.since = System.nanoTime();
                 peer.busy = false;
             }
         } catch (ClosedChannelException e) {
-            // By drop.
+            // Closed by drop().
         } catch (IOException e) {
-            // The other side went away, or broke the rules.
+            // The client disconnected, or violated the protocol.
             DebugLog.ended(ControlServer.class, "a control connection", e);
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
@@ -145,7 +145,7 @@ public final class ControlServer implements AutoCloseable {
         }
     }
 
-    /** Removes the socket and ends all connections. Any thread, more than once. */
+    /** Removes the socket and closes all connections. Thread-safe and idempotent. */
     @Override
     public void close() {
         folder.close(endpoint);

@@ -12,9 +12,9 @@ import java.nio.charset.StandardCharsets;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The end of {@code exec} that asked for a program: passes streams until that has ended. The
- * program may end at any moment, while something is still on its way to it; only what comes from it
- * says how.
+ * The client side of {@code exec}: forwards a program's streams until it has ended. The program may
+ * end while input is still on its way, so a failed write is no error; only the frames from the VM
+ * trySend how the program ended.
  */
 public final class ExecClient implements InputPump.Reader {
     private final VmStream stream;
@@ -22,9 +22,7 @@ public final class ExecClient implements InputPump.Reader {
     private long consumed;
     private boolean over;
 
-    /**
-     * @param connection by which {@link Operation.Exec} was asked for
-     */
+    /** Drives a connection on which {@link Operation.Exec} was accepted. */
     public ExecClient(ControlConnection connection) {
         this(ExecFrames.over(connection));
     }
@@ -35,11 +33,11 @@ public final class ExecClient implements InputPump.Reader {
     }
 
     /**
-     * Passes the streams.
+     * Forwards the streams.
      *
-     * @param in what the program reads; null for nothing
-     * @return its status
-     * @throws CommandException if it has none
+     * @param in the program's input; null for none
+     * @return its exit status
+     * @throws CommandException if it ends without one
      */
     public int run(@Nullable InputSource in, OutputStream out, OutputStream err)
             throws IOException {
@@ -80,37 +78,40 @@ public final class ExecClient implements InputPump.Reader {
                         throw new CommandException(
                                 ErrorCode.CONFLICT,
                                 new String(frame.data(), StandardCharsets.UTF_8));
-                default -> throw new IOException("an unknown frame");
+                default -> throw new IOException("the VM sent a frame of an unknown kind");
             }
         }
     }
 
-    /** Where the next bytes go: to nobody once the stream takes none, which the program hears. */
+    /**
+     * Returns the stream for the next bytes. Once a write fails, the program is notified and its
+     * output is discarded.
+     */
     private OutputStream write(ExecFrames.Frame frame, OutputStream target) {
         try {
             target.write(frame.data());
             target.flush();
             return target;
         } catch (IOException e) {
-            tell(ExecFrames.READER_GONE, ByteBuffer.allocate(1).put(0, (byte) frame.kind()));
+            trySend(ExecFrames.READER_GONE, ByteBuffer.allocate(1).put(0, (byte) frame.kind()));
             return OutputStream.nullOutputStream();
         }
     }
 
-    /** The terminal of the program has the size of this one. */
+    /** Sets the size of the program's terminal. */
     public void resize(Terminal.Size size) {
         ByteBuffer bytes = ByteBuffer.allocate(4);
-        tell(
+        trySend(
                 ExecFrames.RESIZE,
                 bytes.putShort((short) size.rows()).putShort((short) size.columns()));
     }
 
-    /** If the program has ended, it need not know. */
-    private void tell(int kind, ByteBuffer bytes) {
+    /** Sends a frame that does not matter if the program has ended. */
+    private void trySend(int kind, ByteBuffer bytes) {
         try {
             stream.write(kind, bytes.array(), bytes.capacity());
         } catch (IOException e) {
-            // What comes from it says more.
+            // The frames from the VM report the failure.
         }
     }
 
@@ -126,7 +127,7 @@ public final class ExecClient implements InputPump.Reader {
 
     @Override
     public void endInput() {
-        tell(ExecFrames.INPUT, ByteBuffer.allocate(0));
+        trySend(ExecFrames.INPUT, ByteBuffer.allocate(0));
     }
 
     @Override

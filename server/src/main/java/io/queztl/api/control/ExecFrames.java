@@ -7,32 +7,32 @@ import java.nio.ByteBuffer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What goes over a control connection after the answer to {@code exec}, both ways: frames of a kind
- * [1], a length [4], most significant byte first, and so many bytes.
+ * The frames that a control connection carries in both directions after the answer to {@code exec}:
+ * kind [1], big-endian length [4], and the data.
  */
 public final class ExecFrames {
-    /** To the VM: what the command reads; empty at its end. */
+    /** To the VM: the command's standard input; empty at its end. */
     public static final int INPUT = 0;
 
-    /** From the VM: what it prints. */
+    /** From the VM: the command's standard output. */
     public static final int OUTPUT = 1;
 
-    /** From the VM: what it prints to standard error. */
+    /** From the VM: the command's standard error. */
     public static final int ERROR = 2;
 
-    /** From the VM, the last: the status of the command [4]. */
+    /** From the VM, the last frame: the command's exit status [4]. */
     public static final int STATUS = 3;
 
-    /** From the VM, the last: a sentence about why there is no status. */
+    /** From the VM, the last frame: an error message in place of a status. */
     public static final int FAILURE = 4;
 
     /** To the VM: rows [2] and columns [2] of the terminal. */
     public static final int RESIZE = 5;
 
-    /** To the VM: nobody reads what it prints ({@link #OUTPUT} or {@link #ERROR} [1]) any more. */
+    /** To the VM: the reader of a stream ({@link #OUTPUT} or {@link #ERROR} [1]) has closed it. */
     public static final int READER_GONE = 6;
 
-    /** From the VM, if asked for: how many bytes [8] of its input the command has read. */
+    /** From the VM, if requested: how many bytes [8] of its input the command has read. */
     public static final int CONSUMED = 7;
 
     /** The longest frame, in bytes. */
@@ -43,10 +43,9 @@ public final class ExecFrames {
     private ExecFrames() {}
 
     /**
-     * A frame that came.
+     * A received frame.
      *
      * @param kind one of the constants
-     * @param data what is in it
      */
     public record Frame(int kind, byte[] data) {}
 
@@ -70,7 +69,7 @@ public final class ExecFrames {
         send(connection, kind, bytes.array(), 0, bytes.capacity());
     }
 
-    /** A stream whose bytes go out as frames. */
+    /** Returns a stream whose bytes are sent as frames. */
     public static OutputStream stream(ControlConnection connection, int kind) {
         return new OutputStream() {
             @Override

@@ -5,35 +5,35 @@ import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What can be asked of a running VM, whoever asks and however the result is shown. {@link
- * Operations} carries it over the control socket and has it done.
+ * A request to a running VM, independent of the front end that makes it. {@link Operations} carries
+ * it over the control socket.
  *
  * @param <R> the result
  */
 public sealed interface Operation<R extends Record> {
-    /** How long a guest that starts has until its agent is there, if the host has time for it. */
+    /** How long a starting guest has to bring up its agent on an idle host. */
     int AGENT_SECONDS = 60;
 
-    /** How long it has on a busy host. */
+    /** The limit for that on a busy host. */
     int AGENT_MOST_SECONDS = 600;
 
-    /** How long a VM has for an answer, at least. */
+    /** The default timeout for an answer. */
     int ANSWER_SECONDS = 30;
 
-    /** The type of the result. */
+    /** Returns the type of the result. */
     Class<R> result();
 
-    /** How long the VM has for it, in seconds. */
+    /** Returns the timeout, in seconds. */
     default int seconds() {
         return ANSWER_SECONDS;
     }
 
-    /** It is done, and there is nothing more to say. */
+    /** The empty result. */
     record Done() {}
 
-    /** What the VM is and does. */
+    /** Queries the state of the VM. */
     record Info() implements Operation<Summary> {
-        /** Whoever lists VMs does not wait long for one that hangs. */
+        /** Short, so that one hanging VM does not hold up a list. */
         @Override
         public int seconds() {
             return 5;
@@ -46,14 +46,14 @@ public sealed interface Operation<R extends Record> {
     }
 
     /**
-     * What a VM says of itself.
+     * The state of a running VM.
      *
-     * @param pid its process
+     * @param pid its runner's process
      * @param state {@code running}, {@code paused} or {@code ending}
-     * @param reason why it stands, if nobody has paused it
-     * @param ports of the host that lead to it, such as {@code 127.0.0.1:8080->80/tcp}
-     * @param health {@code starting}, {@code healthy} or {@code unhealthy}, if somebody wants to
-     *     know
+     * @param reason why it paused by itself
+     * @param ports the forwarded host ports, such as {@code 127.0.0.1:8080->80/tcp}
+     * @param health {@code starting}, {@code healthy} or {@code unhealthy}, if it has a health
+     *     check
      */
     record Summary(
             String name,
@@ -65,7 +65,7 @@ public sealed interface Operation<R extends Record> {
             @Nullable Long uptimeSeconds,
             @Nullable List<String> ports,
             @Nullable String health) {
-        /** Without ports and health. */
+        /** Creates a summary without ports and health. */
         public Summary(
                 String name,
                 @Nullable Long pid,
@@ -78,7 +78,7 @@ public sealed interface Operation<R extends Record> {
         }
     }
 
-    /** What it has executed, translated and handled so far. */
+    /** Queries the counters of the CPU and the JVM. */
     record Statistics() implements Operation<Counters> {
         @Override
         public Class<Counters> result() {
@@ -89,7 +89,7 @@ public sealed interface Operation<R extends Record> {
     /** Counters by section and name. */
     record Counters(Map<String, Map<String, Number>> sections) {}
 
-    /** What has gone through its disks and networks. */
+    /** Queries the traffic of disks and network interfaces. */
     record Traffic() implements Operation<TrafficState> {
         @Override
         public Class<TrafficState> result() {
@@ -98,42 +98,42 @@ public sealed interface Operation<R extends Record> {
     }
 
     /**
-     * All of it.
+     * Traffic with latency histograms.
      *
-     * @param boundsNanos up to how long a piece took that is in one of the counts; the last count
-     *     is for longer ones
-     * @param ways each way through each device
+     * @param boundsNanos the upper bounds of the histograms' buckets; one more bucket takes the
+     *     rest
+     * @param ways one entry per device and direction
      */
     record TrafficState(List<Long> boundsNanos, List<Way> ways) {}
 
     /**
-     * One way through one device.
+     * The traffic of one device in one direction.
      *
      * @param device {@code disk0}, {@code net0} and so on
      * @param way {@code read}, {@code write}, {@code flush}, {@code send} or {@code receive}
      * @param bytes of all requests or packets
-     * @param nanos that they took together
-     * @param counts how many took how long
+     * @param nanos their total duration
+     * @param counts the latency histogram
      */
     record Way(String device, String way, long bytes, long nanos, List<Long> counts) {}
 
     /**
-     * The power button, or the plug.
+     * Presses the power button.
      *
-     * @param force pull the plug
+     * @param force force stop the VM instead
      */
     record Stop(boolean force) implements Plain {}
 
-    /** Stops vCPUs and time. */
+    /** Pauses the vCPUs and the guest's clock. */
     record Pause() implements Plain {}
 
-    /** Lets them go on. */
+    /** Resumes a paused VM. */
     record Resume() implements Plain {}
 
-    /** Gives it another name, by which others reach it from then on. */
+    /** Renames the VM and its control socket. */
     record Rename(String name) implements Plain {}
 
-    /** The guest's agent switches it off. */
+    /** Shuts the guest down through its agent. */
     record Shutdown() implements Plain {
         @Override
         public int seconds() {
@@ -142,10 +142,10 @@ public sealed interface Operation<R extends Record> {
     }
 
     /**
-     * Sets the most that it takes of the host.
+     * Sets or queries the limits on the VM's use of the host.
      *
-     * @param limits as {@code --limit} has them, in place of those of the same name; null to ask
-     *     only
+     * @param limits in the syntax of {@code --limit}, replacing those of the same name; null to
+     *     query only
      */
     record Limit(@Nullable String limits) implements Operation<LimitState> {
         @Override
@@ -154,15 +154,15 @@ public sealed interface Operation<R extends Record> {
         }
     }
 
-    /** The limits that are, 0 for none; see {@link io.queztl.vmm.config.Limits}. */
+    /** The current limits, 0 for none; see {@link io.queztl.vmm.config.Limits}. */
     record LimitState(
             long cpuPercent, long diskBytes, long diskOperations, long netBytes, long cpuShares) {}
 
     /**
-     * Gives the guest other CPUs and memory.
+     * Sets or queries the guest's vCPUs and memory.
      *
-     * @param cpus how many it is to have, or null for what it has
-     * @param memoryBytes RAM, or null for what it has
+     * @param cpus null to keep their number
+     * @param memoryBytes RAM; null to keep its size
      */
     record Size(@Nullable Long cpus, @Nullable Long memoryBytes) implements Operation<SizeState> {
         @Override
@@ -176,31 +176,26 @@ public sealed interface Operation<R extends Record> {
         }
     }
 
-    /** What the guest has, and the most that it can be given. */
+    /** The guest's current and maximum size. */
     record SizeState(long cpus, long maxCpus, long memoryBytes, long maxMemoryBytes) {}
 
     /**
-     * Types on the guest's terminal.
+     * Sends input to the guest's terminal.
      *
-     * @param text a character for each byte
+     * @param text one character per byte
      */
     record Input(String text) implements Plain {}
 
-    /**
-     * Says how large the terminal is that the guest's is shown on; only a VirtIO console hears it.
-     *
-     * @param rows lines
-     * @param columns characters a line
-     */
+    /** Sets the size of the guest's terminal. A serial console cannot report it to the guest. */
     record Resize(long rows, long columns) implements Plain {}
 
     /**
-     * Gives the command of a VM in the background what it reads. Behind the answer the connection
-     * carries {@link io.queztl.api.control.ExecFrames} to the VM.
+     * Attaches to the standard input of a background VM's command. After the answer, the connection
+     * carries {@link ExecFrames} to the VM.
      */
     record Attach() implements Plain {}
 
-    /** Waits until the guest's command runs, as long as that usually takes. */
+    /** Waits, for a limited time, until the guest's command is running. */
     record Begun() implements Plain {
         @Override
         public int seconds() {
@@ -209,18 +204,18 @@ public sealed interface Operation<R extends Record> {
     }
 
     /**
-     * Sends the command that the guest is there for a signal.
+     * Sends a signal to the guest's main command.
      *
-     * @param number as Linux on x86-64 has it
+     * @param number as on x86-64 Linux
      */
     record Signal(long number) implements Plain {}
 
     /**
-     * Brings the VM into a named network.
+     * Connects the VM to a named network.
      *
-     * @param aliases names by which the others find it there, beside its own
-     * @param address that it is to have there; null for any
-     * @param links names by which it alone finds others, each with one that they have there
+     * @param aliases further names by which the other members find it
+     * @param address the requested address; null for any
+     * @param links names that only this VM resolves, each mapped to a name in the network
      */
     record NetworkConnect(
             String network,
@@ -234,40 +229,40 @@ public sealed interface Operation<R extends Record> {
         }
     }
 
-    /** Its address there. */
+    /** The VM's address in the network. */
     record NetworkPlace(String address) {}
 
-    /** Takes the VM out of a named network. */
+    /** Disconnects the VM from a named network. */
     record NetworkDisconnect(String network) implements Plain {}
 
     /**
-     * Has ports of the guest's gateway lead to the host, in place of those before.
+     * Replaces the ports of the guest's gateway that are forwarded to the host.
      *
-     * @param ports by number, each with that of 127.0.0.1
+     * @param ports the gateway's port numbers, each mapped to a port of 127.0.0.1
      */
     record HostPorts(Map<String, Integer> ports) implements Plain {
-        /** Copies them. */
+        /** Copies the map. */
         public HostPorts {
             ports = Map.copyOf(ports);
         }
     }
 
     /**
-     * Makes a disk larger.
+     * Grows a disk.
      *
-     * @param disk its number, from 0
+     * @param disk its index, from 0
      * @param bytes its new size
      */
     record DiskResize(long disk, long bytes) implements Plain {}
 
     /**
-     * Copies a disk as it is, while the guest uses it.
+     * Takes a point-in-time copy of a disk that the guest is using.
      *
-     * @param disk its number, from 0
-     * @param file the copy, a qcow2 that does not exist yet; what it lies over comes beside it
+     * @param disk its index, from 0
+     * @param file the copy, a new qcow2 file; its backing file is placed beside it
      */
     record DiskCopy(long disk, String file) implements Plain {
-        /** All of it has to be written. */
+        /** The whole disk has to be written. */
         @Override
         public int seconds() {
             return 3600;
@@ -275,13 +270,13 @@ public sealed interface Operation<R extends Record> {
     }
 
     /**
-     * Saves the VM while it runs.
+     * Takes a snapshot of the running VM.
      *
-     * @param name of the snapshot; null for one that is free
-     * @param full write everything, also what an earlier snapshot has
+     * @param name of the snapshot; null for a free name
+     * @param full write everything, including what an earlier snapshot has
      */
     record Snapshot(@Nullable String name, boolean full) implements Operation<Taken> {
-        /** Its memory has to be written. */
+        /** The VM's memory has to be written. */
         @Override
         public int seconds() {
             return 3600;
@@ -296,17 +291,17 @@ public sealed interface Operation<R extends Record> {
     /**
      * A snapshot that was taken.
      *
-     * @param stoodMicros how long the VM stood for it
+     * @param stoodMicros how long the VM was paused for it
      */
     record Taken(String name, long stoodMicros) {}
 
     /**
-     * Saves the VM while it runs, for copies of it that run at the same time.
+     * Saves the running VM for forks, which run alongside it.
      *
-     * @param folder where; it does not exist yet
+     * @param folder the target, which must not exist yet
      */
     record Fork(String folder) implements Plain {
-        /** Its memory has to be written. */
+        /** The VM's memory has to be written. */
         @Override
         public int seconds() {
             return 3600;
@@ -314,9 +309,9 @@ public sealed interface Operation<R extends Record> {
     }
 
     /**
-     * Says what the balloon holds.
+     * Sets or queries the size of the balloon.
      *
-     * @param bytes what it should hold from now on, or null
+     * @param bytes the new target; null to query only
      */
     record Balloon(@Nullable Long bytes) implements Operation<BalloonState> {
         @Override
@@ -325,7 +320,7 @@ public sealed interface Operation<R extends Record> {
         }
     }
 
-    /** What a balloon holds, and what the guest says of its memory if it does; in bytes. */
+    /** The size of a balloon, and the guest's memory statistics if it reports any; in bytes. */
     record BalloonState(
             long target,
             long actual,
@@ -335,19 +330,19 @@ public sealed interface Operation<R extends Record> {
             @Nullable Long guestCaches) {}
 
     /**
-     * Runs a program in the guest, by its agent. Behind the answer the connection carries {@link
-     * io.queztl.api.control.ExecFrames}.
+     * Runs a program in the guest through its agent. After the answer, the connection carries
+     * {@link ExecFrames}.
      *
      * @param words the program and its arguments
-     * @param script a line for the guest's shell in place of all the others, or null
+     * @param script a line for the guest's shell, in place of the other components; or null
      * @param variables {@code NAME=VALUE}
-     * @param folder where it starts, or null
-     * @param user whom it runs as, by name or number, also {@code USER:GROUP}; null for root
-     * @param rows of the terminal that it gets; null for pipes
-     * @param columns of the same
-     * @param consumed tell how much of its input it has read
-     * @param detached leave it to itself
-     * @param privileged it keeps the capabilities that the container has dropped
+     * @param folder the working directory, or null
+     * @param user a name or number, or {@code USER:GROUP}; null for root
+     * @param rows of the program's terminal; null for pipes
+     * @param columns of that terminal
+     * @param consumed report how much of its input the program has read
+     * @param detached run it in the background
+     * @param privileged keep the capabilities that the container has dropped
      */
     record Exec(
             List<String> words,
@@ -361,7 +356,7 @@ public sealed interface Operation<R extends Record> {
             boolean detached,
             boolean privileged)
             implements Plain {
-        /** One with the container's capabilities. */
+        /** Creates a request that runs with the container's capabilities. */
         public Exec(
                 List<String> words,
                 @Nullable String script,
@@ -375,12 +370,12 @@ public sealed interface Operation<R extends Record> {
             this(words, script, variables, folder, user, rows, columns, consumed, detached, false);
         }
 
-        /** A program and its arguments. */
+        /** Runs a program with arguments. */
         public static Exec program(List<String> words) {
             return new Exec(words, null, List.of(), null, null, null, null, false, false);
         }
 
-        /** A line for the guest's shell. */
+        /** Runs a line in the guest's shell. */
         public static Exec script(String line) {
             return new Exec(List.of(), line, List.of(), null, null, null, null, false, false);
         }
@@ -391,7 +386,7 @@ public sealed interface Operation<R extends Record> {
         }
     }
 
-    /** One without a result. */
+    /** An operation without a result. */
     sealed interface Plain extends Operation<Done> {
         @Override
         default Class<Done> result() {

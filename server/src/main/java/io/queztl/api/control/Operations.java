@@ -6,10 +6,7 @@ import io.queztl.base.json.RecordJson;
 import java.util.LinkedHashMap;
 import java.util.Map;
 
-/**
- * All operations by the names that they have on the control socket, and both ends of it: who asks,
- * and the VM.
- */
+/** Encodes and decodes operations under their names on the control socket. */
 public final class Operations {
 
     private static final Map<String, Class<? extends Operation<?>>> ALL = all();
@@ -55,7 +52,7 @@ public final class Operations {
     }
 
     /**
-     * Asks a VM, and waits for its answer.
+     * Sends an operation to a VM and waits for its answer.
      *
      * @throws CommandException if the VM refuses it or does not answer
      */
@@ -67,7 +64,7 @@ public final class Operations {
         } catch (RecordJson.ShapeException e) {
             throw new CommandException(
                     ErrorCode.NOT_FOUND,
-                    "the VM answers what makes no sense: %s.".formatted(e.getMessage()),
+                    "invalid answer from the VM: %s.".formatted(e.getMessage()),
                     e);
         }
     }
@@ -81,7 +78,7 @@ public final class Operations {
         Class<? extends Operation<?>> type = ALL.get(name);
         if (type == null) {
             throw new ControlException(
-                    "there is no command '%s'; there are %s."
+                    "unknown command '%s'; expected one of %s."
                             .formatted(name, String.join(", ", ALL.keySet())));
         }
         try {

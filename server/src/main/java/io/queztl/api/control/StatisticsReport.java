@@ -17,7 +17,7 @@ public final class StatisticsReport {
 
     private final Map<String, Map<String, Number>> sections;
 
-    /** Takes the CPU's counters, and asks the JVM for its own. */
+    /** Combines the CPU's counters with those of this JVM. */
     public StatisticsReport(Map<String, Map<String, Number>> cpu) {
         sections = new LinkedHashMap<>(cpu);
         sections.put("jvm", jvm());
@@ -27,7 +27,7 @@ public final class StatisticsReport {
         this.sections = sections;
     }
 
-    /** Of counters that another process has sent, the JVM's among them. */
+    /** Wraps the counters that another process has sent, which include those of its JVM. */
     public static StatisticsReport of(Map<String, Map<String, Number>> sections) {
         return new StatisticsReport(sections, true);
     }
@@ -74,7 +74,7 @@ public final class StatisticsReport {
         return usage == null ? 0 : usage.getUsed();
     }
 
-    /** Lines for people. */
+    /** Formats the counters as a table. */
     public String table() {
         StringBuilder s = new StringBuilder();
         sections.forEach((section, values) -> {
@@ -83,13 +83,13 @@ public final class StatisticsReport {
                 values.forEach((name, value) ->
                         s.append(
                                 "%s%-24s %16s%n"
-                                        .formatted(INDENT, words(name), number(value, "%,d"))));
+                                        .formatted(INDENT, label(name), number(value, "%,d"))));
             }
         });
         return s.toString();
     }
 
-    /** One line: an object of objects of numbers. */
+    /** Formats the counters as one line of JSON: an object of objects of numbers. */
     public String json() {
         StringJoiner all = new StringJoiner(",", "{", "}\n");
         sections.forEach((section, values) -> {
@@ -106,8 +106,8 @@ public final class StatisticsReport {
                 : String.format(Locale.ROOT, integer, value.longValue());
     }
 
-    /** {@code readFills} as {@code read fills}; names in capitals stay. */
-    private static String words(String name) {
+    /** Turns {@code readFills} into {@code read fills}, and {@code GP} into {@code #GP}. */
+    private static String label(String name) {
         return name.equals(name.toUpperCase(Locale.ROOT))
                 ? "#" + name
                 : name.replaceAll("([A-Z])", " $1").toLowerCase(Locale.ROOT);

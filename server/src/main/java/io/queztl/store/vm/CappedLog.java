@@ -8,44 +8,43 @@ import java.nio.file.Path;
 import java.util.concurrent.TimeUnit;
 
 /**
- * The file with what a VM in the background prints, which may be a lot, for months. Only its end is
- * kept: the rest becomes a hole, so that positions stay what they are, for the VM that writes and
- * for whoever follows it.
+ * Limits the disk space of a background VM's log, which may grow for months. All but the end
+ * becomes a hole, so that file positions stay valid for the writer and for readers.
  */
 public final class CappedLog {
-    /** How much is kept, and some more until somebody looks again. */
-    private static final long KEPT_BYTES = 64 << 20;
+    /** How much is retained; the log grows beyond this between two checks. */
+    private static final long RETAINED_BYTES = 64 << 20;
 
-    private static final long LOOK_SECONDS = 10;
+    private static final long CHECK_SECONDS = 10;
 
-    /** Holes are made of whole blocks, whatever the file system has. */
+    /** Holes are punched in multiples of this, whatever the file system's block size. */
     private static final long BLOCK_BYTES = 1 << 20;
 
     private final HostFile file;
-    private final long kept;
+    private final long retained;
     private long gone;
 
     /**
-     * @param kept how many bytes at the end stay at least
+     * @param retained how many bytes at the end are retained at least
      */
-    CappedLog(HostFile file, long kept) {
+    CappedLog(HostFile file, long retained) {
         this.file = file;
-        this.kept = kept;
+        this.retained = retained;
     }
 
-    /** Keeps a file short from now on, as long as this process lives. */
+    /** Caps a file for as long as this process lives. */
     public static void watch(Path log) {
         Thread.ofPlatform()
                 .daemon()
                 .name("queztl-log")
                 .start(() -> {
                     try (HostFile file = HostFile.open(log.toString(), false)) {
-                        CappedLog longLog = new CappedLog(file, KEPT_BYTES);
+                        CappedLog capped = new CappedLog(file, RETAINED_BYTES);
                         do {
-                            TimeUnit.SECONDS.sleep(LOOK_SECONDS);
-                        } while (longLog.shorten());
+                            TimeUnit.SECONDS.sleep(CHECK_SECONDS);
+                        } while (capped.shorten());
                     } catch (LinuxException e) {
-                        // It stays as long as it is: no reason to end a VM.
+                        // A log that cannot be capped is no reason to end a VM.
                     } catch (InterruptedException e) {
                         Thread.currentThread().interrupt();
                     }
@@ -53,12 +52,12 @@ public final class CappedLog {
     }
 
     /**
-     * Gives back the space of what is too old.
+     * Frees the space of the old output.
      *
-     * @return false if the file system cannot
+     * @return false if the file system cannot punch holes
      */
     boolean shorten() {
-        long end = (file.length() - kept) / BLOCK_BYTES * BLOCK_BYTES;
+        long end = (file.length() - retained) / BLOCK_BYTES * BLOCK_BYTES;
         if (end <= gone) {
             return true;
         }
@@ -67,7 +66,7 @@ public final class CappedLog {
         return done;
     }
 
-    /** Where the first line begins that is still there: 0 if all of it is. */
+    /** Returns the position of the first complete line that is retained; 0 if there is no hole. */
     public static long start(Path log) throws IOException {
         long data;
         try (HostFile file = HostFile.open(log.toString(), true)) {

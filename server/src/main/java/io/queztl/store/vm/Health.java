@@ -6,58 +6,58 @@ import java.util.List;
 import java.util.Locale;
 
 /**
- * What {@code HealthCheck}s have said of a VM.
+ * The results of a VM's health checks.
  *
- * @param streak how many have failed in a row, of those that count
- * @param log the latest, the newest last
+ * @param streak the number of consecutive failures that count
+ * @param log the latest results, newest last
  */
 public record Health(Status status, int streak, List<Probe> log) {
-    /** Before the first one. */
+    /** The state before the first check. */
     public static final Health UNKNOWN = new Health(Status.STARTING, 0, List.of());
 
-    private static final int KEPT = 5;
+    private static final int LOG_LENGTH = 5;
 
-    /** What that makes of it. */
+    /** The verdict. */
     public enum Status {
-        /** Nobody can say yet. */
+        /** There is no verdict yet. */
         STARTING,
         HEALTHY,
         UNHEALTHY;
 
-        /** As people and programs are told it. */
+        /** Returns the name in output and events. */
         public String text() {
             return name().toLowerCase(Locale.ROOT);
         }
     }
 
     /**
-     * One check.
+     * The result of one check.
      *
-     * @param status of its program; 0 for well, -1 if it has none
-     * @param output the beginning of what it has printed
+     * @param status of its program; 0 for healthy, -1 if it has none
+     * @param output the beginning of its output
      */
     public record Probe(Instant start, Instant end, int status, String output) {}
 
-    /** The log stays as it is now. */
+    /** Copies the log. */
     public Health {
         log = List.copyOf(log);
     }
 
-    /** The same VM, which starts again. */
+    /** Returns the state for a new run. */
     Health again() {
         return new Health(Status.STARTING, 0, log);
     }
 
     /**
-     * The same VM after one more check.
+     * Returns the state after one more check.
      *
-     * @param retries how many have to fail
-     * @param starts whether the VM has the time yet that it was given to start
+     * @param retries how many consecutive failures make the VM unhealthy
+     * @param starts whether the VM is still in its start period
      */
     public Health after(Probe probe, int retries, boolean starts) {
         List<Probe> all = new ArrayList<>(log);
         all.add(probe);
-        List<Probe> latest = all.subList(Math.max(all.size() - KEPT, 0), all.size());
+        List<Probe> latest = all.subList(Math.max(all.size() - LOG_LENGTH, 0), all.size());
         if (probe.status == 0) {
             return new Health(Status.HEALTHY, 0, latest);
         }

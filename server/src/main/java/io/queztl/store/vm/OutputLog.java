@@ -15,32 +15,31 @@ import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What the command of a VM that is kept prints, each piece with its time and its stream ({@code
- * docs/formats/vms.md}). No frame goes over the end of a MiB, so that the file's beginning can
- * become a hole. Several threads may write, others read meanwhile.
+ * The output of a container's command, as frames with a time and a stream ({@code
+ * docs/formats/vms.md}). No frame crosses a MiB boundary, so that the start of the file can become
+ * a hole. Several threads may write while other processes read.
  */
 public final class OutputLog implements Closeable {
-    /** A frame never goes beyond one, and holes are made of whole ones. */
+    /** No frame crosses a block boundary, and holes consist of whole blocks. */
     static final int BLOCK = 1 << 20;
 
     static final int HEADER = 16;
 
-    /** The longest piece in a frame. */
+    /** The most data in a frame. */
     static final int MAX = 1 << 16;
 
-    /** What a frame has. */
+    /** The stream of a frame. */
     public enum Kind {
-        /** Nothing: the next one is in the next block. */
+        /** Padding: the next frame is in the next block. */
         NONE,
         OUTPUT,
         ERRORS
     }
 
     /**
-     * A piece.
+     * A piece of output.
      *
-     * @param time when it was printed
-     * @param data what
+     * @param time when the command wrote it
      */
     public record Frame(Kind kind, Instant time, byte[] data) {}
 
@@ -52,23 +51,23 @@ public final class OutputLog implements Closeable {
         this.at = at;
     }
 
-    /** Where the one of a VM is, if it has one. */
+    /** Returns the path of a VM's output log, which may not exist. */
     public static Path file(StoredVm vm) {
         return vm.folder().resolve("output");
     }
 
-    /** Has a VM keep what its command prints, from its first run on. */
+    /** Creates the log of a new VM, which turns recording on. */
     public static void begin(StoredVm vm) throws IOException {
         Files.createFile(file(vm));
     }
 
-    /** Opens the one of a VM to go on; null if it has none. */
+    /** Opens a VM's log for appending; null if it has none. */
     public static @Nullable OutputLog of(StoredVm vm) throws IOException {
         Path path = file(vm);
         if (!Files.exists(path)) {
             return null;
         }
-        // Behind the last whole frame: a process may have been killed within one.
+        // Append after the last complete frame: a process may have been killed within one.
         long end = 0;
         try (OutputReader reader = new OutputReader(path)) {
             while (reader.next() != null) {
@@ -96,7 +95,7 @@ public final class OutputLog implements Closeable {
         }
     }
 
-    /** A stream of the command, which others hear, too. */
+    /** Returns a stream that records its bytes and copies them to another stream. */
     private OutputStream stream(Kind kind, OutputStream also) {
         return new OutputStream() {
             @Override
@@ -115,7 +114,7 @@ public final class OutputLog implements Closeable {
         };
     }
 
-    /** The streams of a VM whose command others attach to. */
+    /** Returns the streams for a VM whose command clients attach to. */
     public HostIo streams(HostIo io) {
         return new HostIo(
                 new AttachedInput(),

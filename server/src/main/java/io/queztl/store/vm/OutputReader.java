@@ -18,7 +18,7 @@ public final class OutputReader implements Closeable {
     private final ByteBuffer buffer = ByteBuffer.allocate(OutputLog.HEADER + OutputLog.MAX);
     private long at;
 
-    /** From the first frame on that is still there. */
+    /** Starts at the first frame that is retained. */
     public OutputReader(Path path) throws IOException {
         try (HostFile whole = HostFile.open(path.toString(), true)) {
             long data = whole.nextData(0);
@@ -29,12 +29,12 @@ public final class OutputReader implements Closeable {
         file = FileChannel.open(path, StandardOpenOption.READ);
     }
 
-    /** Where the next frame is, or will be. */
+    /** Returns the position of the next frame. */
     public long position() {
         return at;
     }
 
-    /** Goes on from there, which was a {@link #position}. */
+    /** Seeks to a value that {@link #position()} returned. */
     public void position(long position) {
         at = position;
     }
@@ -77,7 +77,7 @@ public final class OutputReader implements Closeable {
         }
     }
 
-    /** Whether there are so many bytes, which are in the buffer then. */
+    /** Reads a number of bytes into the buffer; false if the file does not have them yet. */
     private boolean read(int bytes) throws IOException {
         buffer.clear().limit(bytes);
         while (buffer.hasRemaining()) {

@@ -24,20 +24,20 @@ import java.util.List;
 import java.util.Map;
 
 /**
- * Files that are put into a VM while it does not run: tar archives, which the guest unpacks at its
- * next start, before its command. They are one after the other on a disk for that run.
+ * Files that are copied into a stopped VM: tar archives, which the guest unpacks at its next start,
+ * before its command. They are concatenated on an extra disk for that run.
  */
 public final class PendingFiles {
-    /** What the guest knows the disk by. */
+    /** The serial number by which the guest finds the disk. */
     public static final String SERIAL = "queztl-files";
 
-    /** Where an archive may begin: what the guest reads at once. */
+    /** The alignment of an archive, and the unit in which the guest reads. */
     public static final int BLOCK = 1 << 16;
 
     private static final String DISK = "files";
     private static final String LIST = "files.json";
 
-    /** All of them, in order. */
+    /** The pending archives, in order. */
     public record Archives(List<Archive> archives) {}
 
     private PendingFiles() {}
@@ -45,14 +45,14 @@ public final class PendingFiles {
     /**
      * Adds an archive.
      *
-     * @param path of a folder in the guest, which is made if it is not there
-     * @param tar all of it
-     * @throws CommandException if the VM runs, or the host cannot keep it
+     * @param path of a folder in the guest, which is created if it is missing
+     * @param tar the whole archive
+     * @throws CommandException if the VM is running, or the host cannot store the archive
      */
     public static void add(StoredVm vm, String path, InputStream tar) {
         if (!path.startsWith("/") || path.indexOf('\0') >= 0) {
             throw new CommandException(
-                    ErrorCode.INVALID_ARGUMENT, "'%s' is no absolute path.".formatted(path));
+                    ErrorCode.INVALID_ARGUMENT, "'%s' is not an absolute path.".formatted(path));
         }
         try (VmLock _ = VmLock.take(vm);
                 FileChannel disk =
@@ -77,13 +77,12 @@ public final class PendingFiles {
         } catch (IOException e) {
             throw new CommandException(
                     ErrorCode.HOST_FAILURE,
-                    "the files for the VM '%s' cannot be kept: %s."
-                            .formatted(vm.title(), e.getMessage()),
+                    "cannot store the files for VM '%s': %s.".formatted(vm.title(), e.getMessage()),
                     e);
         }
     }
 
-    /** What there is for the next start. */
+    /** Returns the archives for the next start. */
     public static List<Archive> list(StoredVm vm) throws IOException {
         Path list = vm.folder().resolve(LIST);
         if (!Files.exists(list)) {
@@ -98,7 +97,7 @@ public final class PendingFiles {
         }
     }
 
-    /** The same VM, whose guest unpacks them. */
+    /** Returns a spec whose guest unpacks the pending archives. */
     public static VmSpec addTo(VmSpec spec, StoredVm vm) throws IOException {
         List<Archive> archives = list(vm);
         if (archives.isEmpty() || !(spec.guest() instanceof Guest.Image image)) {
@@ -118,7 +117,7 @@ public final class PendingFiles {
                 spec.name(), image.with(image.surroundings().unpacking(archives)), devices);
     }
 
-    /** They are on the VM's own disk now. */
+    /** Deletes the archives once the guest has unpacked them. */
     public static void done(StoredVm vm) throws IOException {
         DurableFiles.delete(vm.folder().resolve(LIST));
         Files.deleteIfExists(vm.folder().resolve(DISK));

@@ -8,8 +8,8 @@ import java.io.IOException;
 /**
  * How often a VM's restart policy has started it since a user last did.
  *
- * @param run the number of the last run that the policy has started
- * @param count of the runs in a row that it has started, that one included
+ * @param run the number of the last run that the policy started
+ * @param count the number of consecutive runs that the policy started, that one included
  */
 public record Restarts(long run, int count) {
     private static final String FILE = "restarts.json";
@@ -32,20 +32,20 @@ public record Restarts(long run, int count) {
     public static int count(StoredVm vm) {
         try {
             VmRun last = vm.run();
-            Restarts kept = VmFile.read(vm.folder().resolve(FILE), Restarts.class);
-            if (last != null && kept.run == last.number() + 1) {
-                return kept.count - 1; // the next run is being started
+            Restarts stored = VmFile.read(vm.folder().resolve(FILE), Restarts.class);
+            if (last != null && stored.run == last.number() + 1) {
+                return stored.count - 1; // the next run is being started
             }
-            return last != null && kept.run == last.number() ? kept.count : 0;
+            return last != null && stored.run == last.number() ? stored.count : 0;
         } catch (IOException | CommandException e) {
             return 0; // it has never been restarted, or the host has lost power since
         }
     }
 
-    /** Counts the run that the policy starts now; a full disk does not keep it from starting. */
+    /** Counts the run that the policy starts now; a full disk does not prevent the start. */
     public static void note(StoredVm vm, VmRun last) {
         try {
-            VmFile.writeForNow(
+            VmFile.writeUnsynced(
                     vm.folder().resolve(FILE), new Restarts(last.number() + 1, count(vm) + 1));
         } catch (IOException e) {
             DebugLog.ended(Restarts.class, "the count of a VM's restarts", e);

@@ -15,11 +15,11 @@ import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A VM of a {@link VmStore}. It is a view: every question is answered by the files as they are now.
+ * A VM of a {@link VmStore}. It is a view: each method reads the current files.
  *
- * @param id what it is known by for ever: 64 hexadecimal digits
- * @param name what it is called; null once another VM has taken its name, or while it is deleted
- * @param folder with all that belongs to it
+ * @param id 64 hexadecimal digits that never change
+ * @param name null before it is named and while it is being deleted
+ * @param folder holds all its files
  */
 public record StoredVm(String id, @Nullable String name, Path folder) {
     static final String FACTS = "vm.json";
@@ -30,24 +30,24 @@ public record StoredVm(String id, @Nullable String name, Path folder) {
     /** How many digits of the id are shown. */
     private static final int SHORT = 12;
 
-    /** What people and messages call it. */
+    /** Returns the name for messages and lists: the short id if the VM has no name. */
     public String title() {
         return name == null ? id.substring(0, SHORT) : name;
     }
 
-    /** The file that describes it, as {@code queztl run --spec} takes it. */
+    /** Returns the path of its VM description, in the format of {@code queztl run --spec}. */
     public Path description() {
         return folder.resolve(DESCRIPTION);
     }
 
-    /** The file with what it has printed. */
+    /** Returns the path of its log. */
     public Path log() {
         return folder.resolve("log");
     }
 
     /**
-     * What is kept beside its description. A VM that is damaged, or has just been deleted, has no
-     * labels and no restart policy, so that lists go on; {@link #factsDamage} tells why.
+     * Reads its metadata. A VM that is damaged or has just been deleted gets defaults without
+     * labels and restart policy, so that lists do not fail; {@link #factsDamage} gives the reason.
      */
     public VmMetadata facts() {
         try {
@@ -57,7 +57,7 @@ public record StoredVm(String id, @Nullable String name, Path folder) {
         }
     }
 
-    /** Whether it has not been deleted. A folder with a disk alone is a draft, and no VM yet. */
+    /** Returns false if it has been deleted. A folder with only a disk is a draft, not yet a VM. */
     public boolean exists() {
         return has(FACTS) || has(DESCRIPTION) || has(RUN);
     }
@@ -66,7 +66,7 @@ public record StoredVm(String id, @Nullable String name, Path folder) {
         return Files.exists(folder.resolve(file), LinkOption.NOFOLLOW_LINKS);
     }
 
-    /** Why {@link #facts} cannot be read; null if they can. */
+    /** Returns why {@link #facts} cannot be read; null if nothing is wrong. */
     public @Nullable String factsDamage() {
         return damage(FACTS, VmMetadata.class);
     }
@@ -87,7 +87,10 @@ public record StoredVm(String id, @Nullable String name, Path folder) {
         }
     }
 
-    /** A value that changes whenever its facts are written, as at every start; costs one stat. */
+    /**
+     * Returns a value that changes whenever the metadata is written, as at every start; costs one
+     * stat.
+     */
     public Object revision() {
         try {
             BasicFileAttributes file =
@@ -101,7 +104,7 @@ public record StoredVm(String id, @Nullable String name, Path folder) {
         }
     }
 
-    /** Keeps something else; others who do the same at that moment have to be kept out. */
+    /** Replaces the metadata; the caller excludes concurrent writers. */
     void facts(VmMetadata facts) throws IOException {
         String damage = factsDamage();
         if (damage != null) {
@@ -111,7 +114,7 @@ public record StoredVm(String id, @Nullable String name, Path folder) {
         VmFile.write(folder.resolve(FACTS), facts);
     }
 
-    /** Whether a process has it. */
+    /** Returns whether a process holds its {@link VmLock}. */
     public boolean running() {
         return VmLock.exists(folder);
     }
@@ -121,7 +124,7 @@ public record StoredVm(String id, @Nullable String name, Path folder) {
         if (!Files.exists(folder.resolve(RUN))) {
             return null;
         }
-        // Asked first: a process says how its VM has ended before it lets go of it.
+        // Checked first: a runner records the end before it releases the lock.
         boolean running = running();
         try {
             VmRun run = VmFile.read(folder.resolve(RUN), VmRun.class);
@@ -144,19 +147,19 @@ public record StoredVm(String id, @Nullable String name, Path folder) {
         }
     }
 
-    /** How it is in its last run; null if nobody has wanted to know. */
+    /** Returns its health in its last run; null if it has no health check. */
     public @Nullable Health health() {
         try {
             return VmFile.read(folder.resolve(HEALTH), Health.class);
         } catch (NoSuchFileException e) {
             return null;
         } catch (IOException e) {
-            return Health.UNKNOWN; // the next check says more
+            return Health.UNKNOWN; // the next check rewrites it
         }
     }
 
     void health(Health health) throws IOException {
-        VmFile.writeForNow(folder.resolve(HEALTH), health);
+        VmFile.writeUnsynced(folder.resolve(HEALTH), health);
     }
 
     static String reason(IOException e) {
@@ -167,7 +170,7 @@ public record StoredVm(String id, @Nullable String name, Path folder) {
                         : e.getClass().getSimpleName();
     }
 
-    /** Records as the members of JSON objects, as they are in the files. */
+    /** Returns a record as the members of a JSON object, in the form that the files use. */
     public static Map<String, @Nullable Object> members(Record record) {
         return VmFile.members(record);
     }

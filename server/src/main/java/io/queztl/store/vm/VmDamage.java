@@ -15,9 +15,9 @@ import java.nio.file.Path;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
-/** Finds out whether the files of a persistent VM can be used. It reads no disk's content. */
+/** Checks whether the files of a persistent VM are usable, without reading the content of disks. */
 public final class VmDamage {
-    /** What Docker's clients have asked for, in the folder of a VM that they made. */
+    /** The file with a Docker client's request, in the folder of a VM that the client created. */
     public static final String CONTAINER = "container.json";
 
     private VmDamage() {}
@@ -45,7 +45,7 @@ public final class VmDamage {
         if (damage != null) {
             throw new CommandException(
                     ErrorCode.HOST_FAILURE,
-                    "the VM '%s' is damaged: %s; repair it in %s, or delete it with 'queztl rm %s'."
+                    "VM '%s' is damaged: %s; repair it in %s, or delete it with 'queztl rm %s'."
                             .formatted(vm.title(), damage, vm.folder(), vm.title()));
         }
     }

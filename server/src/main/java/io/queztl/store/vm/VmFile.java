@@ -18,7 +18,7 @@ import java.util.Map;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
-/** A record in a file, as JSON with a version. Whoever reads it has the old one or the new one. */
+/** A record in a file, as JSON with a version. Files are replaced atomically. */
 public final class VmFile {
     private static final long VERSION = 1;
     private static final String VERSION_NAME = "version";
@@ -50,7 +50,7 @@ public final class VmFile {
         }
     }
 
-    /** The members of the object that a file has, but for the version. */
+    /** Returns the members of a file's object, except the version. */
     public static Map<String, @Nullable Object> members(Record record) {
         return JSON.write(record);
     }
@@ -81,8 +81,8 @@ public final class VmFile {
         Files.writeString(file, text(record), StandardOpenOption.WRITE, StandardOpenOption.SYNC);
     }
 
-    /** The same for what is of no use after a failure of the host. */
-    static void writeForNow(Path file, Record record) throws IOException {
+    /** Replaces the file without syncing it, for data that is useless after a host crash. */
+    static void writeUnsynced(Path file, Record record) throws IOException {
         DurableFiles.writeUnsynced(file, text(record));
     }
 
@@ -96,7 +96,7 @@ public final class VmFile {
     /**
      * Reads a record.
      *
-     * @throws IOException if it is not there, or makes no sense
+     * @throws IOException if the file is missing or invalid
      */
     public static <T> T read(Path file, Class<T> type) throws IOException {
         if (Files.size(file) > MAX_READ) {
@@ -104,7 +104,7 @@ public final class VmFile {
         }
         try {
             if (!(Json.parse(Files.readString(file)) instanceof Map<?, ?> members)) {
-                throw new FileSystemException(file.toString(), null, "it has no object");
+                throw new FileSystemException(file.toString(), null, "it is not a JSON object");
             }
             if (!Objects.equals(members.get(VERSION_NAME), VERSION)) {
                 throw new FileSystemException(
@@ -116,7 +116,7 @@ public final class VmFile {
             return JSON.read(type, members);
         } catch (Json.SyntaxException | RecordJson.ShapeException | IllegalArgumentException e) {
             throw new FileSystemException(
-                    file.toString(), null, "it makes no sense: " + e.getMessage());
+                    file.toString(), null, "it is invalid: " + e.getMessage());
         }
     }
 }

@@ -24,8 +24,8 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What has happened to the VMs of a store, a JSON object a line, by whoever did it. Once the file
- * is long another one begins, and the one before stays until that is long, too.
+ * The events of a store's VMs, one JSON object per line, appended by the process that causes them.
+ * A full file is rotated, and one earlier file is retained.
  */
 public final class VmJournal {
     private static final String FILE = "events";
@@ -39,7 +39,7 @@ public final class VmJournal {
         this.root = root;
     }
 
-    /** Notes an event; that it cannot be is no reason for it not to happen. */
+    /** Records an event. A failure is ignored, so that it does not fail the operation. */
     void note(String event, StoredVm vm, @Nullable Integer status) {
         note(event, vm, status, attributes(vm));
     }
@@ -52,7 +52,7 @@ public final class VmJournal {
         Map<String, Object> attributes = new LinkedHashMap<>();
         try {
             attributes.put("labels", vm.facts().labels());
-            // A container has the name of its image as its client wrote it.
+            // A container records its image's name as the client wrote it.
             Path container = vm.folder().resolve("container.json");
             Object image =
                     Files.exists(container)
@@ -64,7 +64,7 @@ public final class VmJournal {
                 attributes.put("image", name);
             }
         } catch (IOException | Json.SyntaxException | CommandException e) {
-            // The events of a damaged VM are noted, too.
+            // The events of a damaged VM are recorded, too.
         }
         return attributes;
     }
@@ -73,7 +73,7 @@ public final class VmJournal {
         return object instanceof Map<?, ?> members ? members.get(name) : null;
     }
 
-    /** Notes an event with the {@link #attributes} that its VM had before. */
+    /** Records an event with the {@link #attributes} that its VM had before. */
     void note(String event, StoredVm vm, @Nullable Integer status, Map<String, Object> attributes) {
         Map<String, Object> members = new LinkedHashMap<>();
         members.put("time", Instant.now().toString());
@@ -91,7 +91,7 @@ public final class VmJournal {
             }
             try (FileChannel channel =
                     FileChannel.open(file, StandardOpenOption.CREATE, StandardOpenOption.APPEND)) {
-                // One write, so that lines of several processes stay lines.
+                // One write, so that the lines of several processes do not interleave.
                 int _ =
                         channel.write(
                                 ByteBuffer.wrap(
@@ -99,15 +99,15 @@ public final class VmJournal {
                                                 .getBytes(StandardCharsets.UTF_8)));
             }
         } catch (IOException e) {
-            // The VM counts.
+            // The operation matters more than its event.
         }
     }
 
     /**
-     * Passes on events, from the oldest that is there, and those to come.
+     * Passes on all recorded events, and then new ones.
      *
-     * @param line takes each, as a line of JSON
-     * @param more asked between looks whether to go on
+     * @param line receives each event as a line of JSON
+     * @param more consulted between two polls
      */
     public void follow(Consumer<String> line, More more) throws IOException, InterruptedException {
         copy(root.resolve(EARLIER), 0, line);
@@ -125,10 +125,10 @@ public final class VmJournal {
         } while (more.goOn());
     }
 
-    /** The same without those from before a moment. */
+    /** Passes on the events from a time on, as lines of JSON. */
     public void follow(Instant from, Consumer<String> line, More more)
             throws IOException, InterruptedException {
-        // Each begins with its time.
+        // Each line starts with its time.
         String first = "{\"time\":\"" + from;
         follow(
                 each -> {
@@ -169,10 +169,10 @@ public final class VmJournal {
         }
     }
 
-    /** Whether somebody who follows events wants more. */
+    /** Decides whether to poll for more events. */
     @FunctionalInterface
     public interface More {
-        /** Waits a moment; false for no more. */
+        /** Waits a moment; returns false to stop. */
         boolean goOn() throws IOException, InterruptedException;
     }
 

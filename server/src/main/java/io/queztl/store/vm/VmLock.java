@@ -22,26 +22,27 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A VM that this process runs. Others see it by a lock on a file, which ends with the process
- * whatever happens to that.
+ * Exclusive use of a persistent VM by this process, usually to run it. It is a file lock, so it
+ * ends with the process, however that ends.
  *
- * <p>The lock has two ranges. The first byte says that the VM runs; the rest keeps other processes
- * from taking it. The end of a VM is journaled after the first is released and before the second: a
- * client that receives the event finds the VM stopped, and no later event overtakes it.
+ * <p>The lock has two ranges. The first byte marks the VM as running; the rest keeps other
+ * processes from taking it. The end of a VM is journaled after the first is released and before the
+ * second: a client that receives the event finds the VM stopped, and no later event overtakes it.
  */
 public final class VmLock implements AutoCloseable {
     private static final String LOCK = "running";
 
-    private static final int LOOKS = 20;
+    private static final int ATTEMPTS = 20;
 
-    /** How often to look while another process journals the end of the VM. */
-    private static final int ENDING_LOOKS = 1000;
+    /** How often to retry while another process journals the end of the VM. */
+    private static final int ENDING_ATTEMPTS = 1000;
 
-    private static final int LOOK_MILLIS = 10;
+    private static final int RETRY_MILLIS = 10;
 
     /**
-     * What this process has. The lock would end if it closed any other descriptor of the file, so
-     * it never opens it again.
+     * The folders that this process has locked. Closing any other descriptor of the file would
+     * release the lock, so the file is never opened again. This is state of the process, not of a
+     * node.
      */
     private static final Set<Path> HELD = new HashSet<>();
 
@@ -58,14 +59,16 @@ public final class VmLock implements AutoCloseable {
     }
 
     /**
-     * Takes a VM.
+     * Locks a VM.
      *
-     * @throws CommandException if another process has it
+     * @throws CommandException if it is locked already
      */
     public static VmLock take(StoredVm vm) {
         repair(vm.folder());
         try {
-            for (int look = 0, busy = 0; look < ENDING_LOOKS && busy < LOOKS; look++) {
+            for (int attempt = 0, busy = 0;
+                    attempt < ENDING_ATTEMPTS && busy < ATTEMPTS;
+                    attempt++) {
                 synchronized (HELD) {
                     FileLock running = lock(vm.folder());
                     if (running != null) {
@@ -75,20 +78,20 @@ public final class VmLock implements AutoCloseable {
                     busy += exists(vm.folder()) ? 1 : 0;
                 }
 
-                // Who only looks whether somebody has it holds it for a moment, too.
-                TimeUnit.MILLISECONDS.sleep(LOOK_MILLIS);
+                // A process that only tests the lock holds it for a moment, too.
+                TimeUnit.MILLISECONDS.sleep(RETRY_MILLIS);
             }
         } catch (IOException e) {
             throw new CommandException(
                     ErrorCode.HOST_FAILURE,
-                    "the VM '%s' cannot be started: %s cannot be locked (%s)."
+                    "cannot lock VM '%s' in %s: %s."
                             .formatted(vm.title(), vm.folder(), StoredVm.reason(e)),
                     e);
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
         }
         throw new CommandException(
-                ErrorCode.CONFLICT, "the VM '%s' is running already.".formatted(vm.title()));
+                ErrorCode.CONFLICT, "VM '%s' is running already.".formatted(vm.title()));
     }
 
     /** Deletes a folder that is in the place of the lock file: no process can have locked that. */
@@ -98,7 +101,7 @@ public final class VmLock implements AutoCloseable {
         }
     }
 
-    /** Whether any process has the VM of a folder. */
+    /** Returns whether any process has locked the VM in a folder. */
     static boolean exists(Path folder) {
         synchronized (HELD) {
             if (HELD.contains(folder)) {
@@ -107,13 +110,13 @@ public final class VmLock implements AutoCloseable {
             if (!Files.exists(folder.resolve(LOCK))) {
                 return false;
             }
-            // Shared, so that two processes which look do not take each other for the VM.
+            // Shared, so that two testing processes do not mistake each other for the runner.
             try (FileChannel channel = FileChannel.open(folder.resolve(LOCK))) {
                 return channel.tryLock(0, 1, true) == null;
             } catch (OverlappingFileLockException e) {
                 return true;
             } catch (IOException e) {
-                return false; // it is being deleted, or on file system without locks
+                return false; // it is being deleted, or its file system has no locks
             }
         }
     }
@@ -172,17 +175,17 @@ public final class VmLock implements AutoCloseable {
     }
 
     /**
-     * Its guest starts now.
+     * Records that the guest starts now.
      *
-     * @param name under which others reach it from now on
-     * @param told hears of another VM that loses the name
+     * @param name the VM's name from now on
+     * @param notices receives a message if a stopped VM loses that name
      */
-    public void started(String name, Consumer<String> told) throws IOException {
+    public void started(String name, Consumer<String> notices) throws IOException {
         VmStore store = VmStore.of(vm);
-        vm = store.name(vm, name, told);
+        vm = store.name(vm, name, notices);
         vm.facts(vm.facts().wanted(true));
         if (vm.facts().health() != null) {
-            // Before others see that it runs: it is no longer how it was the last time.
+            // Reset the previous run's verdict before other processes see the VM running.
             Health last = vm.health();
             vm.health(last == null ? Health.UNKNOWN : last.again());
         }
@@ -209,47 +212,47 @@ public final class VmLock implements AutoCloseable {
         try {
             DurableFiles.write(vm.description(), description + "\n");
         } catch (IOException e) {
-            DebugLog.ended(VmLock.class, "what is kept of a VM's change", e);
+            DebugLog.ended(VmLock.class, "the record of a VM's change", e);
         }
     }
 
     /**
-     * Gives it another name while it runs.
+     * Renames the running VM.
      *
-     * @param others has whoever looks for it find it by that
-     * @throws CommandException if the name is another's
+     * @param renameSocket moves its control socket to the new name
+     * @throws CommandException if another VM has the name
      */
-    public void rename(String name, Runnable others) {
-        vm = VmStore.of(vm).rename(vm, name, others);
+    public void rename(String name, Runnable renameSocket) {
+        vm = VmStore.of(vm).rename(vm, name, renameSocket);
     }
 
-    /** Somebody wants it to end. */
+    /** Records that a stop was requested, which suspends the restart policy. */
     public void unwanted() {
         try {
             vm.facts(vm.facts().wanted(false));
         } catch (IOException e) {
-            DebugLog.ended(VmLock.class, "what is kept of a VM's stop", e);
+            DebugLog.ended(VmLock.class, "the record of a VM's stop", e);
         }
     }
 
-    /** How it is found out whether it is well, from its first start on. */
+    /** Records the VM's health check, completed with that of its image. */
     public void check(HealthCheck check) {
         try {
             if (!check.equals(vm.facts().health())) {
                 vm.facts(vm.facts().with(check));
             }
         } catch (IOException e) {
-            DebugLog.ended(VmLock.class, "what is kept of a VM's health check", e);
+            DebugLog.ended(VmLock.class, "the record of a VM's health check", e);
         }
     }
 
-    /** One more check has said how it is. */
+    /** Records the VM's health after a check. */
     public void health(Health now) {
         Health before = vm.health();
         try {
             vm.health(now);
         } catch (IOException e) {
-            DebugLog.ended(VmLock.class, "what is kept of a VM's health", e);
+            DebugLog.ended(VmLock.class, "the record of a VM's health", e);
         }
         if (before == null || before.status() != now.status()) {
             VmStore.of(vm).journal().note(now.status().text(), vm, null);
@@ -257,10 +260,10 @@ public final class VmLock implements AutoCloseable {
     }
 
     /**
-     * Its guest has ended.
+     * Records that the guest has ended.
      *
      * @param status as that of {@code queztl run}
-     * @param outcome how, in two or three words
+     * @param outcome how it ended, in two or three words
      * @param commanded whether the status is that of the guest's command
      */
     public void ended(int status, String outcome, boolean commanded) {
@@ -268,24 +271,25 @@ public final class VmLock implements AutoCloseable {
         try {
             vm.ended(begun.ended(status, outcome, commanded));
         } catch (IOException e) {
-            // Others will say that its process was killed, which is no reason to hide its status.
-            DebugLog.ended(VmLock.class, "what is kept of a VM's end", e);
+            // Readers will report the process as killed; the runner still returns the real
+            // status.
+            DebugLog.ended(VmLock.class, "the record of a VM's end", e);
         }
     }
 
-    /** It cannot go on; nothing is kept of that if it had not started, or had ended. */
+    /** Records a failure of the runner, unless the guest had not started or had already ended. */
     public void failed(int status) {
         if (started && endStatus == null) {
             ended(status, "failed", false);
         }
     }
 
-    /** Whether its guest has begun. */
+    /** Returns whether the guest has started. */
     public boolean isStarted() {
         return started;
     }
 
-    /** Lets others have it. */
+    /** Releases the lock. */
     @Override
     public void close() {
         synchronized (HELD) {
@@ -296,7 +300,7 @@ public final class VmLock implements AutoCloseable {
                     VmStore.of(vm).journal().note("end", vm, endStatus);
                 }
             } catch (IOException e) {
-                // It ends with this process.
+                // The lock ends with this process.
             }
         }
     }

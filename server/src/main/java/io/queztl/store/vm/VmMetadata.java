@@ -8,14 +8,14 @@ import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What is kept of a VM beside its name and its description.
+ * The content of {@code vm.json}: what is stored of a VM besides its name and description.
  *
- * @param created when
- * @param folder where the relative paths of its description begin
- * @param restart when it is started again by itself
- * @param wanted it is meant to run: somebody has started it, and nobody stopped it since
- * @param labels of whoever made it, for whoever looks for it
- * @param health how it is found out whether it is well; null if nobody wants to know
+ * @param created when the VM was created
+ * @param folder where the relative paths of its description start
+ * @param restart its restart policy
+ * @param wanted it has been started, and not stopped since
+ * @param labels free-form metadata from its creator
+ * @param health its complete health check; null for none
  */
 public record VmMetadata(
         Instant created,
@@ -24,12 +24,12 @@ public record VmMetadata(
         boolean wanted,
         Map<String, String> labels,
         @Nullable HealthCheck health) {
-    /** The labels stay as they are now. */
+    /** Copies the labels. */
     public VmMetadata {
         labels = Map.copyOf(labels);
     }
 
-    /** One whose health nobody wants to know. */
+    /** Creates metadata without a health check. */
     public VmMetadata(
             Instant created,
             Path folder,
@@ -39,22 +39,22 @@ public record VmMetadata(
         this(created, folder, restart, wanted, labels, null);
     }
 
-    /** A new VM that is to start now. */
+    /** Returns the metadata of a new VM that starts now. */
     public static VmMetadata now(Restart restart) {
         return new VmMetadata(Instant.now(), Path.of("").toAbsolutePath(), restart, true, Map.of());
     }
 
-    /** The same VM, wanted or not. */
+    /** Returns a copy with another value of {@code wanted}. */
     public VmMetadata wanted(boolean now) {
         return new VmMetadata(created, folder, restart, now, labels, health);
     }
 
-    /** The same VM, of whose health something else is to be known. */
+    /** Returns a copy with another health check. */
     public VmMetadata with(@Nullable HealthCheck check) {
         return new VmMetadata(created, folder, restart, wanted, labels, check);
     }
 
-    /** The same VM, started again at other times. */
+    /** Returns a copy with another restart policy. */
     public VmMetadata with(Restart other) {
         return new VmMetadata(created, folder, other, wanted, labels, health);
     }

@@ -4,14 +4,14 @@ import java.time.Instant;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The last time that a VM ran, or runs.
+ * The current or last run of a VM.
  *
- * @param number how often it has been started
- * @param failures how often in a row it has ended with another status than 0
- * @param pid its process
- * @param started when its guest began
- * @param ended when; null if it runs, or if its process was killed
- * @param status with which it ended, as {@code queztl run} would have
+ * @param number how often the VM has been started
+ * @param failures the number of consecutive runs with a status other than 0
+ * @param pid its runner's process
+ * @param started when the guest started
+ * @param ended null if it is running, or if its process was killed
+ * @param status the exit status, as {@code queztl run} would have returned it
  * @param outcome how the machine ended, in two or three words
  * @param commanded whether the status is that of the guest's command
  */
@@ -24,10 +24,10 @@ public record VmRun(
         @Nullable Integer status,
         @Nullable String outcome,
         boolean commanded) {
-    /** The outcome if the guest's kernel killed the command for want of memory. */
+    /** The outcome if the guest's kernel killed the command for lack of memory. */
     public static final String OUT_OF_MEMORY = "out of memory";
 
-    /** What Docker and shells say of a process that was killed. */
+    /** The status that Docker and shells report for a killed process. */
     private static final int KILLED = 137;
 
     /** The run after an earlier one. */
@@ -43,7 +43,7 @@ public record VmRun(
                 false);
     }
 
-    /** The same run, which ends now. */
+    /** Returns this run, ended now. */
     VmRun ended(int with, String how, boolean byCommand) {
         return new VmRun(
                 number,
@@ -56,7 +56,7 @@ public record VmRun(
                 byCommand);
     }
 
-    /** The same run, whose process is gone without a word. */
+    /** Returns this run as killed, unless its process recorded an end. */
     VmRun killed() {
         return ended == null ? ended(KILLED, "its process was killed", false) : this;
     }

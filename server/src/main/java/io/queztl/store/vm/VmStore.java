@@ -31,9 +31,9 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The user's VMs, each a folder with its id: {@code $XDG_DATA_HOME/queztl/vms/ID}. Names are links
- * to those, so that no two VMs can have the same. A VM is there as a whole or not at all, whenever
- * a process is killed or the power fails.
+ * The persistent VMs of a Home, each in a folder {@code $XDG_DATA_HOME/queztl/vms/ID}. Names are
+ * symbolic links to those folders, which makes them unique. A VM is created and deleted atomically,
+ * even if a process is killed or the power fails.
  */
 public final class VmStore {
     private static final String NEW = ".new-";
@@ -48,10 +48,10 @@ public final class VmStore {
 
     private static final int MAX_DEFAULT_NAMES = 100_000;
 
-    /** Younger ones may be about to be held. */
+    /** A younger draft may be about to be locked by its creator. */
     private static final Duration OLD_DRAFT = Duration.ofMinutes(1);
 
-    /** Changes of one process; another process replaces whole files, too. */
+    /** Serializes the changes of this process. Other processes replace whole files, too. */
     private static final Object CHANGES = new Object();
 
     private final Path root;
@@ -60,51 +60,50 @@ public final class VmStore {
         this.root = root;
     }
 
-    /** The one of the user of this environment. */
+    /** Returns the store of a Home. */
     public static VmStore of(Home home) {
         return new VmStore(DataFolder.of(home).resolve("vms"));
     }
 
-    /** The one that a VM is from. */
+    /** Returns the store that a VM belongs to. */
     static VmStore of(StoredVm vm) {
         return new VmStore(Objects.requireNonNull(vm.folder().getParent()));
     }
 
-    /** What has happened here. */
+    /** Returns the journal of this store's events. */
     public VmJournal journal() {
         return new VmJournal(root);
     }
 
-    /** A folder for the output of VMs that are not here yet. */
+    /** Returns a folder for logs that belong to no stored VM. */
     public Path logs() {
         try {
             DataFolder.createPrivate(root);
 
             return Files.createDirectories(root.resolve(LOGS));
         } catch (IOException e) {
-            throw failed("the folder of VMs cannot be made", e);
+            throw failed("cannot create the folder of VMs", e);
         }
     }
 
     CommandException failed(String what, IOException e) {
         return new CommandException(
                 ErrorCode.HOST_FAILURE,
-                "%s: %s (%s); set XDG_DATA_HOME to a folder that can have it."
+                "%s: %s (%s); set XDG_DATA_HOME to a writable folder with free space."
                         .formatted(what, root, CacheFolder.reason(e)),
                 e);
     }
 
     /**
-     * Makes a VM, which has no name yet and does not run.
+     * Creates a stopped VM without a name.
      *
-     * @param facts what is kept beside its description
-     * @param description as {@code --spec} takes it
+     * @param description in the format of {@code --spec}
      */
     public StoredVm create(VmMetadata facts, String description) {
         return create(newId(), facts, description);
     }
 
-    /** The same with an id that {@link #newId} has given before. */
+    /** Creates a stopped VM without a name, under an id from {@link #newId}. */
     public StoredVm create(String id, VmMetadata facts, String description) {
         return create(id, facts, description, vm -> {});
     }
@@ -117,9 +116,9 @@ public final class VmStore {
     }
 
     /**
-     * The same with further files, which appear together with the VM.
+     * Creates a stopped VM without a name, with further files that appear together with it.
      *
-     * @throws CommandException if facts or description are too large, or cannot be written
+     * @throws CommandException if metadata or description are too large, or cannot be written
      */
     public <E extends Exception> StoredVm create(
             String id, VmMetadata facts, String description, Filling<E> filling) throws E {
@@ -143,14 +142,14 @@ public final class VmStore {
             }
             return new StoredVm(id, null, target);
         } catch (IOException e) {
-            throw failed("the VM cannot be kept", e);
+            throw failed("cannot store the VM", e);
         }
     }
 
     /**
-     * A folder for the disk of a VM that may come to be, beside those of the VMs. Whoever asks for
-     * it holds it ({@link VmLock}) and deletes it; what processes that are gone have left is
-     * deleted by the next one.
+     * Creates a folder, beside those of the VMs, for the disk of a possible future VM. The caller
+     * locks it ({@link VmLock}) and deletes it; the next call deletes drafts that dead processes
+     * left behind.
      */
     public StoredVm draft() {
         Path _ = logs();
@@ -169,34 +168,33 @@ public final class VmStore {
             String id = newId();
             return new StoredVm(id, null, Files.createDirectory(root.resolve(id)));
         } catch (IOException e) {
-            throw failed("the disk of a VM cannot be kept", e);
+            throw failed("cannot store the disk of a VM", e);
         }
     }
 
-    /** One that no VM has had. */
+    /** Returns a new random id. */
     public static String newId() {
         byte[] bytes = new byte[ID_BYTES];
         new SecureRandom().nextBytes(bytes);
         return HexFormat.of().formatHex(bytes);
     }
 
-    private static boolean isId(String word) {
-        for (int i = 0; i < word.length(); i++) {
-            char c = word.charAt(i);
+    private static boolean isId(String reference) {
+        for (int i = 0; i < reference.length(); i++) {
+            char c = reference.charAt(i);
             if ((c < '0' || c > '9') && (c < 'a' || c > 'f')) {
                 return false;
             }
         }
-        return word.length() == 2 * ID_BYTES;
+        return reference.length() == 2 * ID_BYTES;
     }
 
-    /** Refuses what no VM can be called. */
+    /** Rejects an invalid VM name. */
     public static void checkName(String name) {
         if (!RuntimeFolder.NAME.matcher(name).matches()) {
             throw new CommandException(
                     ErrorCode.INVALID_ARGUMENT,
-                    ("'%s' is no name for a VM: letters, digits, '.', '_' and '-', at most 63,"
-                                    + " a letter or digit first.")
+                    ("invalid VM name '%s': use at most 63 letters, digits, '.', '_' and '-', and start with a letter or digit.")
                             .formatted(name));
         }
     }
@@ -209,7 +207,7 @@ public final class VmStore {
         try {
             Path link = link(name);
             if (Files.exists(link, LinkOption.NOFOLLOW_LINKS) && named(name) == null) {
-                CacheFolder.delete(link); // a crash has left it, or it is no link at all
+                CacheFolder.delete(link); // left by a crash, or not a link at all
             }
             Files.createSymbolicLink(link, Path.of("..", id));
             DurableFiles.syncFolder(root.resolve(NAMES));
@@ -220,9 +218,9 @@ public final class VmStore {
     }
 
     /**
-     * Gives a new VM a name that nobody has: {@code vm1}, {@code vm2} and so on.
+     * Gives a new VM a free name: {@code vm1}, {@code vm2} and so on.
      *
-     * @param running whether a VM of that name runs that is not from here
+     * @param running whether a transient VM has a name
      */
     public StoredVm nameAnyhow(StoredVm vm, Predicate<String> running) {
         try {
@@ -234,7 +232,7 @@ public final class VmStore {
             }
             throw new IOException("too many VMs");
         } catch (IOException e) {
-            throw failed("the VM cannot have a name", e);
+            throw failed("cannot name the VM", e);
         }
     }
 
@@ -251,7 +249,7 @@ public final class VmStore {
             }
             return made(vm, name);
         } catch (IOException e) {
-            throw failed("the VM cannot have a name", e);
+            throw failed("cannot name the VM", e);
         }
     }
 
@@ -267,21 +265,21 @@ public final class VmStore {
                 "there is a VM '%s' already; choose another name.".formatted(name));
     }
 
-    /** Whether a VM here has the name, running or not. */
+    /** Returns whether a stored VM has the name, running or not. */
     public boolean isTaken(String name) {
         return Files.exists(root.resolve(NAMES).resolve(name), LinkOption.NOFOLLOW_LINKS);
     }
 
     /**
-     * Gives a VM that starts a name, which one that has ended loses.
+     * Names a starting VM. A stopped VM that has the name is renamed.
      *
-     * @param told hears of that
+     * @param notices receives a message about that
      */
-    StoredVm name(StoredVm vm, String name, Consumer<String> told) throws IOException {
+    StoredVm name(StoredVm vm, String name, Consumer<String> notices) throws IOException {
         while (!tryName(name, vm.id())) {
             StoredVm other = named(name);
             if (other == null) {
-                // What it leads to was deleted by a process that was killed then.
+                // The link's target was deleted by a process that was then killed.
                 DurableFiles.delete(link(name));
                 continue;
             }
@@ -290,14 +288,14 @@ public final class VmStore {
             }
             String free = freeName(name, other.id());
             DurableFiles.delete(link(name));
-            told.accept(
-                    "the VM that was called '%s' and does not run is '%s' now; 'queztl rm %s' deletes it"
+            notices.accept(
+                    "the stopped VM '%s' has been renamed to '%s'; 'queztl rm %s' deletes it"
                             .formatted(name, free, free));
         }
         return new StoredVm(vm.id(), name, vm.folder());
     }
 
-    /** Gives a VM that makes room a name like the one it had. */
+    /** Gives a displaced VM a name similar to the one it had. */
     private String freeName(String name, String id) throws IOException {
         for (int i = 1; ; i++) {
             String free = name + "-" + i;
@@ -342,7 +340,7 @@ public final class VmStore {
         return all;
     }
 
-    /** The folders of all VMs and drafts, without names: one listing, for frequent looks. */
+    /** The folders of all VMs and drafts, without names: one listing, for frequent scans. */
     public List<StoredVm> folders() {
         List<StoredVm> all = new ArrayList<>();
         for (Path folder : entries(root)) {
@@ -361,7 +359,7 @@ public final class VmStore {
         try (Stream<Path> files = Files.list(folder)) {
             return files.sorted(Comparator.reverseOrder()).toList();
         } catch (IOException e) {
-            throw failed("the VMs cannot be listed", e);
+            throw failed("cannot list the VMs", e);
         }
     }
 
@@ -383,48 +381,48 @@ public final class VmStore {
     }
 
     /**
-     * The VM that somebody means.
+     * Finds a VM.
      *
-     * @param word its name, its id, or a beginning of that which no other VM has
+     * @param reference its name, its id, or an unambiguous prefix of its id
      * @return null if there is none
      */
-    public @Nullable StoredVm find(String word) {
-        if (RuntimeFolder.NAME.matcher(word).matches()) {
-            StoredVm named = named(word);
+    public @Nullable StoredVm find(String reference) {
+        if (RuntimeFolder.NAME.matcher(reference).matches()) {
+            StoredVm named = named(reference);
             if (named != null) {
                 return named;
             }
         }
-        if (!word.matches("[0-9a-f]{4,64}")) {
+        if (!reference.matches("[0-9a-f]{4,64}")) {
             return null;
         }
-        List<StoredVm> found = unsorted().stream().filter(vm -> vm.id().startsWith(word)).toList();
+        List<StoredVm> found =
+                unsorted().stream().filter(vm -> vm.id().startsWith(reference)).toList();
         if (found.size() > 1) {
             throw new CommandException(
                     ErrorCode.NOT_FOUND,
-                    "%d VMs have ids that begin with '%s'; say more of it."
-                            .formatted(found.size(), word));
+                    "%d VMs have ids that start with '%s'; give more of the id."
+                            .formatted(found.size(), reference));
         }
         return found.isEmpty() ? null : found.getFirst();
     }
 
     /**
-     * The same.
+     * Returns a VM that must exist; see {@link #find}.
      *
      * @throws CommandException if there is none
      */
-    public StoredVm get(String word) {
-        StoredVm vm = find(word);
+    public StoredVm get(String reference) {
+        StoredVm vm = find(reference);
         if (vm == null) {
             throw new CommandException(
                     ErrorCode.NOT_FOUND,
-                    "there is no VM '%s'; 'queztl ps -a' lists those that there are."
-                            .formatted(word));
+                    "there is no VM '%s'; 'queztl ps -a' lists the VMs.".formatted(reference));
         }
         return vm;
     }
 
-    /** Changes what is kept beside a VM's description. */
+    /** Changes a VM's metadata. */
     public void change(StoredVm vm, UnaryOperator<VmMetadata> change) {
         synchronized (CHANGES) {
             try {
@@ -434,15 +432,15 @@ public final class VmStore {
                     vm.facts(after);
                 }
             } catch (IOException e) {
-                throw failed("the VM '%s' cannot be changed".formatted(vm.title()), e);
+                throw failed("cannot change VM '%s'".formatted(vm.title()), e);
             }
         }
     }
 
     /**
-     * Gives a VM another name.
+     * Renames a stopped VM.
      *
-     * @throws CommandException if it runs, or the name is another's
+     * @throws CommandException if it is running, or another VM has the name
      */
     public StoredVm rename(StoredVm vm, String name) {
         checkName(name);
@@ -452,19 +450,18 @@ public final class VmStore {
     }
 
     /**
-     * The same for one that this process has.
+     * Renames a VM that this process has locked.
      *
-     * @param others has whoever looks for it find it by its new name; what it throws leaves the VM
-     *     as it was
+     * @param renameSocket moves its control socket; if it throws, the VM keeps its name
      */
-    StoredVm rename(StoredVm vm, String name, Runnable others) {
+    StoredVm rename(StoredVm vm, String name, Runnable renameSocket) {
         try {
             if (!tryName(name, vm.id())) {
                 throw taken(name);
             }
             boolean done = false;
             try {
-                others.run();
+                renameSocket.run();
                 done = true;
             } finally {
                 if (!done) {
@@ -478,14 +475,14 @@ public final class VmStore {
             journal().note("rename", renamed, null);
             return renamed;
         } catch (IOException e) {
-            throw failed("the VM '%s' cannot be renamed".formatted(vm.title()), e);
+            throw failed("cannot rename VM '%s'".formatted(vm.title()), e);
         }
     }
 
     /**
      * Deletes a VM and its disk.
      *
-     * @throws CommandException if it runs
+     * @throws CommandException if it is running
      */
     public void remove(StoredVm vm) {
 
@@ -499,7 +496,7 @@ public final class VmStore {
             }
             journal().note("remove", vm, null, attributes);
         } catch (IOException e) {
-            throw failed("the VM '%s' cannot be deleted".formatted(vm.title()), e);
+            throw failed("cannot delete VM '%s'".formatted(vm.title()), e);
         }
     }
 }
