@@ -57,7 +57,7 @@ abstract class NodeContract {
     /** Returns a second node in the same JVM, which shares no VMs with the first. */
     abstract Node otherNode();
 
-    private VmDefinition tiny(TinyKernel kernel, @Nullable String name) throws IOException {
+    final VmDefinition tiny(TinyKernel kernel, @Nullable String name) throws IOException {
         Guest guest = new Guest.Kernel(kernel.write(folder), null, null, LINUX);
         return VmDefinition.of(VmSpec.builder(guest).name(name).memoryBytes(32 * MIB).build());
     }

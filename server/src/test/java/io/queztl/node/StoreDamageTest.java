@@ -64,20 +64,20 @@ class StoreDamageTest {
 
     @ParameterizedTest
     @EnumSource
-    void damagedVm_isListedKeptAndRemovable(Damage damage) throws IOException {
-        Vms vms = Vms.of(new Home(environment()));
+    void damagedVm_isListedKeptAndRemovable(Damage damage) throws Exception {
+        LocalNode node = new LocalNode(new Home(environment()));
         create("good", SPEC);
         for (String file : new String[] {"vm.json", "spec.json"}) {
             StoredVm bad = create("bad", SPEC);
             damage.applyTo(bad.folder().resolve(file));
             Files.setLastModifiedTime(bad.folder(), FileTime.fromMillis(0));
-            vms.store().draft(); // deletes old drafts, and must not take this VM for one
-            assertThat(vms.list(true))
+            node.store().draft(); // deletes old drafts, and must not take this VM for one
+            assertThat(node.list(true))
                     .extracting(line -> line.name() + " " + line.state())
                     .containsExactlyInAnyOrder("good created", "bad damaged");
-            assertThat(vms.inspect("bad")).extractingByKey("reason").asString().contains(file);
-            vms.store().remove(vms.store().get("bad"));
-            assertThat(vms.list(true)).hasSize(1);
+            assertThat(node.inspect("bad").info().reason()).contains(file);
+            node.remove("bad", false);
+            assertThat(node.list(true)).hasSize(1);
         }
     }
 

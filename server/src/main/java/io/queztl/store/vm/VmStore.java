@@ -194,7 +194,7 @@ public final class VmStore {
         if (!RuntimeFolder.NAME.matcher(name).matches()) {
             throw new CommandException(
                     ErrorCode.INVALID_ARGUMENT,
-                    ("invalid VM name '%s': use at most 63 letters, digits, '.', '_' and '-', and start with a letter or digit.")
+                    ("invalid VM name '%s': use at most 63 letters, digits, '.', '_' and '-', starting with a letter or digit.")
                             .formatted(name));
         }
     }
