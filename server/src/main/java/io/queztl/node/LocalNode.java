@@ -40,6 +40,7 @@ import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -199,7 +200,16 @@ public final class LocalNode implements Node {
     @Override
     public void start(String vm, Consumer<String> progress)
             throws IOException, InterruptedException {
-        StoredVm stored = catalog.persistent(vm);
+        startIf(catalog.persistent(vm), current -> true, progress);
+    }
+
+    /**
+     * Starts a VM in its turn.
+     *
+     * @param due tested right before the launch, when a stop can no longer go unnoticed
+     */
+    void startIf(StoredVm stored, Predicate<StoredVm> due, Consumer<String> progress)
+            throws IOException, InterruptedException {
         if (stored.running()) {
             return;
         }
@@ -209,7 +219,7 @@ public final class LocalNode implements Node {
                 () -> {
                     // It may have been renamed, started or removed while it was queued.
                     StoredVm current = store().find(stored.id());
-                    return current == null || current.running()
+                    return current == null || current.running() || !due.test(current)
                             ? ""
                             : launcher.start(current, progress);
                 });
@@ -250,21 +260,22 @@ public final class LocalNode implements Node {
     }
 
     private boolean stop(StoredVm vm, StopOptions how) throws InterruptedException {
-        boolean cancelled = queue.cancel(vm.id()) | Restarts.pending(vm);
+        boolean active = Restarts.pending(vm);
+        suppressRestart(vm);
+        active |= queue.cancel(vm.id());
         // A runner that this node has just launched does not hold the VM's lock yet.
         while (queue.isLaunching(vm.id()) && !vm.running()) {
             TimeUnit.MILLISECONDS.sleep(POLL_MILLIS);
         }
-        suppressRestart(vm);
-        if (!vm.running()) {
-            return cancelled;
+        if (vm.running()) {
+            active = true;
+            try (VmStopper stopper = VmStopper.ofPersistent(catalog, vm)) {
+                stopper.stop(how);
+            }
         }
-        try (VmStopper stopper = VmStopper.ofPersistent(catalog, vm)) {
-            stopper.stop(how);
-        }
-        // A runner that was still starting has set the flag again.
+        // A runner that was still starting has marked the VM as wanted again.
         suppressRestart(vm);
-        return true;
+        return active;
     }
 
     private void suppressRestart(StoredVm vm) {

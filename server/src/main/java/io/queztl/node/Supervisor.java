@@ -143,11 +143,17 @@ public final class Supervisor {
         try {
             Thread.sleep(delay);
             vm = node.store().get(vm.id());
-            // A stop during the delay cancels the restart.
-            if (always || Restarts.pending(vm)) {
-                Restarts.note(vm, last);
-                node.start(vm.id(), line -> {});
-            }
+            // A stop during the delay, or while the start is queued, cancels the restart.
+            node.startIf(
+                    vm,
+                    current -> {
+                        boolean due = always || Restarts.pending(current);
+                        if (due) {
+                            Restarts.note(current, last);
+                        }
+                        return due;
+                    },
+                    line -> {});
         } catch (CommandException e) {
             log.accept(vm, "cannot restart VM '%s': %s".formatted(vm.title(), e.getMessage()));
         } catch (IOException | RuntimeException e) {
