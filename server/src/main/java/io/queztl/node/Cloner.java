@@ -90,7 +90,7 @@ final class Cloner {
                                     + " '%s', so after a stop the VM boots without its entrypoint and"
                                     + " environment; to avoid that, pull the image and restore again.")
                             .formatted(image.replaceAll("\\p{Cc}", "?")));
-            ImageStore.keepPlain(vm.folder());
+            ImageStore.writeDefaultMetadata(vm.folder());
             return;
         }
         ImageMetadata.write(files, vm.folder());

@@ -172,7 +172,7 @@ public final class VmRunner {
             ImageStore.Image stored =
                     lock == null
                             ? ImageGuest.stored(home, image)
-                            : ImageStore.kept(
+                            : ImageStore.readMetadata(
                                     ImageReference.parse(image.image()), lock.vm().folder());
             options = options.or(stored.config().health());
         }

@@ -91,7 +91,7 @@ public final class BuildVm {
                         new Fields(body),
                         folder -> {
                             disks.lend(disk, folder);
-                            ImageStore.keepPlain(folder);
+                            ImageStore.writeDefaultMetadata(folder);
                         });
         try {
             for (Path each : archives) {

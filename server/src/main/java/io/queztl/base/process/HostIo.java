@@ -32,7 +32,7 @@ public record HostIo(
         boolean standard,
         OutputStream errors) {
     /** Used for a terminal that reports no size. */
-    public static final Terminal.Size USUAL_SIZE = new Terminal.Size(24, 80);
+    public static final Terminal.Size DEFAULT_SIZE = new Terminal.Size(24, 80);
 
     /** Empty input and discarded output. */
     public static final HostIo NONE =
@@ -93,7 +93,7 @@ public record HostIo(
             return null;
         }
         Terminal.Size size = terminal.size();
-        return size.rows() == 0 || size.columns() == 0 ? USUAL_SIZE : size;
+        return size.rows() == 0 || size.columns() == 0 ? DEFAULT_SIZE : size;
     }
 
     /** Returns these streams without their terminal. */

@@ -132,8 +132,8 @@ public final class KernelCommands extends CommandGroup {
                         ErrorCode.INVALID_ARGUMENT,
                         "--jobs must be at least 1, not %d.".formatted(jobs));
             }
-            KernelBuild.Order order =
-                    new KernelBuild.Order(
+            KernelBuild.Request order =
+                    new KernelBuild.Request(
                             name, fragments, config, source, jobs, installTools, keep);
             OwnKernel kernel =
                     new KernelBuild(

@@ -105,7 +105,7 @@ final class ExecCommand extends VmCommand {
 
     private Terminal.Size size() {
         Terminal.Size size = io.size();
-        return size == null ? HostIo.USUAL_SIZE : size;
+        return size == null ? HostIo.DEFAULT_SIZE : size;
     }
 
     @Override

@@ -39,13 +39,13 @@ public final class FirstBootArchive {
             throws IOException {
         try (CpioWriter cpio = writer(target, StandardOpenOption.CREATE)) {
             common(cpio);
-            particulars(cpio, first, shares, terminal, true);
+            runSettings(cpio, first, shares, terminal, true);
         }
     }
 
     /**
      * Writes the archive for a pre-booted guest, which receives this run's settings from its agent:
-     * see {@link #particulars}.
+     * see {@link #runSettings}.
      */
     public static void write(Path target) throws IOException {
         try (CpioWriter cpio = writer(target, StandardOpenOption.CREATE)) {
@@ -58,12 +58,12 @@ public final class FirstBootArchive {
      *
      * @param agent whether the agent keeps running after it has delivered them
      */
-    public static byte[] particulars(
+    public static byte[] runSettings(
             FirstBoot first, String shares, Terminal.@Nullable Size terminal, boolean agent)
             throws IOException {
         ByteArrayOutputStream archive = new ByteArrayOutputStream();
         try (CpioWriter cpio = new CpioWriter(archive)) {
-            particulars(cpio, first, shares, terminal, agent);
+            runSettings(cpio, first, shares, terminal, agent);
         }
         return archive.toByteArray();
     }
@@ -80,7 +80,7 @@ public final class FirstBootArchive {
         cpio.file(HOME + "agent.service", 0644, DebianTree.resource("agent.service"));
     }
 
-    private static void particulars(
+    private static void runSettings(
             CpioWriter cpio,
             FirstBoot first,
             String shares,

@@ -49,7 +49,7 @@ public final class KernelBuild {
 
     private static final int SOME = 5;
 
-    private final Order order;
+    private final Request request;
     private final CacheFolder cache;
     private final KernelStore store;
     private final Home home;
@@ -67,7 +67,7 @@ public final class KernelBuild {
      * @param installTools install missing tools with apt
      * @param keep keep the source and object files for the next build
      */
-    public record Order(
+    public record Request(
             @Nullable String name,
             Set<Fragment> fragments,
             @Nullable Path config,
@@ -91,12 +91,12 @@ public final class KernelBuild {
      * @param progress receives a line for each slow step
      */
     public KernelBuild(
-            Order order,
+            Request request,
             CacheFolder cache,
             KernelStore store,
             Home home,
             Consumer<String> progress) {
-        this.order = order;
+        this.request = request;
         this.cache = cache;
         this.store = store;
         this.home = home;
@@ -109,15 +109,15 @@ public final class KernelBuild {
      * @throws CommandException if the host lacks something, or the options are invalid
      */
     public OwnKernel run() throws IOException {
-        if (order.name() != null) {
-            KernelStore.checkName(order.name());
+        if (request.name() != null) {
+            KernelStore.checkName(request.name());
         }
-        KernelConfig options = order.options();
+        KernelConfig options = request.options();
         return cache.locked(LOCK, progress, () -> build(options));
     }
 
     private OwnKernel build(KernelConfig options) throws IOException {
-        Path folder = order.source();
+        Path folder = request.source();
         if (folder != null) {
             return make(KernelSource.of(folder, cache), options, "");
         }
@@ -129,9 +129,9 @@ public final class KernelBuild {
                     return there;
                 }
             }
-            new BuildTools(home).require(order.installTools(), progress);
+            new BuildTools(home).require(request.installTools(), progress);
             OwnKernel kernel = make(debian.fetch(), options, made);
-            if (!order.keep()) {
+            if (!request.keep()) {
                 progress.accept("deleting the source");
                 debian.delete();
             }
@@ -160,8 +160,8 @@ public final class KernelBuild {
 
     private OwnKernel make(KernelSource source, KernelConfig options, String made)
             throws IOException {
-        new BuildTools(home).require(order.installTools(), progress);
-        Make make = new Make(source, home, order.jobs(), progress);
+        new BuildTools(home).require(request.installTools(), progress);
+        Make make = new Make(source, home, request.jobs(), progress);
         Path objects = source.objects();
         KernelConfig found = configure(make, objects, options);
         progress.accept("compiling, which takes from minutes to an hour");
@@ -172,7 +172,7 @@ public final class KernelBuild {
         }
         String release = Files.readString(objects.resolve("include/config/kernel.release")).strip();
         return store.put(
-                order.name() == null ? name(release) : order.name(),
+                request.name() == null ? name(release) : request.name(),
                 release,
                 made,
                 folder -> {
@@ -190,10 +190,10 @@ public final class KernelBuild {
     /** Derives a name from the source version and the non-default fragments. */
     private String name(String release) {
         StringBuilder name = new StringBuilder(release.replace("-queztl", ""));
-        order.fragments().stream()
+        request.fragments().stream()
                 .filter(fragment -> !Fragment.with(Set.of()).contains(fragment))
                 .forEach(fragment -> name.append('-').append(fragment));
-        return name.append(order.config() == null ? "" : "-custom").toString();
+        return name.append(request.config() == null ? "" : "-custom").toString();
     }
 
     /**

@@ -228,7 +228,7 @@ public final class ImageStore {
     }
 
     /** Writes minimal image metadata for a VM whose disk does not come from an image. */
-    public static void keepPlain(Path folder) throws IOException {
+    public static void writeDefaultMetadata(Path folder) throws IOException {
         Path copy = DurableFiles.createFolders(folder.resolve(OF_VM));
         byte[] config = PLAIN.getBytes(StandardCharsets.UTF_8);
         DurableFiles.write(copy.resolve(CONFIG), config);
@@ -242,11 +242,11 @@ public final class ImageStore {
      * @return an image without a disk, which the VM has itself
      * @throws CommandException if the metadata is missing
      */
-    public static Image kept(ImageReference reference, Path folder) {
-        return guarded(reference.toString(), () -> readKept(reference.toString(), folder));
+    public static Image readMetadata(ImageReference reference, Path folder) {
+        return guarded(reference.toString(), () -> readCopy(reference.toString(), folder));
     }
 
-    private static Image readKept(String reference, Path folder) throws IOException {
+    private static Image readCopy(String reference, Path folder) throws IOException {
         Path copy = folder.resolve(OF_VM);
         return ImageFiles.read(copy, reference, Files.readString(copy.resolve(DIGEST)), false);
     }
@@ -254,7 +254,7 @@ public final class ImageStore {
     /** Describes any damage to the metadata that {@link #keep} copied; null if there is none. */
     public static @Nullable String keptDamage(Path folder) {
         try {
-            readKept("", folder);
+            readCopy("", folder);
             return null;
         } catch (IOException e) {
             return "the copy of its image is damaged: " + ImageErrors.reason(e);

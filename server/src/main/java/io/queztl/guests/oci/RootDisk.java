@@ -225,8 +225,8 @@ public final class RootDisk {
     }
 
     /** Returns the named persistent disk, and creates it as a copy of the image if needed. */
-    public static DiskConfig kept(Path image, ImageFormat format, String name, Home home) {
-        Path file = keptFile(name, home);
+    public static DiskConfig persistent(Path image, ImageFormat format, String name, Home home) {
+        Path file = persistentFile(name, home);
         if (!Files.exists(file)) {
             try {
                 copy(image, format, file);
@@ -234,12 +234,12 @@ public final class RootDisk {
                 throw failed(file, e);
             }
         }
-        return kept(name, home);
+        return persistent(name, home);
     }
 
     /** Returns the named persistent disk, which must exist. */
-    public static DiskConfig kept(String name, Home home) {
-        Path file = keptFile(name, home);
+    public static DiskConfig persistent(String name, Home home) {
+        Path file = persistentFile(name, home);
         try {
             WorkFolder.clean(file.resolveSibling("."), NEW);
         } catch (IOException e) {
@@ -249,7 +249,7 @@ public final class RootDisk {
     }
 
     /** Returns the path of the named persistent disk, which need not exist. */
-    public static Path keptFile(String name, Home home) {
+    public static Path persistentFile(String name, Home home) {
         if (!name.matches("[A-Za-z0-9][A-Za-z0-9_.-]{0,63}")) {
             throw new CommandException(
                     ErrorCode.INVALID_ARGUMENT,

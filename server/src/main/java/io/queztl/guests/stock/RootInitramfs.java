@@ -48,7 +48,7 @@ public final class RootInitramfs {
      * @param terminal the size of the console's terminal, or null if there is none
      * @param verbose also show the kernel's last messages
      */
-    public static byte[] particulars(
+    public static byte[] runSettings(
             Map<String, String> settings,
             Start start,
             Terminal.@Nullable Size terminal,
@@ -65,14 +65,14 @@ public final class RootInitramfs {
      * @param target the file to write
      * @param guest provides busybox and the kernel's modules
      * @param modules module names, as {@link StockModules} lists them
-     * @param particulars null for a guest that receives its settings from the agent; the archive,
+     * @param runSettings null for a guest that receives its settings from the agent; the archive,
      *     and so the guest up to that point, is then identical for all runs with these modules
      */
     public static void write(
             Path target,
             StockGuest guest,
             List<List<String>> modules,
-            byte @Nullable [] particulars)
+            byte @Nullable [] runSettings)
             throws IOException {
         try (CpioWriter cpio =
                 new CpioWriter(new BufferedOutputStream(Files.newOutputStream(target), 1 << 16))) {
@@ -93,13 +93,13 @@ public final class RootInitramfs {
             cpio.file(
                     HOME + "environment",
                     0644,
-                    particulars == null ? ByteText.bytes(WAITS) : particulars);
+                    runSettings == null ? ByteText.bytes(WAITS) : runSettings);
             try (InputStream in = Files.newInputStream(guest.busybox())) {
                 cpio.file("bin/busybox", 0755, in, Files.size(guest.busybox()));
             }
             List<Path> all = StockModules.files(guest.modules(), modules);
             Set<Path> first =
-                    particulars == null
+                    runSettings == null
                             ? Set.copyOf(
                                     StockModules.files(
                                             guest.modules(), List.of(StockModules.CONSOLE)))

@@ -113,7 +113,7 @@ public final class DebianGuest {
     /** Returns the settings to send to a pre-booted guest; null for other guests. */
     byte @Nullable [] settings() throws IOException {
         return devices.prebooted()
-                ? FirstBootArchive.particulars(
+                ? FirstBootArchive.runSettings(
                         debian.firstBoot(), shares, terminal, devices.agent())
                 : null;
     }
@@ -155,11 +155,11 @@ public final class DebianGuest {
         if (persist == null) {
             return files.rootDisk(files.hasRootDisk() ? files.folder() : image(cache, progress));
         }
-        if (Files.exists(RootDisk.keptFile(persist, home))) {
-            return RootDisk.kept(persist, home);
+        if (Files.exists(RootDisk.persistentFile(persist, home))) {
+            return RootDisk.persistent(persist, home);
         }
         Path image = image(cache, progress);
-        return RootDisk.kept(image, ImageFormat.RAW, persist, home);
+        return RootDisk.persistent(image, ImageFormat.RAW, persist, home);
     }
 
     private Path image(CacheFolder cache, Consumer<String> progress) {

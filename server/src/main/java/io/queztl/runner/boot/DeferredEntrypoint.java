@@ -75,7 +75,7 @@ public final class DeferredEntrypoint {
         this.spec = spec;
         detached = stdio.detached();
         Terminal.Size size = stdio.io().size();
-        Terminal.Size requested = size == null && spec.tty() ? HostIo.USUAL_SIZE : size;
+        Terminal.Size requested = size == null && spec.tty() ? HostIo.DEFAULT_SIZE : size;
         terminal = stdio.piped() ? null : requested;
         carried = stdio.piped() ? requested : null;
     }

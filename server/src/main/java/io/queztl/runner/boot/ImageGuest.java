@@ -117,9 +117,9 @@ public final class ImageGuest {
         boolean carried = devices.piped() && spec.tty();
         Terminal.Size terminal = stdio.io().size();
         Terminal.Size size =
-                terminal == null && spec.tty() && !carried ? HostIo.USUAL_SIZE : terminal;
+                terminal == null && spec.tty() && !carried ? HostIo.DEFAULT_SIZE : terminal;
         byte[] own =
-                RootInitramfs.particulars(
+                RootInitramfs.runSettings(
                         devices.settings(),
                         image.init()
                                 ? RootInitramfs.Start.init("/sbin/init")
@@ -168,7 +168,7 @@ public final class ImageGuest {
         ImageReference reference = ImageReference.parse(image.image());
         Path vmFolder = files.vmFolder();
         if (vmFolder != null && image.persist() == null && files.hasRootDisk()) {
-            return ImageStore.kept(reference, vmFolder);
+            return ImageStore.readMetadata(reference, vmFolder);
         }
         ImageStore.Image pulled = pull(store(home, progress), reference);
         if (vmFolder != null) {
@@ -189,7 +189,7 @@ public final class ImageGuest {
         String persist = image.persist();
         return persist == null
                 ? files.rootDisk(file)
-                : RootDisk.kept(file, ImageFormat.RAW, persist, home);
+                : RootDisk.persistent(file, ImageFormat.RAW, persist, home);
     }
 
     /** Fails early: a kernel without an init would panic, after a page of messages. */

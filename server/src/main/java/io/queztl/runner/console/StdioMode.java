@@ -24,7 +24,7 @@ public record StdioMode(
      */
     public Terminal.@Nullable Size terminal(VmSpec spec) {
         Terminal.Size size = io.size();
-        return size == null && spec.tty() && detached && !piped ? HostIo.USUAL_SIZE : size;
+        return size == null && spec.tty() && detached && !piped ? HostIo.DEFAULT_SIZE : size;
     }
 
     /**

@@ -79,9 +79,9 @@ class FirstBootArchiveTest {
         FirstBootArchive.write(file);
         Map<String, String> waiting = files(Files.readAllBytes(file));
         assertThat(waiting).doesNotContainKeys("queztl/settings", "queztl/keys", "queztl/shares");
-        waiting.putAll(files(FirstBootArchive.particulars(first, mounts, null, true)));
+        waiting.putAll(files(FirstBootArchive.runSettings(first, mounts, null, true)));
         assertThat(waiting).isEqualTo(whole);
-        assertThat(files(FirstBootArchive.particulars(first, mounts, null, false)))
+        assertThat(files(FirstBootArchive.runSettings(first, mounts, null, false)))
                 .containsEntry("queztl/settings", whole.get("queztl/settings") + "NO_AGENT=1\n");
     }
 

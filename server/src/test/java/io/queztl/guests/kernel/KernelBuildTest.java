@@ -100,8 +100,8 @@ class KernelBuildTest {
     private OwnKernel build(@Nullable Path source, @Nullable Path config, Fragment... fragments)
             throws IOException {
         progress.clear();
-        KernelBuild.Order order =
-                new KernelBuild.Order(null, Set.of(fragments), config, source, 1, false, false);
+        KernelBuild.Request order =
+                new KernelBuild.Request(null, Set.of(fragments), config, source, 1, false, false);
         CacheFolder cache = new CacheFolder(folder.resolve("cache"));
         return new KernelBuild(order, cache, store(), new Home(environment), progress::add).run();
     }

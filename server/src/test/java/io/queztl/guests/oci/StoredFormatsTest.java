@@ -76,7 +76,7 @@ class StoredFormatsTest {
     void keptDisk_opensAndIsWhole() throws IOException {
         Map<String, String> environment =
                 Map.of("XDG_DATA_HOME", folder.resolve("data").toString());
-        DiskConfig config = RootDisk.kept("work", new Home(environment));
+        DiskConfig config = RootDisk.persistent("work", new Home(environment));
         try (DiskImage disk =
                 Images.open(config.location(), config.format(), ImageOptions.WRITABLE)) {
             assertThat(Images.check(disk)).containsOnly(0);
