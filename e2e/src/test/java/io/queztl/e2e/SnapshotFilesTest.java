@@ -66,8 +66,8 @@ class SnapshotFilesTest extends OwnFoldersFixture {
         own.done("snapshot", "export", "s", file);
         // The guest has used some pages of its 16 MiB.
         assertThat(Files.size(Path.of(file))).isLessThan(200_000);
-        own.refused(9, "exists already", "snapshot", "export", "s", file);
-        own.refused(9, "there is a snapshot 's' already", "snapshot", "import", file, "s");
+        own.refused(9, "already exists", "snapshot", "export", "s", file);
+        own.refused(9, "snapshot 's' already exists", "snapshot", "import", file, "s");
         own.done("snapshot", "rm", "s");
         assertThat(own.done("snapshot", "import", file)).isEqualTo("a-1\n");
         assertThat(own.done("snapshot", "check", "a-1")).isEmpty();
@@ -76,7 +76,7 @@ class SnapshotFilesTest extends OwnFoldersFixture {
         byte[] good = Files.readAllBytes(Path.of(file));
         for (int cut : new int[] {0, 3, 1000, good.length - 100}) {
             Path bad = Files.write(folder.resolve("bad"), Arrays.copyOf(good, cut));
-            own.refused(9, "cannot be imported", "snapshot", "import", bad.toString(), "bad");
+            own.refused(9, "cannot import", "snapshot", "import", bad.toString(), "bad");
         }
         assertThat(own.done("snapshot", "ls", "-q")).isEqualTo("a-1\n");
     }
@@ -89,7 +89,7 @@ class SnapshotFilesTest extends OwnFoldersFixture {
         own.done("snapshot", "c", "c");
         String file = folder.resolve("c.tar.zst").toString();
         own.done("snapshot", "export", "c", file);
-        own.refused(9, "say --host-access", "snapshot", "import", file, "d");
+        own.refused(9, "use --host-access", "snapshot", "import", file, "d");
         assertThat(own.done("snapshot", "import", "--host-access", file, "d")).isEqualTo("d\n");
     }
 }

@@ -115,16 +115,16 @@ class SnapshotTest extends OwnFoldersFixture {
 
     @Test
     void whatCannotBe_isOneSentence() throws Exception {
-        own.refused(9, "there is no snapshot 'nothing'", "restore", "nothing");
-        own.refused(9, "there is no snapshot 'nothing'", "snapshot", "rm", "nothing");
-        own.refused(2, "no name for a snapshot", "restore", "../x");
+        own.refused(9, "snapshot 'nothing' does not exist", "restore", "nothing");
+        own.refused(9, "snapshot 'nothing' does not exist", "snapshot", "rm", "nothing");
+        own.refused(2, "invalid snapshot name", "restore", "../x");
         own.refused(11, "no VM called 'nobody'", "snapshot", "nobody");
-        own.refused(2, "no VM is named", "snapshot");
+        own.refused(2, "missing VM name", "snapshot");
 
         String kernel = TinyKernel.LOOP.write(folder).toString();
         done("run", "-d", "--name", "loop", "--memory", "16M", "--kernel", kernel);
         done("snapshot", "loop", "s");
-        own.refused(12, "there is a snapshot 's' already", "snapshot", "loop", "s");
+        own.refused(12, "snapshot 's' already exists", "snapshot", "loop", "s");
         Path saved = own.snapshot("s");
         for (String file : List.of("state", "memory", "snapshot.json")) {
             byte[] good = Files.readAllBytes(saved.resolve(file));

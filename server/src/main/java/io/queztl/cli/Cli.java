@@ -18,10 +18,10 @@ import io.queztl.cli.resource.VolumeCommands;
 import io.queztl.cli.run.ForegroundRun;
 import io.queztl.cli.run.PoolCommand;
 import io.queztl.cli.run.QuickRun;
+import io.queztl.cli.run.RestoreRun;
 import io.queztl.cli.run.RunArguments;
 import io.queztl.cli.run.RunCommand;
 import io.queztl.cli.run.RunHelp;
-import io.queztl.cli.snapshot.RestoreCommand;
 import io.queztl.cli.vm.VmCommands;
 import io.queztl.node.LocalNode;
 import io.queztl.runner.AotTraining;
@@ -82,9 +82,9 @@ public final class Cli extends CommandGroup {
         if (worker != null) {
             return worker;
         }
-        RestoreCommand restore = RestoreCommand.read(io, arguments);
+        RestoreRun restore = QuickRun.readRestore(arguments);
         if (restore != null) {
-            return restore;
+            return () -> restore.run(home, io);
         }
         VmSpec run = QuickRun.read(arguments);
         return run == null ? null : () -> ForegroundRun.run(home, VmDefinition.of(run), io, false);

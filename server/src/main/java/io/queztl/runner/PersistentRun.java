@@ -5,6 +5,7 @@ import io.queztl.api.spec.VmSpec;
 import io.queztl.base.CommandException;
 import io.queztl.base.DebugLog;
 import io.queztl.base.process.HostIo;
+import io.queztl.store.snapshot.RestoredState;
 import io.queztl.store.vm.OutputLog;
 import io.queztl.store.vm.PendingFiles;
 import io.queztl.store.vm.StoredVm;
@@ -28,10 +29,12 @@ final class PersistentRun {
         try (VmLock lock = VmLock.take(vm);
                 OutputLog output = OutputLog.of(vm)) {
             HostIo streams = output == null ? io : output.streams(io);
+            // Only a guest that boots unpacks the pending files.
+            boolean boots = !RestoredState.of(vm.folder()).willResume();
             try {
                 return runners.create(complete(definition.spec(), vm), streams, listener, lock)
                         .healthCheck(definition.effectiveHealth())
-                        .run(ending -> record(ending, lock, io));
+                        .run(ending -> record(ending, lock, boots, io));
             } catch (CommandException e) {
                 lock.failed(e.code().exitStatus());
                 throw e;
@@ -47,13 +50,13 @@ final class PersistentRun {
         return PendingFiles.addTo(spec, vm);
     }
 
-    private static int record(Ending ending, VmLock lock, HostIo io) {
+    private static int record(Ending ending, VmLock lock, boolean booted, HostIo io) {
         int status = RunEnd.status(ending, io);
         lock.ended(
                 status,
                 ending.outOfMemory() ? VmRun.OUT_OF_MEMORY : describe(ending.outcome()),
                 ending.commanded() && ending.status().isPresent());
-        if (ending.status().isPresent()) {
+        if (booted && ending.status().isPresent()) {
             // The guest has unpacked the pending files before its command.
             try {
                 PendingFiles.done(lock.vm());

@@ -10,7 +10,6 @@ import io.queztl.base.files.Home;
 import io.queztl.base.json.Json;
 import io.queztl.base.process.HostIo;
 import io.queztl.base.process.Progress;
-import io.queztl.cli.snapshot.RestoreCommand;
 import io.queztl.guests.oci.ImageStore;
 import io.queztl.node.SpecResolver;
 import io.queztl.runner.ExitStatus;
@@ -141,13 +140,15 @@ public final class PoolCommand implements Callable<Integer> {
     /** Returns the work of this process if it is a pool worker; else null. */
     public static @Nullable Callable<Integer> worker(Home home) {
         Pool pool = Pool.here(home);
-        return pool == null ? null : () -> PoolWorker.serve(home, pool, PoolCommand::parse);
+        return pool == null
+                ? null
+                : () -> PoolWorker.serve(home, pool, arguments -> parse(home, arguments));
     }
 
-    private static @Nullable VmSpec parse(String... arguments) {
+    private static @Nullable VmSpec parse(Home home, String... arguments) {
         VmSpec run = QuickRun.read(arguments);
-        RestoreCommand restore = run == null ? RestoreCommand.read(HostIo.NONE, arguments) : null;
-        return restore == null || restore.isDetached() ? run : restore.spec();
+        RestoreRun restore = run == null ? QuickRun.readRestore(arguments) : null;
+        return restore == null || restore.detached() ? run : restore.foregroundSpec(home);
     }
 
     /** Lists them. */

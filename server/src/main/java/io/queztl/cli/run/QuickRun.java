@@ -1,5 +1,6 @@
 package io.queztl.cli.run;
 
+import io.queztl.api.RestoreOptions;
 import io.queztl.api.spec.AcceleratorChoice;
 import io.queztl.api.spec.DebugOptions;
 import io.queztl.api.spec.Guest;
@@ -88,6 +89,37 @@ public final class QuickRun {
         } catch (CommandException | VmException e) {
             return null;
         }
+    }
+
+    /** Parses {@code restore [-d] [--name NAME] SNAPSHOT} in any order; null for anything else. */
+    public static @Nullable RestoreRun readRestore(String... arguments) {
+        if (arguments.length < 2 || !arguments[0].equals("restore")) {
+            return null;
+        }
+        QuickRun line = new QuickRun();
+        String snapshot = null;
+        boolean detached = false;
+        for (int at = 1; at < arguments.length; at++) {
+            String argument = arguments[at];
+            boolean understood;
+            if (argument.equals("-d")) {
+                understood = !detached;
+                detached = true;
+            } else if (argument.equals(NAME)) {
+                understood = ++at < arguments.length && line.take(NAME, arguments[at]);
+            } else if (argument.startsWith(NAME + "=")) {
+                understood = line.take(NAME, argument.substring(NAME.length() + 1));
+            } else {
+                understood = snapshot == null && !argument.startsWith("-");
+                snapshot = argument;
+            }
+            if (!understood) {
+                return null;
+            }
+        }
+        return snapshot == null
+                ? null
+                : new RestoreRun(snapshot, RestoreOptions.named(line.values.get(NAME)), detached);
     }
 
     private @Nullable VmSpec spec(String... words) {

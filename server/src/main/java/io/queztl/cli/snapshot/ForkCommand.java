@@ -42,11 +42,6 @@ public final class ForkCommand implements Callable<Integer> {
     @Option(names = "--rm", description = "delete each copy and its disks when it ends")
     private boolean autoRemove;
 
-    /** Stopgap until the caller passes a Home. */
-    public ForkCommand(HostIo io) {
-        this(Home.current(), io);
-    }
-
     /** Creates the command. */
     public ForkCommand(Home home, HostIo io) {
         this.home = home;

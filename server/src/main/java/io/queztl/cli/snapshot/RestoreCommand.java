@@ -1,113 +1,107 @@
 package io.queztl.cli.snapshot;
 
-import io.queztl.api.VmDefinition;
+import io.queztl.api.RestoreOptions;
 import io.queztl.api.spec.AcceleratorChoice;
-import io.queztl.api.spec.VmSpec;
+import io.queztl.api.spec.PublishedPorts;
+import io.queztl.base.CommandException;
 import io.queztl.base.files.Home;
 import io.queztl.base.process.HostIo;
-import io.queztl.cli.run.ForegroundRun;
-import io.queztl.node.Launcher;
-import io.queztl.store.snapshot.SnapshotManifest;
-import io.queztl.store.snapshot.SnapshotStore;
+import io.queztl.cli.run.RestoreRun;
+import io.queztl.devices.net.user.PortForward;
+import io.queztl.node.LocalNode;
+import io.queztl.runner.ExitStatus;
 import java.io.IOException;
-import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.concurrent.Callable;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
-/** {@code queztl restore}: a VM goes on from a snapshot. */
+/** {@code queztl restore}: starts a VM from a snapshot, or rolls a VM back to one. */
 @Command(
         name = "restore",
         description = {
-            "Runs a VM that goes on from a snapshot, which stays as it is.",
-            "Options and exit status are as with 'queztl run'."
+            "Starts a VM from a snapshot, or rolls a VM back to one. The snapshot is not changed.",
+            "The console and the exit status are those of 'queztl run'."
         },
         mixinStandardHelpOptions = true)
 public final class RestoreCommand implements Callable<Integer> {
-    private static final String NAMED = "--name=";
-
+    private final Home home;
     private final HostIo io;
 
     @Parameters(
             index = "0",
             paramLabel = "SNAPSHOT",
-            description = "as 'queztl snapshot ls' lists it")
+            description = "the snapshot; 'queztl snapshot ls' lists them")
     private String snapshot = "";
 
     @Option(
             names = "--name",
             paramLabel = "NAME",
-            description = "what other commands call the VM (default: vm1, vm2 and so on)")
+            description = "the name of the new VM (default: vm1, vm2 and so on)")
     private @Nullable String name;
+
+    @Option(
+            names = {"-d", "--detach"},
+            description = "run a persistent VM in the background, and print its name")
+    private boolean detached;
+
+    @Option(
+            names = "--rm",
+            description = "delete the VM and its disks when it ends (the default without -d)")
+    private boolean autoRemove;
+
+    @Option(
+            names = {"-p", "--publish"},
+            paramLabel = PortForward.SYNTAX,
+            description =
+                    "forward a host port to a guest port, in place of the saved one (default: the"
+                            + " saved host port if it is free, else any free one, which is printed)")
+    private List<String> ports = new ArrayList<>();
 
     @Option(
             names = "--accel",
             paramLabel = "auto|kvm|software",
-            description = "what runs the vCPUs from now on (default: as before)")
+            description = "the accelerator that runs the vCPUs (default: that of the saved VM)")
     private @Nullable String accelerator;
 
     @Option(
-            names = {"-d", "--detach"},
-            description = "run it in the background, and print its name")
-    private boolean detached;
+            names = "--into",
+            paramLabel = "NAME",
+            description =
+                    "roll this VM back and resume it in the background; everything that it has"
+                            + " written since the snapshot is deleted")
+    private @Nullable String into;
 
-    public RestoreCommand(HostIo io) {
+    /** Creates the command. */
+    public RestoreCommand(Home home, HostIo io) {
+        this.home = home;
         this.io = io;
-    }
-
-    /**
-     * Reads what is typed most, as {@code QuickRun} does.
-     *
-     * @return null if the library has to read it
-     */
-    public static @Nullable RestoreCommand read(HostIo io, String... words) {
-        if (words.length < 2 || !words[0].equals("restore")) {
-            return null;
-        }
-        RestoreCommand command = new RestoreCommand(io);
-        for (int i = 1; i < words.length; i++) {
-            if (words[i].equals("-d") && !command.detached) {
-                command.detached = true;
-            } else if (words[i].equals("--name") && command.name == null && i + 1 < words.length) {
-                command.name = words[++i];
-            } else if (words[i].startsWith(NAMED) && command.name == null) {
-                command.name = words[i].substring(NAMED.length());
-            } else if (command.snapshot.isEmpty()) {
-                command.snapshot = words[i];
-            } else {
-                return null;
-            }
-        }
-        boolean plain =
-                !command.snapshot.isEmpty()
-                        && !command.snapshot.startsWith("-")
-                        && (command.name == null || !command.name.startsWith("-"));
-        return plain ? command : null;
-    }
-
-    /** Whether the VM is to run in the background. */
-    public boolean isDetached() {
-        return detached;
-    }
-
-    /** The VM that goes on. */
-    public VmSpec spec() {
-        Path folder = SnapshotStore.of(Home.current()).folder(snapshot);
-        VmSpec spec = SnapshotManifest.read(folder, Home.current()).restored(folder, name);
-        return accelerator == null
-                ? spec
-                : spec.restoredUnder(AcceleratorChoice.parse(accelerator));
     }
 
     @Override
     public Integer call() throws IOException, InterruptedException {
-        VmDefinition vm = VmDefinition.of(spec());
-        if (detached) {
-            io.lines().println(new Launcher(Home.current()).startTransient(vm, io.err()::println));
-            return 0;
+        if (into != null) {
+            return rollBack(into);
         }
-        return ForegroundRun.run(Home.current(), vm, io, true);
+        RestoreOptions options =
+                new RestoreOptions(
+                        name,
+                        PublishedPorts.parse(ports),
+                        accelerator == null ? null : AcceleratorChoice.parse(accelerator),
+                        autoRemove);
+        return new RestoreRun(snapshot, options, detached).run(home, io);
+    }
+
+    private int rollBack(String vm) throws IOException, InterruptedException {
+        if (name != null || autoRemove || !ports.isEmpty() || accelerator != null) {
+            throw CommandException.usage(
+                    "--into keeps the VM's definition; leave out --name, --rm, --publish and --accel.");
+        }
+        io.lines()
+                .println(new LocalNode(home).snapshots().rollback(snapshot, vm, io.err()::println));
+        return ExitStatus.OK;
     }
 }

@@ -53,11 +53,6 @@ public final class SnapshotCommand implements Callable<Integer> {
         this.io = io;
     }
 
-    /** Stopgap until the caller passes a Home. */
-    public static CommandLine line(HostIo io) {
-        return line(Home.current(), io);
-    }
-
     /** Returns the command with its subcommands. */
     public static CommandLine line(Home home, HostIo io) {
         return new CommandLine(new SnapshotCommand(home, io))

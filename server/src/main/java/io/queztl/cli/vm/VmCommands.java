@@ -45,9 +45,9 @@ public final class VmCommands {
         line.addSubcommand(new ConsoleCommand(home, io));
         line.addSubcommand(new CpCommand(home, io));
         line.addSubcommand(new LogsCommand(home, io));
-        line.addSubcommand(SnapshotCommand.line(io));
-        line.addSubcommand(new RestoreCommand(io));
-        line.addSubcommand(new ForkCommand(io));
+        line.addSubcommand(SnapshotCommand.line(home, io));
+        line.addSubcommand(new RestoreCommand(home, io));
+        line.addSubcommand(new ForkCommand(home, io));
         for (VmCommand command : all(home, io)) {
             CommandSpec spec = CommandSpec.forAnnotatedObject(command);
             String[] parts = spec.name().split(" ", 2);

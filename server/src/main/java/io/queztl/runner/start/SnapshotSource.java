@@ -19,7 +19,7 @@ import java.nio.file.Path;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/** Restores a VM from a user's snapshot, or from the one that {@code fork} has taken. */
+/** Restores a VM from a user's snapshot, a fork's temporary one, or a persistent VM's own. */
 public final class SnapshotSource implements VmSource {
     @Override
     public @Nullable BuiltVm open(StartContext context) throws IOException {

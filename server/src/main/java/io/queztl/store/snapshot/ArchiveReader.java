@@ -17,13 +17,13 @@ import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Reads what {@link ArchiveWriter} writes, and nothing else that tar knows: it may come from
- * anybody. Whatever is wrong is an {@link IOException}; it takes little memory.
+ * Reads what {@link ArchiveWriter} writes, and no other tar feature, because the input is
+ * untrusted. Every fault is an {@link IOException}, and memory use is bounded.
  */
 final class ArchiveReader {
     private static final int BLOCK = ArchiveWriter.BLOCK;
 
-    /** Of the files of a snapshot; there is no folder in them. */
+    /** The names that the files of a snapshot can have; none contains a folder. */
     private static final String NAMES =
             "snapshot\\.json|state|memory(\\.\\d)?|power-on(\\.memory)?|disk\\d{1,4}(\\.base\\.raw|(\\.base|\\.\\d)?\\.qcow2)";
 
@@ -38,10 +38,10 @@ final class ArchiveReader {
         this.in = in;
     }
 
-    /** Says how large a file may be, as it begins. */
+    /** Limits the size of a file before it is unpacked. */
     @FunctionalInterface
     interface Limit {
-        /** The most bytes of the file of that name, holes included. */
+        /** Returns the largest size of the named file in bytes, holes included. */
         long of(String name) throws IOException;
     }
 
@@ -58,7 +58,7 @@ final class ArchiveReader {
         Map<String, String> records = records((int) extended);
         String name = records.getOrDefault(ArchiveWriter.NAME, "");
         if (!name.matches(NAMES)) {
-            throw new IOException("it has a file that is none of a snapshot");
+            throw new IOException("it has a file that does not belong in a snapshot");
         }
         long size = number(records.getOrDefault(ArchiveWriter.SIZE, ""), 10);
         if (size > limit.of(name)) {
@@ -67,7 +67,7 @@ final class ArchiveReader {
         read(block, BLOCK);
         long stored = length('0');
         if (stored > folder.toFile().getUsableSpace()) {
-            throw new IOException("there is no room for its '%s'".formatted(name));
+            throw new IOException("there is not enough disk space for its '%s'".formatted(name));
         }
         Path target = folder.resolve(name);
         if (Files.exists(target)) {
@@ -82,12 +82,12 @@ final class ArchiveReader {
         } catch (LinuxException e) {
             throw new IOException(e.getMessage(), e);
         }
-        // A disk must not be younger than what is based on it.
+        // A backing file that is newer than its overlay counts as modified.
         Files.setLastModifiedTime(target, FileTime.fromMillis(0));
         return name;
     }
 
-    /** The data of a file: a map of its pieces, and them. */
+    /** Unpacks the data of a file: the map of its pieces, then the pieces. */
     private void unpack(FileChannel target, long size, long stored) throws IOException {
         long[] mapped = new long[1];
         long count = line(mapped);
@@ -125,7 +125,7 @@ final class ArchiveReader {
         skip(-sum & BLOCK - 1);
     }
 
-    /** A number with a newline behind it; counts the bytes. */
+    /** Reads a number and its newline, and counts the bytes. */
     private long line(long[] bytes) throws IOException {
         long value = 0;
         for (int digits = 0; digits < 19; digits++) {
@@ -190,11 +190,11 @@ final class ArchiveReader {
 
     private void read(byte[] bytes, int count) throws IOException {
         if (in.readNBytes(bytes, 0, count) < count) {
-            throw new IOException("it is cut off");
+            throw new IOException("it is truncated");
         }
     }
 
     private static IOException damaged() {
-        return new IOException("it is damaged, or no snapshot that was exported");
+        return new IOException("it is damaged, or is not an exported snapshot");
     }
 }

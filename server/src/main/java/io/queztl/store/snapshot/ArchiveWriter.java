@@ -17,14 +17,14 @@ import java.util.List;
 
 /**
  * A tar archive of sparse files, in GNU's format 1.0 for them (GNU tar manual, "Storing Sparse
- * Files"): a pax header with name and size, then a map of the pieces, then these.
+ * Files"): a pax header with name and size, then a map of the pieces, then the pieces.
  */
 final class ArchiveWriter {
     static final int BLOCK = 512;
     static final String NAME = "GNU.sparse.name";
     static final String SIZE = "GNU.sparse.realsize";
 
-    /** Zeros of less than that are cheaper than one more piece. */
+    /** A shorter run of zeros costs less than another piece. */
     private static final long MIN_HOLE = 64 << 10;
 
     private static final int CHUNK = 1 << 20;
@@ -91,7 +91,7 @@ final class ArchiveWriter {
                     pieces.add(new Piece(start, position + pages.byteSize()));
                 });
         if (pieces.isEmpty() || pieces.getLast().end() < size) {
-            // Says to tar how long the file is.
+            // Gives tar the length of the file.
             pieces.add(new Piece(size, size));
         }
         return pieces;

@@ -28,13 +28,13 @@ public final class DiskChecksums {
 
     private DiskChecksums() {}
 
-    /** Those of all disk files in a folder, by name. */
+    /** Computes the checksums of all disk files in a folder, by name. */
     public static SortedMap<String, Long> of(Path folder) throws IOException {
         return of(folder, folder, Map.of());
     }
 
     /**
-     * The same without reading the files again that an earlier snapshot shares with this one.
+     * Computes the checksums, but reuses those of the files shared with an earlier snapshot.
      *
      * @param known the checksums of the earlier one
      */
@@ -66,11 +66,11 @@ public final class DiskChecksums {
         }
     }
 
-    /** The end of a sentence for each disk file that differs from its checksum. */
+    /** Returns a reason, without a final period, for each disk file with a wrong checksum. */
     public static List<String> faults(Path folder, Map<String, Long> expected) {
         List<String> faults = new ArrayList<>();
         try {
-            // By the folder's names: those in the description may come from anybody.
+            // Lists the folder, because the names in the manifest are untrusted.
             for (String name : names(folder)) {
                 Long sum = expected.get(name);
                 if (sum != null && sum != sum(folder.resolve(name))) {
@@ -83,7 +83,10 @@ public final class DiskChecksums {
         return faults;
     }
 
-    /** As an image, since closing another descriptor would end a running VM's lock on its base. */
+    /**
+     * Opens the file as an image, since closing another descriptor would end a running VM's lock on
+     * its base.
+     */
     private static long sum(Path path) throws IOException {
         CRC32C crc = new CRC32C();
         byte[] chunk = new byte[CHUNK];

@@ -37,8 +37,8 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Decides whether a restored VM would reach more of its host than memory, the snapshot's own disks
- * and the usual way to the outside. Only what is listed here as harmless passes: a record or a
- * component that nobody has classified counts as access, and fails {@code HostAccessTest}.
+ * and the usual outbound network access. Only what is listed here as harmless passes: an
+ * unclassified record or component counts as access, and fails {@code HostAccessTest}.
  */
 public final class HostAccess {
     private static final List<String> OWN_FIRMWARE = List.of("seabios", "ovmf");
@@ -69,7 +69,8 @@ public final class HostAccess {
                 HostAccess::inspection);
         harmless(DebugOptions.Counters.class, "format profile systemMap dumpRegion dumpFolder");
 
-        // What was booted is in the saved memory: a restore opens no kernel, image or kept disk.
+        // A restore opens no kernel, image or persistent disk. Nor does a later boot: it uses the
+        // VM's own disks, and kernel files only if the snapshot is trusted (SnapshotManifest).
         harmless(Guest.Linux.class, "append unpackInitrd verbose cold kernel");
         harmless(Guest.Stock.class, "exec linux");
         harmless(Guest.Kernel.class, "kernel initrd exec linux");
@@ -143,7 +144,7 @@ public final class HostAccess {
         return RULES.get(type);
     }
 
-    /** The first thing of the host that a VM reaches, as a part of a sentence; null for none. */
+    /** Names the first host resource that a VM can reach; null if there is none. */
     public static @Nullable String first(VmSpec spec) {
         return find(spec);
     }
@@ -192,9 +193,7 @@ public final class HostAccess {
     }
 
     private static @Nullable String inspection(DebugOptions inspection) {
-        return inspection.equals(inspection.ofMachine())
-                ? null
-                : "files or ports for those who develop guests";
+        return inspection.equals(inspection.ofMachine()) ? null : "debugging files or ports";
     }
 
     private static @Nullable String firmware(Guest.Firmware firmware) {

@@ -20,7 +20,7 @@ public final class SnapshotArchive {
 
     private SnapshotArchive() {}
 
-    /** Writes the folder of a snapshot, which nobody changes; closes the stream. */
+    /** Writes the folder of a snapshot, which must not change meanwhile, and closes the stream. */
     public static void write(Path folder, OutputStream to) throws IOException {
         List<Path> files;
         try (var all = Files.list(folder)) {
@@ -37,19 +37,18 @@ public final class SnapshotArchive {
     }
 
     /**
-     * Unpacks an archive that may come from anybody; it may also be compressed in another way, or
-     * not at all.
+     * Unpacks an untrusted archive, which may also have another compression, or none.
      *
-     * @param folder made here
-     * @param limit says of each file but the first, by its name, how many bytes it may have; {@code
-     *     snapshot.json} is there then
-     * @param firstLimit the same of that one
-     * @throws IOException if it is none, with the end of a sentence
+     * @param folder is created
+     * @param limit the largest size of each file after the first, by name; {@code snapshot.json}
+     *     has been unpacked when it is called
+     * @param firstLimit the largest size of {@code snapshot.json}
+     * @throws IOException if the archive is invalid; the message has no final period
      */
     public static void read(
             InputStream from, Path folder, long firstLimit, ToLongFunction<String> limit)
             throws IOException {
-        // The guest's secrets are in there.
+        // The folder holds the guest's secrets.
         Files.createDirectory(
                 folder,
                 PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rwx------")));

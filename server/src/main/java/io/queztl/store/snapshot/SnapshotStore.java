@@ -28,7 +28,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * The user's snapshots, each a folder with its name: {@code $XDG_DATA_HOME/queztl/snapshots/NAME}.
- * A snapshot is there as a whole or not at all, whenever a process is killed.
+ * A snapshot is either complete or absent, even if a process is killed.
  */
 public final class SnapshotStore {
     private static final String NEW = ".new-";
@@ -41,7 +41,7 @@ public final class SnapshotStore {
         this.root = root;
     }
 
-    /** The one of the user of this environment. */
+    /** Opens the store of a node. */
     public static SnapshotStore of(Home home) {
         return new SnapshotStore(DataFolder.of(home).resolve("snapshots"));
     }
@@ -49,25 +49,25 @@ public final class SnapshotStore {
     /**
      * Checks a name.
      *
-     * @throws CommandException if it is none that a snapshot can have
+     * @throws CommandException if it is not a valid snapshot name
      */
     public static void checkName(String name) {
         if (!name.matches(NAME)) {
             throw new CommandException(
                     ErrorCode.INVALID_ARGUMENT,
-                    "'%s' is no name for a snapshot; letters, digits, and . _ - inside make one."
+                    "invalid snapshot name '%s'; use up to 64 letters, digits, '.', '_' and '-', starting with a letter or digit."
                             .formatted(name));
         }
     }
 
     /**
-     * Where a snapshot is, and which: another one may take its name.
+     * The folder and the identity of a snapshot, since another one may take its name.
      *
      * @param key of the folder
-     * @param filled when a file was put there last, which is when it was made
+     * @param filled the folder's modification time, which is when the snapshot was written
      */
     public record Place(Path folder, Object key, FileTime filled) {
-        /** That of the snapshot in a folder, null if there is none. */
+        /** Returns the place of the snapshot in a folder; null if there is none. */
         public static @Nullable Place of(Path folder) {
             try {
                 BasicFileAttributes found = Files.readAttributes(folder, BasicFileAttributes.class);
@@ -83,17 +83,17 @@ public final class SnapshotStore {
     @FunctionalInterface
     public interface Work<E extends Exception> {
         /**
-         * Does it.
+         * Writes the files.
          *
-         * @param folder where the snapshot is to be; it does not exist yet
+         * @param folder the snapshot's folder, which does not exist yet
          */
         void fill(Path folder) throws E, IOException, InterruptedException;
     }
 
     /**
-     * Makes a snapshot.
+     * Creates a snapshot.
      *
-     * @throws FileAlreadyExistsException if there is one of that name
+     * @throws FileAlreadyExistsException if the name is in use
      */
     public <E extends Exception> void make(String name, Work<E> work)
             throws E, IOException, InterruptedException {
@@ -107,7 +107,7 @@ public final class SnapshotStore {
             Path part = folder.resolve(name);
             work.fill(part);
             DurableFiles.syncFolder(part);
-            // Fails if somebody else has made one meanwhile: a folder never replaces a full one.
+            // Fails if another process was faster: a rename never replaces a non-empty folder.
             DurableFiles.move(part, target);
         } finally {
             CacheFolder.delete(folder);
@@ -115,9 +115,9 @@ public final class SnapshotStore {
     }
 
     /**
-     * Puts another snapshot in the place of one, at once. VMs that have begun there go on.
+     * Replaces a snapshot atomically. VMs that were restored from it are not affected.
      *
-     * @throws CommandException if there is none of that name
+     * @throws CommandException if there is no such snapshot
      * @throws IOException if the file system cannot do that
      */
     public <E extends Exception> void replace(String name, Work<E> work)
@@ -138,9 +138,9 @@ public final class SnapshotStore {
     }
 
     /**
-     * Has a snapshot that nobody else sees, and that is deleted afterwards.
+     * Runs work on a private snapshot folder, which is deleted afterwards.
      *
-     * @param name what messages call it
+     * @param name its name in messages
      */
     public <E extends Exception> void withTemporary(String name, Work<E> work)
             throws E, IOException, InterruptedException {
@@ -152,7 +152,7 @@ public final class SnapshotStore {
         }
     }
 
-    /** All names, in order. */
+    /** Returns all names, sorted. */
     public List<String> names() {
         if (!Files.isDirectory(root)) {
             return List.of();
@@ -165,8 +165,7 @@ public final class SnapshotStore {
         } catch (IOException e) {
             throw new CommandException(
                     ErrorCode.HOST_FAILURE,
-                    "the folder of snapshots %s cannot be read: %s."
-                            .formatted(root, e.getMessage()),
+                    "cannot read the snapshot folder %s: %s.".formatted(root, e.getMessage()),
                     e);
         }
     }
@@ -177,9 +176,9 @@ public final class SnapshotStore {
     }
 
     /**
-     * Where a snapshot is.
+     * Returns the folder of a snapshot.
      *
-     * @throws CommandException if there is none of that name
+     * @throws CommandException if there is no such snapshot
      */
     public Path folder(String name) {
         checkName(name);
@@ -187,16 +186,16 @@ public final class SnapshotStore {
         if (!has(name)) {
             throw new CommandException(
                     ErrorCode.BAD_IMAGE,
-                    "there is no snapshot '%s'; 'queztl snapshot ls' lists those that are."
+                    "snapshot '%s' does not exist; 'queztl snapshot ls' lists the snapshots."
                             .formatted(name));
         }
         return folder;
     }
 
     /**
-     * Deletes a snapshot. VMs that have begun there go on: they have its files open.
+     * Deletes a snapshot. Restored VMs are not affected: they have its files open or linked.
      *
-     * @throws CommandException if there is none of that name, or it cannot be deleted
+     * @throws CommandException if there is no such snapshot, or it cannot be deleted
      */
     public void remove(String name) {
         Path folder = folder(name);
@@ -205,12 +204,12 @@ public final class SnapshotStore {
         } catch (IOException e) {
             throw new CommandException(
                     ErrorCode.HOST_FAILURE,
-                    "the snapshot '%s' cannot be deleted: %s.".formatted(name, e.getMessage()),
+                    "cannot delete snapshot '%s': %s.".formatted(name, e.getMessage()),
                     e);
         }
     }
 
-    /** Bytes that a snapshot takes on the disk: holes take none. */
+    /** Returns the disk space of a snapshot in bytes, without holes. */
     public long bytes(String name) {
         return bytes(root.resolve(name));
     }
@@ -220,7 +219,7 @@ public final class SnapshotStore {
     }
 
     /**
-     * The same without those files that others have, too, and that were counted before.
+     * Returns the disk space of a snapshot without the shared files that are already counted.
      *
      * @param counted the keys of files; those of this one are added
      */
@@ -241,8 +240,8 @@ public final class SnapshotStore {
     }
 
     /**
-     * For each snapshot that holds only what has changed since another one, that one: the one that
-     * its memory lies over. Those are left out of which the other one is no longer here.
+     * Maps each incremental snapshot to its parent, the snapshot whose memory file is directly
+     * below its own. Snapshots whose parent has been deleted are omitted.
      */
     public Map<String, String> parents() {
         Map<Object, String> owners = new HashMap<>();
@@ -273,7 +272,7 @@ public final class SnapshotStore {
         return parents;
     }
 
-    /** The same of each of its files, by name. */
+    /** Returns the disk space of each file of a snapshot, by file name. */
     public SortedMap<String, Long> sizes(String name) {
         return sizes(root.resolve(name));
     }

@@ -18,24 +18,24 @@ import java.util.zip.CRC32C;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Machines that later runs begin with, in the folder {@code warm} of the user's cache. Each is
- * found by a text with all that went into it. Nobody misses one: what is damaged, or has not been
- * used for longest when there is too much, is deleted.
+ * The cached machines that later runs start from, in the folder {@code warm} of the user's cache.
+ * The key of each is a text that lists all its inputs. Any entry can be rebuilt, so damaged ones
+ * are deleted, and so are the least recently used ones when the cache is full.
  */
 public final class WarmStore {
     private static final String NEW = ".new-";
     private static final String TEXT = "made-of";
     private static final String MACHINE = "machine";
 
-    /** In the name of a file that a saved disk lies over. */
+    /** Part of the name of a saved disk's backing file. */
     private static final String BASE = ".base.";
 
-    /** What all of them may take, and what the host's disk must have left for one. */
+    /** The size limit of the cache, and the free space that adding an entry requires. */
     private static final long MOST_BYTES = 1L << 30;
 
     private final CacheFolder cache;
 
-    /** The one in a cache folder. */
+    /** Opens the store in a cache folder. */
     public WarmStore(CacheFolder cache) {
         this.cache = cache;
     }
@@ -53,7 +53,7 @@ public final class WarmStore {
     /**
      * Looks for a machine.
      *
-     * @param text all that went into it
+     * @param text its key
      * @return its folder, which may be deleted at any time; or null
      */
     public @Nullable Path find(String text) {
@@ -71,7 +71,7 @@ public final class WarmStore {
     }
 
     /**
-     * Keeps a machine, unless another process does it first.
+     * Caches a machine, unless another process does it first.
      *
      * @param text as for {@link #find}
      * @param work writes it
@@ -82,7 +82,7 @@ public final class WarmStore {
         Path folder = WorkFolder.make(root, NEW);
         try {
             if (root.toFile().getUsableSpace() < MOST_BYTES) {
-                throw new IOException("there is little room left in " + root);
+                throw new IOException("not enough free space in " + root);
             }
             Path part = Files.createDirectory(folder.resolve(MACHINE));
             work.fill(part.resolve(MACHINE));
@@ -103,30 +103,30 @@ public final class WarmStore {
         CacheFolder.delete(root().resolve(name(text)));
     }
 
-    /** Deletes those whose image has been deleted, and what is too much. */
+    /** Deletes the entries whose image has been deleted, and those over the size limit. */
     public void shrink() throws IOException {
         shrink(MOST_BYTES);
     }
 
     /**
-     * Bytes that a machine alone takes. Its disk lies over a file that is the image's, too; without
-     * the image nobody finds the machine.
+     * Returns the bytes that only this machine uses. Its disk's backing file is a hard link to the
+     * image, and without the image no run can find the machine.
      *
-     * @return -1 if that is so
+     * @return -1 if the image has been deleted
      */
     private static long own(Path machine) {
         long bytes = 0;
         for (Map.Entry<String, Long> file : SnapshotStore.sizes(machine).entrySet()) {
-            boolean alone = isAlone(machine.resolve(file.getKey()));
-            if (alone && file.getKey().contains(BASE)) {
+            boolean unshared = isUnshared(machine.resolve(file.getKey()));
+            if (unshared && file.getKey().contains(BASE)) {
                 return -1;
             }
-            bytes += alone ? file.getValue() : 0;
+            bytes += unshared ? file.getValue() : 0;
         }
         return bytes;
     }
 
-    private static boolean isAlone(Path file) {
+    private static boolean isUnshared(Path file) {
         try {
             return Integer.valueOf(1).equals(Files.getAttribute(file, "unix:nlink"));
         } catch (IOException | UnsupportedOperationException e) {
@@ -134,24 +134,24 @@ public final class WarmStore {
         }
     }
 
-    /** Deletes those that were not used for longest, until the others take no more than that. */
+    /** Deletes the least recently used entries until the rest fit in {@code bytes}. */
     void shrink(long bytes) throws IOException {
-        record Kept(Path folder, Instant used, long bytes) {}
-        List<Kept> all = new ArrayList<>();
+        record Entry(Path folder, Instant used, long bytes) {}
+        List<Entry> all = new ArrayList<>();
         try (DirectoryStream<Path> folders = Files.newDirectoryStream(root(), "[0-9a-f]*")) {
             for (Path folder : folders) {
                 Path made = folder.resolve(TEXT);
                 // 1970 if it is missing, or has just been deleted.
                 Instant used = Instant.ofEpochMilli(made.toFile().lastModified());
-                all.add(new Kept(folder, used, own(folder.resolve(MACHINE))));
+                all.add(new Entry(folder, used, own(folder.resolve(MACHINE))));
             }
         }
-        all.sort(Comparator.comparing(Kept::used).reversed());
+        all.sort(Comparator.comparing(Entry::used).reversed());
         long left = bytes;
-        for (Kept kept : all) {
-            left -= Math.max(0, kept.bytes);
-            if (left < 0 || kept.bytes < 0) {
-                CacheFolder.delete(kept.folder);
+        for (Entry entry : all) {
+            left -= Math.max(0, entry.bytes);
+            if (left < 0 || entry.bytes < 0) {
+                CacheFolder.delete(entry.folder);
             }
         }
     }

@@ -1,4 +1,4 @@
-/** Snapshots of VMs on the user's disk: their names and folders. */
+/** Snapshots on disk: their store, manifest and archives, and the state of restored VMs. */
 @NullMarked
 package io.queztl.store.snapshot;
 

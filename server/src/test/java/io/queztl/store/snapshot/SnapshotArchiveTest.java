@@ -89,7 +89,7 @@ class SnapshotArchiveTest {
                                     forged.getBytes(StandardCharsets.ISO_8859_1),
                                     folder.resolve(name.replaceAll("\\W", "x"))))
                     .isInstanceOf(IOException.class)
-                    .hasMessage("it has a file that is none of a snapshot");
+                    .hasMessage("it has a file that does not belong in a snapshot");
         }
     }
 

@@ -1,0 +1,35 @@
+package io.queztl.cli.run;
+
+import io.queztl.api.RestoreOptions;
+import io.queztl.api.VmDefinition;
+import io.queztl.api.spec.VmSpec;
+import io.queztl.base.files.Home;
+import io.queztl.base.process.HostIo;
+import io.queztl.node.LocalNode;
+import io.queztl.runner.ExitStatus;
+import io.queztl.store.snapshot.SnapshotManifest;
+import io.queztl.store.snapshot.SnapshotStore;
+import java.io.IOException;
+import java.nio.file.Path;
+
+/** A parsed {@code queztl restore} that starts a new VM, from {@link QuickRun} or from picocli. */
+public record RestoreRun(String snapshot, RestoreOptions options, boolean detached) {
+    /** Starts the VM, and returns the exit status. */
+    public int run(Home home, HostIo io) throws IOException, InterruptedException {
+        if (!detached) {
+            return ForegroundRun.run(home, VmDefinition.of(foregroundSpec(home)), io, true);
+        }
+        io.lines()
+                .println(
+                        new LocalNode(home)
+                                .snapshots()
+                                .restore(snapshot, options, io.err()::println));
+        return ExitStatus.OK;
+    }
+
+    /** Returns the spec of the VM in the foreground, which is transient. */
+    VmSpec foregroundSpec(Home home) {
+        Path folder = SnapshotStore.of(home).folder(snapshot);
+        return SnapshotManifest.read(folder, home).with(options).restored(folder, options.name());
+    }
+}
