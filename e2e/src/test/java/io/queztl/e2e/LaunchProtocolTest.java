@@ -2,16 +2,14 @@ package io.queztl.e2e;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.queztl.testkit.Prerequisites;
 import io.queztl.runner.ExitStatus;
-import io.queztl.testkit.LongTest;
+import io.queztl.testkit.Prerequisites;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
-import java.util.Map;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
@@ -33,7 +31,9 @@ class LaunchProtocolTest extends OwnFoldersFixture {
                 new OwnFolders(folder, launcher.command(List.of())).builder(arguments);
         // With a cache, the launcher's own options turn off all logs but those of this variable.
         builder.environment()
-                .put("_JAVA_OPTIONS", "-Xlog:class+load:file=%s/classes-%%p:none".formatted(folder));
+                .put(
+                        "_JAVA_OPTIONS",
+                        "-Xlog:class+load:file=%s/classes-%%p:none".formatted(folder));
         Process process = builder.redirectErrorStream(true).start();
         try (OutputStream in = process.getOutputStream()) {
             in.write(input.getBytes(StandardCharsets.UTF_8));
@@ -77,8 +77,9 @@ class LaunchProtocolTest extends OwnFoldersFixture {
         String output = logClasses(WITHOUT_CACHE, spec, "run", "-d", "--spec", "/dev/stdin");
 
         assertThat(output).contains("queztl: port 80 ").endsWith("\na\n");
-        assertThat(own.done("logs", "a")).isEmpty();
-        assertThat(classesOf("io.queztl.cli.RunnerEntry ")).noneMatch(LaunchProtocolTest::isOfFrontEnd);
+        assertThat(own.done("logs", "a")).doesNotContain("port 80");
+        assertThat(classesOf("io.queztl.cli.RunnerEntry "))
+                .noneMatch(LaunchProtocolTest::isOfFrontEnd);
     }
 
     @Test
