@@ -16,13 +16,17 @@ import io.queztl.guests.oci.DiskChanges;
 import io.queztl.guests.oci.DiskFolder;
 import io.queztl.guests.oci.ImageStore;
 import io.queztl.guests.oci.RootDisk;
+import io.queztl.images.disk.ImageFormat;
 import io.queztl.images.tree.FileNode;
 import io.queztl.store.vm.PendingFiles;
 import io.queztl.vmm.boot.AnyCompression;
+import io.queztl.vmm.config.DiskConfig;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
 import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Base64;
@@ -217,13 +221,32 @@ public final class ArchiveRoutes {
         }
     }
 
+    /** A fork or a restored VM has no link to its image's disk, so it needs the image store. */
+    private DiskConfig imageDisk(Container container) throws DockerException, IOException {
+        Path folder = container.vm().folder();
+        DiskConfig own = RootDisk.first(folder);
+        if (Files.exists(Path.of(own.location()))) {
+            return own;
+        }
+        String id = StoredImages.idOf(folder);
+        StoredImages.Stored image = id.isEmpty() ? null : containers.images().find(id);
+        if (image == null) {
+            throw new DockerException(
+                    DockerException.CONFLICT,
+                    "cannot compare '%s' with its image: %s is not in the image store; pull it first."
+                            .formatted(container.vm().title(), container.image()));
+        }
+        return new DiskConfig(
+                image.image().disk().toString(), ImageFormat.RAW, true, "", false, false, false);
+    }
+
     /** Lists the files that differ from the image's. */
     private void changes(HttpExchange exchange) throws DockerException, IOException {
         Container container = containers.get(exchange);
         List<DiskChanges.Change> changes;
         try (ContainerDisk at = ContainerDisk.of(containers, container);
                 DiskFolder now = at.open();
-                DiskFolder first = DiskFolder.open(RootDisk.first(container.vm().folder()))) {
+                DiskFolder first = DiskFolder.open(imageDisk(container))) {
             changes = DiskChanges.between(first, now);
         }
         List<Object> answer = new ArrayList<>();
@@ -280,9 +303,9 @@ public final class ArchiveRoutes {
                         exchange.query("comment"),
                         "sha256:" + container.id());
         String repository = exchange.query("repo");
-        ImageStore.Image made;
+        ImageStore.Image created;
         try (ContainerDisk disk = ContainerDisk.of(containers, container)) {
-            made =
+            created =
                     containers
                             .images()
                             .store()
@@ -294,7 +317,7 @@ public final class ArchiveRoutes {
                                             : StoredImages.reference(
                                                     repository, exchange.query("tag")));
         }
-        exchange.json(201, Map.of("Id", containers.images().get(made.reference()).id()));
+        exchange.json(201, Map.of("Id", containers.images().get(created.reference()).id()));
     }
 
     /**

@@ -34,7 +34,9 @@ import org.jspecify.annotations.Nullable;
  * needed. The result of a step is cached under a key that covers all its inputs.
  */
 final class Build {
-    /** Starts every key. Raise it when the same Dockerfile comes to yield another image. */
+    /**
+     * The prefix of every cache key. Change it when a Dockerfile starts to yield a different image.
+     */
     private static final String RULES = "rules 2\n";
 
     private static final String STEP = "Step %d/%d : %s\n";
@@ -172,7 +174,7 @@ final class Build {
         }
         stage.config.checkSize();
         BuildDisks.Disk disk = work.settled(stage);
-        ImageStore.Image made =
+        ImageStore.Image created =
                 containers
                         .images()
                         .store()
@@ -180,7 +182,7 @@ final class Build {
                                 disks.config(disk),
                                 Json.write(stage.document()).getBytes(StandardCharsets.UTF_8),
                                 null);
-        return containers.images().get(made.reference());
+        return containers.images().get(created.reference());
     }
 
     // ---- stages
@@ -232,9 +234,9 @@ final class Build {
 
     /** An image of the store, pulled first if necessary. */
     private StoredImages.Stored image(String name) throws DockerException, IOException {
-        StoredImages.Stored there = options.pull() ? null : containers.images().find(name);
-        if (there != null) {
-            return there;
+        StoredImages.Stored existing = options.pull() ? null : containers.images().find(name);
+        if (existing != null) {
+            return existing;
         }
         ImageReference reference = ImageReference.parse(name);
         containers.images().store().as(options.logins().of(reference)).pull(reference);
@@ -335,27 +337,27 @@ final class Build {
             StageWork.@Nullable Command command)
             throws DockerException, IOException, InterruptedException {
         String key = stage.after(each.name() + " " + Json.write(what));
-        StepStore.Step there = known.get(key);
+        StepStore.Step existing = known.get(key);
         Instant done = null;
-        if (there != null) {
+        if (existing != null) {
             progress.text(" ---> Using cache\n");
-            store.used(List.of(there));
-            done = there.time(key);
+            store.used(List.of(existing));
+            done = existing.time(key);
         }
-        BuildDisks.Disk kept =
-                there != null && there.hasDiskOf(key) ? disks.of(store, there) : null;
-        BuildDisks.Disk left = null;
-        if (kept == null && change != null) {
+        BuildDisks.Disk cached =
+                existing != null && existing.hasDiskOf(key) ? disks.of(store, existing) : null;
+        BuildDisks.Disk result = null;
+        if (cached == null && change != null) {
             stage.pending.add(change);
-        } else if (kept == null && command != null) {
-            left = work.update(stage, command);
+        } else if (cached == null && command != null) {
+            result = work.update(stage, command);
         }
         stage.add(each, key, done == null ? Instant.now() : done);
-        if (kept != null) {
-            stage.disk(kept);
-            stage.taken(kept);
-        } else if (left != null) {
-            work.keep(stage, left);
+        if (cached != null) {
+            stage.disk(cached);
+            stage.taken(cached);
+        } else if (result != null) {
+            work.cache(stage, result);
         }
     }
 }

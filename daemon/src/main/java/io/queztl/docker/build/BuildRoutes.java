@@ -59,11 +59,11 @@ public final class BuildRoutes {
                     for (String warning : options.warnings()) {
                         progress.text("[Warning] " + warning + "\n");
                     }
-                    StoredImages.Stored made =
+                    StoredImages.Stored created =
                             new Build(containers, disks, sources, options, progress).run(file);
-                    finish(exchange, made, progressOut);
+                    finish(exchange, created, progressOut);
                     if (quiet) {
-                        JsonLines.write(out, Map.of("stream", made.id() + "\n"));
+                        JsonLines.write(out, Map.of("stream", created.id() + "\n"));
                     }
                 } catch (CommandException | DockerException | DockerfileException e) {
                     JsonLines.write(out, DockerException.streamError(e));
@@ -80,17 +80,17 @@ public final class BuildRoutes {
         exchange.json(200, Map.of("CachesDeleted", ids, "SpaceReclaimed", steps.clear()));
     }
 
-    private void finish(HttpExchange exchange, StoredImages.Stored made, OutputStream out)
+    private void finish(HttpExchange exchange, StoredImages.Stored created, OutputStream out)
             throws IOException {
-        JsonLines.write(out, Map.of("aux", Map.of("ID", made.id())));
+        JsonLines.write(out, Map.of("aux", Map.of("ID", created.id())));
         JsonLines.write(
                 out,
-                Map.of("stream", "Successfully built %s\n".formatted(Digest.shown(made.id()))));
+                Map.of("stream", "Successfully built %s\n".formatted(Digest.shown(created.id()))));
         String tags = exchange.query("t");
         for (String tag : tags.split("\n")) {
             if (!tag.isEmpty()) {
                 ImageReference reference = ImageReference.parse(tag);
-                containers.images().store().name(made.image(), reference);
+                containers.images().store().name(created.image(), reference);
                 JsonLines.write(
                         out,
                         Map.of(
@@ -101,7 +101,7 @@ public final class BuildRoutes {
         }
         if (!tags.isEmpty()) {
             // The tags replace the placeholder name.
-            for (String name : made.names()) {
+            for (String name : created.names()) {
                 if (name.matches(StoredImages.UNNAMED)) {
                     containers.images().store().remove(ImageReference.parse(name));
                 }

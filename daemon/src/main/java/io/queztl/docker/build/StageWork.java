@@ -70,11 +70,11 @@ final class StageWork {
     BuildDisks.Disk settled(BuildStage stage)
             throws DockerException, IOException, InterruptedException {
         BuildDisks.Disk disk = update(stage, null);
-        keep(stage, disk);
+        cache(stage, disk);
         return disk;
     }
 
-    void keep(BuildStage stage, BuildDisks.Disk disk) {
+    void cache(BuildStage stage, BuildDisks.Disk disk) {
         StepStore.Result steps = stage.taken(disk);
         try {
             if (steps != null) {

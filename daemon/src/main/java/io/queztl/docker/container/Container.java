@@ -1,9 +1,11 @@
 package io.queztl.docker.container;
 
 import io.queztl.api.spec.Guest;
+import io.queztl.api.spec.Restart;
 import io.queztl.api.spec.VmSpec;
 import io.queztl.api.spec.VmSpecJson;
 import io.queztl.base.CommandException;
+import io.queztl.base.DebugLog;
 import io.queztl.base.files.Home;
 import io.queztl.base.json.Json;
 import io.queztl.docker.http.DockerException;
@@ -16,7 +18,6 @@ import io.queztl.store.vm.VmRun;
 import io.queztl.vmm.config.DeviceConfig;
 import io.queztl.vmm.config.Membership;
 import io.queztl.vmm.config.NetConfig;
-import io.queztl.vmm.config.ShareConfig;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.util.ArrayList;
@@ -52,7 +53,7 @@ public record Container(StoredVm vm, Fields about, Home home) {
         try {
             VmSpec spec = VmSpecJson.read(vm.description(), home);
             return spec.guest() instanceof Guest.Image image && !image.init()
-                    ? new Container(vm, Fields.of(ofRun(vm, spec, image, home)), home)
+                    ? new Container(vm, DerivedRequest.of(vm, spec, image, home), home)
                     : null;
         } catch (CommandException e) {
             return vm.exists()
@@ -71,44 +72,32 @@ public record Container(StoredVm vm, Fields about, Home home) {
         }
     }
 
-    /** Describes a VM that another front end has created. */
-    private static Map<String, @Nullable Object> ofRun(
-            StoredVm vm, VmSpec spec, Guest.Image image, Home home) {
-        List<String> variables = new ArrayList<>();
-        image.changes()
-                .environment()
-                .forEach((name, value) -> value.ifPresent(v -> variables.add(name + "=" + v)));
-        Map<String, @Nullable Object> config = new LinkedHashMap<>();
-        config.put("Image", image.image());
-        config.put("Cmd", image.command());
-        config.put("Env", variables);
-        config.put("Tty", spec.tty());
-        config.put("OpenStdin", spec.interactive());
-        config.put("Labels", Map.of());
-        Map<String, @Nullable Object> about = new LinkedHashMap<>();
-        about.put("Image", image.image());
-        about.put("Config", config);
-        about.put("HostConfig", ContainerResources.of(spec));
-        List<Map<String, Object>> mounts = new ArrayList<>();
-        for (DeviceConfig device : spec.devices()) {
-            if (device instanceof ShareConfig share) {
-                mounts.add(
-                        MountPoint.ofShare(
-                                        share,
-                                        spec.mounts()
-                                                .getOrDefault(share.tag(), "/mnt/" + share.tag()),
-                                        vm.facts().folder(),
-                                        home)
-                                .stored());
-            }
-        }
-        about.put("Mounts", mounts);
-        return about;
-    }
-
     /** Writes {@code container.json}. */
     void save() throws IOException {
         DurableFiles.write(vm.folder().resolve(FILE), Json.write(about.members()) + "\n");
+    }
+
+    /** Its {@code HostConfig}, with the changes that any front end has made to the VM since. */
+    Map<String, @Nullable Object> currentHost() throws DockerException {
+        Map<String, @Nullable Object> members = new LinkedHashMap<>(host().members());
+        Restart restart = vm.facts().restart();
+        if (!restart.equals(ContainerRequest.restart(host().object("RestartPolicy")))) {
+            members.put(
+                    "RestartPolicy",
+                    Map.of(
+                            "Name",
+                            restart.toString().replaceFirst(":.*", ""),
+                            "MaximumRetryCount",
+                            (long) restart.times()));
+        }
+        try {
+            if (about.members().containsKey("version")) {
+                members.putAll(new ContainerResources(host()).changesIn(spec()));
+            }
+        } catch (CommandException e) {
+            DebugLog.ended(Container.class, "the spec of a damaged container", e);
+        }
+        return members;
     }
 
     /** The spec of its VM, as stored now. */
@@ -168,7 +157,7 @@ public record Container(StoredVm vm, Fields about, Home home) {
         return about.object("HostConfig");
     }
 
-    /** "bridge" or "none"; null if it was made for a network with a name. */
+    /** "bridge" or "none"; null if it was created in a named network. */
     @Nullable String builtInNetwork() throws DockerException {
         return switch (host().text("NetworkMode")) {
             case "", "default", "bridge" -> "bridge";
@@ -218,7 +207,8 @@ public record Container(StoredVm vm, Fields about, Home home) {
             }
             return mounts;
         }
-        // Without that list, what has no source is a folder on the container's own disk.
+        // Older versions stored no list; a mount without a source is then a folder on the
+        // container's own disk.
         for (String bind : host().texts("Binds")) {
             mounts.add(MountPoint.ofBind(bind));
         }

@@ -20,7 +20,7 @@ import java.util.TreeMap;
 /**
  * The binds, volumes and tmpfs folders of a new container. For each path the first of these counts:
  * {@code -v}, {@code --mount} or {@code --tmpfs}; {@code --volumes-from}; an anonymous volume for
- * {@code Config.Volumes} and the image's {@code VOLUME}. Nothing is made before {@link #make}.
+ * {@code Config.Volumes} and the image's {@code VOLUME}. Nothing is made before {@link #create}.
  */
 final class ContainerMounts {
     /** Sorted by target, so that a mount comes after the mounts that contain it. */
@@ -222,7 +222,7 @@ final class ContainerMounts {
     }
 
     /** Creates missing volumes and host folders, as Docker does. */
-    List<Volume> make(Volumes volumes) throws DockerException, IOException {
+    List<Volume> create(Volumes volumes) throws DockerException, IOException {
         List<Volume> mounts = new ArrayList<>();
         for (MountPoint point : points.values()) {
             Path folder;
@@ -248,8 +248,8 @@ final class ContainerMounts {
     }
 
     /**
-     * Deletes the anonymous volumes that {@link #make} created, after the container's creation has
-     * failed.
+     * Deletes the anonymous volumes that {@link #create} created, after the container's creation
+     * has failed.
      */
     void discard(Volumes volumes) {
         newVolumes.forEach(volumes::removeIfUnused);

@@ -64,7 +64,7 @@ final class ContainerRequest {
         network.addTo(spec, exposed());
         HealthCheckSpec health = health();
         boolean checked = HealthRequest.check(health) != null;
-        return VmDefinition.of(spec.volumes(mounts.make(volumes)).build())
+        return VmDefinition.of(spec.volumes(mounts.create(volumes)).build())
                 .withRestart(restart(host.object("RestartPolicy")))
                 .withHealth(checked ? health : HealthCheckSpec.DISABLED)
                 .withLabels(labels())

@@ -4,6 +4,7 @@ import io.queztl.api.spec.VmSpec;
 import io.queztl.docker.http.DockerException;
 import io.queztl.docker.http.Fields;
 import io.queztl.vmm.config.Limits;
+import java.util.LinkedHashMap;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
@@ -60,5 +61,22 @@ record ContainerResources(Fields host) {
         return Limits.NONE
                 .withCpu((int) Math.min(percent(), Integer.MAX_VALUE))
                 .withShares(shares == 0 ? 0 : Math.clamp(shares, LEAST_SHARES, MOST_SHARES));
+    }
+
+    /** The members of {@code HostConfig} that a VM no longer matches, with their present values. */
+    Map<String, Object> changesIn(VmSpec spec) throws DockerException {
+        Map<String, Object> members = new LinkedHashMap<>();
+        if (spec.memoryBytes() != memory()) {
+            members.put("Memory", Math.max(spec.memoryBytes() - KERNEL_MEMORY, 0));
+        }
+        if (spec.limits().cpuPercent() != limits().cpuPercent()) {
+            members.put("NanoCpus", spec.limits().cpuPercent() * NANOS_OF_A_PERCENT);
+            members.put("CpuQuota", 0L);
+            members.put("CpuPeriod", 0L);
+        }
+        if (spec.limits().cpuShares() != limits().cpuShares()) {
+            members.put("CpuShares", spec.limits().cpuShares());
+        }
+        return members;
     }
 }

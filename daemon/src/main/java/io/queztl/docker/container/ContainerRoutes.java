@@ -192,10 +192,10 @@ public final class ContainerRoutes {
     // ---- life cycle
 
     private void create(HttpExchange exchange) throws DockerException, IOException {
-        Container made =
+        Container created =
                 containers.create(
                         exchange.query("name"), new Fields(exchange.json()), exchange::warn);
-        exchange.json(201, Map.of("Id", made.id(), "Warnings", exchange.warnings()));
+        exchange.json(201, Map.of("Id", created.id(), "Warnings", exchange.warnings()));
     }
 
     private void start(HttpExchange exchange)

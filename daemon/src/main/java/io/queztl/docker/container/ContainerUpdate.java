@@ -30,7 +30,7 @@ final class ContainerUpdate {
 
     private ContainerUpdate(Container container) throws DockerException {
         this.container = container;
-        host = new LinkedHashMap<>(container.host().members());
+        host = container.currentHost();
     }
 
     /** Applies a request. */

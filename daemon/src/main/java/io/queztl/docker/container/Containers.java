@@ -4,6 +4,7 @@ import io.queztl.api.VmDefinition;
 import io.queztl.api.control.Operation;
 import io.queztl.base.CommandException;
 import io.queztl.base.DebugLog;
+import io.queztl.base.ErrorCode;
 import io.queztl.base.process.InputSource;
 import io.queztl.docker.http.DockerException;
 import io.queztl.docker.http.Fields;
@@ -226,15 +227,18 @@ public final class Containers implements ImageUse {
         try {
             node.start(container.id(), line -> {});
         } catch (CommandException e) {
-            if (!StartFailure.is(e)) {
+            if (e.code() != ErrorCode.COMMAND_NOT_FOUND
+                    && e.code() != ErrorCode.COMMAND_NOT_EXECUTABLE) {
                 throw e;
             }
             failure = e;
+            // Clients inspect the exit status as soon as they receive the error.
+            node.await(container.id());
         }
         started.accept(container);
         autoRemoval.watch(container);
         if (failure != null) {
-            throw StartFailure.toDocker(failure);
+            throw DockerException.of(failure);
         }
         Terminal.Size size = container.terminal() ? container.host().size("ConsoleSize") : null;
         try {

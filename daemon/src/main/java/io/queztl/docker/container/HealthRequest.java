@@ -29,7 +29,7 @@ final class HealthRequest {
                 health.number("Retries"));
     }
 
-    /** What the VM is told; null if nobody wants to know. */
+    /** The complete health check; null if there is none. */
     static @Nullable HealthCheck check(HealthCheckSpec request) throws DockerException {
         try {
             return request.check();

@@ -83,7 +83,7 @@ public record MountPoint(
     }
 
     /**
-     * A share of a VM that {@code queztl run -d} has made.
+     * A shared folder of a VM that another front end has created.
      *
      * @param base where relative paths of that VM begin
      */

@@ -265,7 +265,7 @@ public final class Views {
         members.put("ProcessLabel", "");
         members.put("AppArmorProfile", "");
         members.put("ExecIDs", null);
-        members.put("HostConfig", Defaults.HOST_CONFIG.complete(container.host().members()));
+        members.put("HostConfig", Defaults.HOST_CONFIG.complete(container.currentHost()));
         members.put("SizeRw", null);
         members.put("SizeRootFs", null);
         Map<String, @Nullable Object> driver = new LinkedHashMap<>();

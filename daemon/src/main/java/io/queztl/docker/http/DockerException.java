@@ -47,16 +47,25 @@ public final class DockerException extends Exception {
         return Map.of("errorDetail", detail, "error", message);
     }
 
-    /** What a command would have ended with. */
-    static DockerException of(CommandException e) {
+    /** Maps a failure of the node to its HTTP status. */
+    public static DockerException of(CommandException e) {
+        String message = String.valueOf(e.getMessage());
+        return switch (e.code()) {
+            case INVALID_ARGUMENT -> invalid(message);
+            case NOT_FOUND -> new DockerException(NOT_FOUND, message);
+            case CONFLICT -> new DockerException(CONFLICT, message);
+            case COMMAND_NOT_FOUND -> startFailure("executable file not found", e);
+            case COMMAND_NOT_EXECUTABLE -> startFailure("permission denied", e);
+            default -> new DockerException(FAILED, message);
+        };
+    }
+
+    /** Docker's client chooses its exit status by matching {@code reason}. */
+    private static DockerException startFailure(String reason, CommandException e) {
         return new DockerException(
-                switch (e.code()) {
-                    case INVALID_ARGUMENT -> BAD_REQUEST;
-                    case NOT_FOUND -> NOT_FOUND;
-                    case CONFLICT -> CONFLICT;
-                    default -> FAILED;
-                },
-                String.valueOf(e.getMessage()));
+                BAD_REQUEST,
+                "unable to start container process: %s: %s".formatted(reason, e.getMessage()),
+                e.code().exitStatus());
     }
 
     public int status() {

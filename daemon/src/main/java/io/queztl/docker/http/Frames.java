@@ -40,4 +40,9 @@ public final class Frames {
             }
         };
     }
+
+    /** The media type of a container's output: raw for a terminal, else in frames. */
+    public static String contentType(boolean terminal) {
+        return "application/vnd.docker.%s-stream".formatted(terminal ? "raw" : "multiplexed");
+    }
 }

@@ -290,9 +290,7 @@ public final class HttpExchange {
      */
     public HttpConnection hijack(boolean terminal) throws IOException {
         last = true;
-        String type =
-                "Content-Type: application/vnd.docker.%s-stream"
-                        .formatted(terminal ? "raw" : "multiplexed");
+        String type = "Content-Type: " + Frames.contentType(terminal);
         // The rest of the body must not become the program's input.
         body.transferTo(OutputStream.nullOutputStream());
         if (header("upgrade").isEmpty()) {

@@ -15,7 +15,7 @@ import java.nio.file.attribute.PosixFilePermissions;
 
 /**
  * A private folder in the cache for the files of one {@code docker save}, {@code load} or {@code
- * import}. The next daemon deletes what a killed one has left.
+ * import}. The next daemon deletes the folders of a killed one.
  */
 public final class ArchiveFolder implements AutoCloseable {
     private static final String PREFIX = "queztl-load-";

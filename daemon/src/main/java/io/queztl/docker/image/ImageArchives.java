@@ -176,10 +176,10 @@ public final class ImageArchives {
             for (String layer : image.texts("Layers")) {
                 layers.add(archive.file(layer));
             }
-            ImageStore.Image made =
+            ImageStore.Image created =
                     images.store().make(config, layers, ImageReference.parse(names.getFirst()));
             for (String name : names) {
-                images.store().name(made, ImageReference.parse(name));
+                images.store().name(created, ImageReference.parse(name));
                 String text =
                         name.indexOf('@') > 0
                                 ? "Loaded image ID: " + StoredImages.id(config)

@@ -25,6 +25,7 @@ import org.jspecify.annotations.Nullable;
 /** The user's images as Docker identifies them: by an id and any number of names. */
 public final class StoredImages {
     private static final String PREFIX = "sha256:";
+    private static final String VM_IMAGE_CONFIG = "image/config.json";
 
     /** The store's placeholder names of untagged images. */
     public static final String UNNAMED = "(built|loaded)@.*";
@@ -102,12 +103,26 @@ public final class StoredImages {
         return Digest.of(config);
     }
 
-    /** The id of the image that a VM was made of. */
+    /** The id of the image that a VM was created from; empty if it is unknown. */
     public static String idOf(Path vm) {
         try {
-            return id(Files.readAllBytes(vm.resolve("image/config.json")));
+            return id(Files.readAllBytes(vm.resolve(VM_IMAGE_CONFIG)));
         } catch (IOException e) {
             return ""; // it has not started yet
+        }
+    }
+
+    /**
+     * The {@code config} object of the image that a VM was created from; empty if it is unknown.
+     */
+    public static Fields configOf(Path vm) {
+        try {
+            return Fields.of(
+                    Fields.of(Json.parse(Files.readString(vm.resolve(VM_IMAGE_CONFIG))))
+                            .members()
+                            .get("config"));
+        } catch (IOException | Json.SyntaxException e) {
+            return Fields.of(null); // the VM has not started yet
         }
     }
 

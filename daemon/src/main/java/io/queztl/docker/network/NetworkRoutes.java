@@ -199,7 +199,7 @@ public final class NetworkRoutes {
             exchange.warn(
                     "--subnet (IPAM.Config) is applied only once: a network has one subnet; create a network for each.");
         }
-        NetworkInfo made =
+        NetworkInfo created =
                 networks.service()
                         .create(
                                 new NetworkRequest(
@@ -209,7 +209,7 @@ public final class NetworkRoutes {
                                         body.flag("Internal"),
                                         body.strings("Labels")));
         exchange.json(
-                201, Map.of("Id", made.id(), "Warning", String.join("\n", exchange.warnings())));
+                201, Map.of("Id", created.id(), "Warning", String.join("\n", exchange.warnings())));
     }
 
     private static @Nullable String orNull(String text) {

@@ -50,9 +50,9 @@ public final class StreamRoutes {
         if (Files.notExists(OutputLog.file(container.vm()))) {
             throw new DockerException(
                     DockerException.NOT_IMPLEMENTED,
-                    "'queztl logs %s' prints what this VM has printed; Docker's clients see that of"
-                                    .formatted(container.vm().title())
-                            + " containers that they have made.");
+                    ("cannot attach to '%s': a Docker client did not create it; use 'docker logs'"
+                                    + " or 'docker exec'.")
+                            .formatted(container.vm().title()));
         }
         return new OutputReader(OutputLog.file(container.vm()));
     }
@@ -94,6 +94,10 @@ public final class StreamRoutes {
                     DockerException.BAD_REQUEST,
                     "Bad parameters: you must choose at least one stream");
         }
+        if (Files.notExists(OutputLog.file(container.vm()))) {
+            plainLog(exchange, container);
+            return;
+        }
         boolean terminal = container.terminal();
         Instant since = exchange.time("since", Instant.MIN);
         Instant until = exchange.time("until", Instant.MAX);
@@ -110,10 +114,7 @@ public final class StreamRoutes {
                             ? LogLines.count(reader, since, output, errors) - Long.parseLong(tail)
                             : 0;
             AtomicBoolean end = watch == null ? new AtomicBoolean(true) : watch.over;
-            try (OutputStream out =
-                    exchange.stream(
-                            "application/vnd.docker.%s-stream"
-                                    .formatted(terminal ? "raw" : "multiplexed"))) {
+            try (OutputStream out = exchange.stream(Frames.contentType(terminal))) {
                 exchange.onDisconnect(() -> end.set(true));
                 LogLines lines =
                         new LogLines(
@@ -134,6 +135,32 @@ public final class StreamRoutes {
                             }
                         });
             }
+        }
+    }
+
+    /** The log of a VM from another front end has no timestamps, and only one stream. */
+    private void plainLog(HttpExchange exchange, Container container)
+            throws DockerException, IOException {
+        if (exchange.flag("timestamps") || exchange.flag("since") || exchange.flag("until")) {
+            throw new DockerException(
+                    DockerException.NOT_IMPLEMENTED,
+                    ("the log of '%s' has no timestamps, since a Docker client did not create it;"
+                                    + " leave out --timestamps, --since and --until.")
+                            .formatted(container.vm().title()));
+        }
+        String tail = exchange.query("tail");
+        StreamRequest request =
+                new StreamRequest.Logs(
+                        tail.matches("[0-9]{1,15}") ? Long.valueOf(tail) : null,
+                        exchange.flag("follow"));
+        boolean terminal = container.terminal();
+        AtomicBoolean connected = new AtomicBoolean(true);
+        try (VmStream log = containers.node().open(container.id(), request);
+                OutputStream out = exchange.stream(Frames.contentType(terminal))) {
+            exchange.onDisconnect(() -> connected.set(false));
+            OutputStream output = terminal ? out : Frames.stream(out, Frames.OUTPUT);
+            OutputStream discarded = OutputStream.nullOutputStream();
+            log.copyTo(exchange.flag("stdout") ? output : discarded, discarded, connected::get);
         }
     }
 

@@ -52,13 +52,13 @@ public final class BuiltinContainers {
     private enum Kind {
         RYUK("ryuk", "8080/tcp") {
             @Override
-            BuiltinContainer make(String name, Fields request, Containers containers) {
+            BuiltinContainer create(String name, Fields request, Containers containers) {
                 return new Reaper(containers, name);
             }
         },
         SSHD("sshd", "22/tcp") {
             @Override
-            BuiltinContainer make(String name, Fields request, Containers containers)
+            BuiltinContainer create(String name, Fields request, Containers containers)
                     throws DockerException {
                 return new PortForwarder(request, containers);
             }
@@ -74,7 +74,7 @@ public final class BuiltinContainers {
             this.port = port;
         }
 
-        abstract BuiltinContainer make(String name, Fields request, Containers containers)
+        abstract BuiltinContainer create(String name, Fields request, Containers containers)
                 throws DockerException;
 
         static @Nullable Kind of(String image) {
@@ -219,7 +219,7 @@ public final class BuiltinContainers {
                         !each.part.runs()
                                 && (each.name.equals(name) || each.created.isBefore(old)));
         String title = name.isEmpty() ? "testcontainers-" + id.substring(0, 12) : name;
-        BuiltinContainer part = kind.make(title, body, containers);
+        BuiltinContainer part = kind.create(title, body, containers);
         all.put(id, new Entry(id, title, kind, body, Instant.now(), part));
         exchange.json(201, Map.of("Id", id, "Warnings", List.of()));
         return true;

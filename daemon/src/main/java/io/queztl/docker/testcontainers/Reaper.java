@@ -84,7 +84,7 @@ final class Reaper implements BuiltinContainer {
 
     private void accept(ServerSocket open) {
         ServiceLoop.run(
-                "accepting clients of the clean-up",
+                "accepting Ryuk's clients",
                 () -> {
                     try {
                         Socket client = open.accept();
@@ -232,7 +232,7 @@ final class Reaper implements BuiltinContainer {
                 containers.volumes().removeUnused(labels);
                 containers.images().removeUnused(containers, labels);
             } catch (IOException | DockerException e) {
-                DebugLog.ended(Reaper.class, "what tests have left", e);
+                DebugLog.ended(Reaper.class, "removing the resources of a test session", e);
             }
         }
     }
@@ -242,7 +242,7 @@ final class Reaper implements BuiltinContainer {
             containers.remove(container, true);
             containers.removeVolumes(container);
         } catch (CommandException | DockerException e) {
-            DebugLog.ended(Reaper.class, "a container that tests have left", e);
+            DebugLog.ended(Reaper.class, "removing a container of a test session", e);
         }
     }
 
