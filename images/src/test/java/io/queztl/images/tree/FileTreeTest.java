@@ -223,7 +223,7 @@ class FileTreeTest {
         assertThatThrownBy(() -> apply(new Layer().file("f", "").file("f/x", "")))
                 .hasMessageContaining("not a folder");
         assertThatThrownBy(() -> apply(new Layer().file("f", "x".repeat(2 << 20))))
-                .hasMessageContaining("allowed");
+                .hasMessageContaining("exceed the limit");
         assertThatThrownBy(() -> apply(new Layer().file("x".repeat(256), "")))
                 .hasMessageContaining("255");
         assertThatThrownBy(() ->
