@@ -52,7 +52,7 @@ public final class SpecResolver {
     public void requireNetwork(String name) {
         if (NetworkStore.of(home).find(name) == null) {
             throw usage(
-                    "there is no network '%s'; 'queztl network create %s' makes it, and --net takes %s, too."
+                    "network '%s' does not exist; create it with 'queztl network create %s', or give --net one of %s."
                             .formatted(name, name, NetConfig.KINDS));
         }
     }
@@ -92,7 +92,7 @@ public final class SpecResolver {
             } catch (LinuxException e) {
                 throw new CommandException(
                         ErrorCode.HOST_FAILURE,
-                        "--volume: the folder cannot be opened: %s.".formatted(e.getMessage()),
+                        "--volume: cannot open the folder: %s.".formatted(e.getMessage()),
                         e);
             }
         }
@@ -104,12 +104,12 @@ public final class SpecResolver {
             throw new CommandException(
                     ErrorCode.HOST_FAILURE,
                     Files.exists(folder)
-                            ? "--volume: %s is neither folder nor file; only those can be shared."
+                            ? "--volume: cannot share %s: it is neither a folder nor a regular file."
                                     .formatted(name)
-                            : "--volume: there is no folder or file %s; make it first, or a volume with 'queztl volume create'."
+                            : "--volume: folder or file %s does not exist; create it, or a volume with 'queztl volume create'."
                                     .formatted(name));
         } catch (InvalidPathException e) {
-            throw usage("--volume: '%s' is no path; name a folder.".formatted(name));
+            throw usage("--volume: '%s' is not a valid path; name a folder.".formatted(name));
         }
     }
 }

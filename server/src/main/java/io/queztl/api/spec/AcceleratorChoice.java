@@ -3,9 +3,9 @@ package io.queztl.api.spec;
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
 
-/** What is to run a VM's CPUs. */
+/** What runs a VM's CPUs. */
 public enum AcceleratorChoice {
-    /** KVM where it runs guests, else the software CPU. */
+    /** KVM if it can run guests on this host, else the software CPU. */
     AUTO,
     /** The software CPU. */
     SOFTWARE,
@@ -16,9 +16,9 @@ public enum AcceleratorChoice {
     public static final AcceleratorChoice DEFAULT = SOFTWARE;
 
     /**
-     * Reads what users write.
+     * Parses the value of {@code --accel}.
      *
-     * @throws CommandException if it is none
+     * @throws CommandException if it is unknown
      */
     public static AcceleratorChoice parse(String text) {
         return switch (text) {

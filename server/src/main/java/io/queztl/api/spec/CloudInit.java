@@ -8,41 +8,43 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What cloud-init on a disk is told; nothing if nothing is here.
+ * The settings for cloud-init on a guest's disk.
  *
- * @param firstBoot keys and name
- * @param user an account to make, or null
- * @param commands lines for the guest's shell at the end of the first boot
- * @param userData user data in place of all but the guest's name, as {@link ByteText}; or null
+ * @param firstBoot SSH keys and host name
+ * @param user an account to create, or null
+ * @param commands shell lines that run at the end of the first boot
+ * @param userData user data that replaces everything but the host name, as {@link ByteText}; or
+ *     null
  */
 public record CloudInit(
         FirstBoot firstBoot,
         @Nullable String user,
         List<String> commands,
         @Nullable String userData) {
-    /** Checks that they go together. */
+    /** Checks that the settings are compatible. */
     public CloudInit {
         commands = List.copyOf(commands);
         firstBoot = firstBoot.checked();
         check(user, commands, userData != null);
         if (userData != null && !firstBoot.keys().isEmpty()) {
-            throw usage("--user-data is all that cloud-init gets; leave --ssh-key out.");
+            throw usage("--user-data replaces all other cloud-init settings; leave --ssh-key out.");
         }
     }
 
     /**
-     * Checks what can be before a file of user data is read.
+     * Checks what can be checked before a user data file is read.
      *
-     * @throws CommandException if the name is none for an account, or there are user data beside
+     * @throws CommandException if the account name is invalid, or user data conflicts with the rest
      */
     public static void check(@Nullable String user, List<String> commands, boolean userData) {
         if (user != null && !isUserName(user)) {
             throw usage(
-                    "--user takes small letters, digits, - and _, and a letter first, not '%s'."
+                    "--user takes lowercase letters, digits, - and _, starting with a letter, not '%s'."
                             .formatted(user));
         }
         if (userData && (user != null || !commands.isEmpty())) {
-            throw usage("--user-data is all that cloud-init gets; leave --user and --run out.");
+            throw usage(
+                    "--user-data replaces all other cloud-init settings; leave --user and --run out.");
         }
     }
 

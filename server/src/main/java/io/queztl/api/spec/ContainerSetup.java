@@ -10,13 +10,13 @@ import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What the command of an image finds around it, as {@code docker run} sets it up.
+ * The environment of an image's command, as {@code docker run} sets it up.
  *
- * @param readOnly the command cannot write to its disk, but to volumes and {@code folders}
- * @param folders empty folders in the guest's memory: {@code PATH[:OPTIONS]}
- * @param shared most that {@code /dev/shm} holds, such as {@code 256m}; null for half of the memory
- * @param hosts lines for {@code /etc/hosts}: {@code NAME:ADDRESS}; see {@link HostGateway}
- * @param settings of the guest's kernel: {@code NAME=VALUE}
+ * @param readOnly the root file system is read-only, except for volumes and {@code folders}
+ * @param folders tmpfs mounts: {@code PATH[:OPTIONS]}
+ * @param shared the size of {@code /dev/shm}, such as {@code 256m}; null for half of the memory
+ * @param hosts entries of {@code /etc/hosts}: {@code NAME:ADDRESS}; see {@link HostGateway}
+ * @param settings sysctls of the guest's kernel: {@code NAME=VALUE}
  * @param archives files that are unpacked before the command starts
  * @param process limits, groups and capabilities of its programs; null for none
  * @param dns its name servers; null for those of its network
@@ -30,7 +30,7 @@ public record ContainerSetup(
         List<Archive> archives,
         @Nullable ProcessSettings process,
         @Nullable DnsSettings dns) {
-    /** Nothing but what the image has. */
+    /** No changes to the image. */
     public static final ContainerSetup NONE =
             new ContainerSetup(false, List.of(), null, List.of(), List.of());
 
@@ -71,9 +71,9 @@ public record ContainerSetup(
     }
 
     /**
-     * Checks how they are written.
+     * Checks the syntax.
      *
-     * @throws CommandException if one is written differently
+     * @throws CommandException if it is wrong
      */
     public ContainerSetup {
         folders = List.copyOf(folders);
@@ -90,23 +90,23 @@ public record ContainerSetup(
         folders.forEach(ContainerSetup::folder);
     }
 
-    /** The same with archives that are unpacked first. */
+    /** Returns a copy with archives to unpack. */
     public ContainerSetup unpacking(List<Archive> files) {
         return new ContainerSetup(readOnly, folders, shared, hosts, settings, files, process, dns);
     }
 
-    /** The same with these settings for its programs. */
+    /** Returns a copy with other process settings. */
     public ContainerSetup with(ProcessSettings other) {
         return new ContainerSetup(readOnly, folders, shared, hosts, settings, archives, other, dns);
     }
 
-    /** The same with these name servers. */
+    /** Returns a copy with other DNS settings. */
     public ContainerSetup with(DnsSettings other) {
         return new ContainerSetup(
                 readOnly, folders, shared, hosts, settings, archives, process, other);
     }
 
-    /** Whether the guest is to find the host by a name. */
+    /** Whether an entry of {@code /etc/hosts} names the host. */
     boolean namesHost() {
         return hosts.stream().anyMatch(text -> HostGateway.WORD.equals(host(text).group(2)));
     }

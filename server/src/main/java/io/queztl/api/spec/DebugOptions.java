@@ -6,11 +6,11 @@ import java.nio.file.Path;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What is to be seen of a VM's insides, for those who develop guests or Queztl.
+ * Tracing, debugging and profiling, for developers of guests or of Queztl.
  *
  * @param trace print each instruction's address to standard error
  * @param gdb the TCP port of 127.0.0.1 where the VM waits for GDB, 0 for any; or null
- * @param check what translated code is compared with the interpreter on
+ * @param check how much translated code is compared with the interpreter
  * @param debugExit a write of N to port 0xf4 ends the VM with status 2N+1
  * @param debugConsole bytes written to port 0xe9 go to standard output
  * @param counters what the CPU counts and samples
@@ -22,7 +22,7 @@ public record DebugOptions(
         boolean debugExit,
         boolean debugConsole,
         Counters counters) {
-    /** Nothing. */
+    /** All options off. */
     public static final DebugOptions NONE =
             new DebugOptions(
                     false,
@@ -39,7 +39,7 @@ public record DebugOptions(
         }
     }
 
-    /** Whether nothing is. */
+    /** Whether all options are off. */
     public boolean isNone() {
         return !trace
                 && gdb == null
@@ -49,7 +49,7 @@ public record DebugOptions(
                 && counters.isNone();
     }
 
-    /** What of it belongs to the machine, not to one run. */
+    /** Returns the options that are devices of the machine, without those of one run. */
     public DebugOptions ofMachine() {
         return new DebugOptions(
                 false,
@@ -88,13 +88,14 @@ public record DebugOptions(
             @Nullable Path systemMap,
             @Nullable String dumpRegion,
             Path dumpFolder) {
-        /** Checks what goes together. */
+        /** Checks that the options are compatible. */
         public Counters {
             if (format != null && !format.equals("table") && !format.equals("json")) {
                 throw usage("--stats takes 'table' or 'json', not '%s'.".formatted(format));
             }
             if (systemMap != null && profile == null) {
-                throw usage("--system-map needs --profile, whose names it has.");
+                throw usage(
+                        "--system-map needs --profile, for which it supplies the function names.");
             }
         }
 

@@ -20,18 +20,18 @@ public final class Digest {
         return FORM.matcher(text).matches();
     }
 
-    /** The beginning of one, which is enough for people. */
+    /** Returns the short form of a digest, for display. */
     public static String shown(String digest) {
         int from = digest.indexOf(':') + 1;
         return digest.substring(from, from + SHOWN);
     }
 
-    /** Starts one of the usual kind. */
+    /** Starts a SHA-256 digest. */
     public static MessageDigest start() {
         return start(USUAL);
     }
 
-    /** Starts one of the same kind as another. */
+    /** Starts a digest with the algorithm of another. */
     public static MessageDigest start(String like) {
         try {
             return MessageDigest.getInstance(like.startsWith(USUAL) ? "SHA-256" : "SHA-512");
@@ -40,18 +40,18 @@ public final class Digest {
         }
     }
 
-    /** The text of one that was started. */
+    /** Finishes a digest and returns its text. */
     public static String end(MessageDigest digest) {
         String kind = digest.getAlgorithm().equals("SHA-256") ? USUAL : "sha512:";
         return kind + HexFormat.of().formatHex(digest.digest());
     }
 
-    /** The one of these bytes, of the usual kind. */
+    /** Returns the SHA-256 digest of the bytes. */
     public static String of(byte[] bytes) {
         return of(bytes, USUAL);
     }
 
-    /** The digest of the same kind as another. */
+    /** Returns the digest of the bytes with the algorithm of another. */
     public static String of(byte[] bytes, String like) {
         MessageDigest digest = start(like);
         digest.update(bytes);

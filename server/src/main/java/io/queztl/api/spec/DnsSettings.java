@@ -13,7 +13,7 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A container's {@code /etc/resolv.conf}. What is left empty stays as its network says.
+ * A container's {@code /etc/resolv.conf}. Empty lists keep the network's settings.
  *
  * @param servers IP addresses of name servers
  * @param search domains for short names; {@code .} alone for none
@@ -23,9 +23,9 @@ public record DnsSettings(List<String> servers, List<String> search, List<String
     private static final int PORT = 53;
 
     /**
-     * Checks how they are written.
+     * Checks the syntax.
      *
-     * @throws CommandException if one is written differently
+     * @throws CommandException if it is wrong
      */
     public DnsSettings {
         servers = List.copyOf(servers);
@@ -39,7 +39,7 @@ public record DnsSettings(List<String> servers, List<String> search, List<String
                 "--dns-option takes an option such as ndots:2, not '%s'.");
     }
 
-    /** Whether nothing is asked for. */
+    /** Whether nothing is set. */
     public boolean isEmpty() {
         return servers.isEmpty() && search.isEmpty() && options.isEmpty();
     }
@@ -68,7 +68,7 @@ public record DnsSettings(List<String> servers, List<String> search, List<String
         return devices.stream().anyMatch(each -> member(each) != null);
     }
 
-    /** Has the gateway of a network between VMs ask the guest's servers for all other names. */
+    /** Makes the gateway of a named network forward other names to the guest's name servers. */
     static List<DeviceConfig> forwarded(Guest guest, List<DeviceConfig> devices) {
         DnsSettings dns = guest instanceof Guest.Image image ? image.surroundings().dns() : null;
         if (dns == null || dns.servers.isEmpty()) {
@@ -90,7 +90,7 @@ public record DnsSettings(List<String> servers, List<String> search, List<String
         return all;
     }
 
-    /** The link of an interface that is in a network between VMs; else null. */
+    /** The link of an interface that is in a named network; else null. */
     private static NetConfig.@Nullable UserLink member(DeviceConfig device) {
         return device instanceof NetConfig net
                         && net.link() instanceof NetConfig.UserLink user

@@ -7,10 +7,10 @@ import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What a guest with a system of its own is set up with.
+ * The first-boot settings of a guest with its own init system.
  *
- * @param keys public keys that may log in by ssh: lines of an {@code authorized_keys} file
- * @param hostName the guest's name, or null to leave it as it is
+ * @param keys public SSH keys that may log in: lines of an {@code authorized_keys} file
+ * @param hostName the guest's host name, or null to leave it unchanged
  */
 public record FirstBoot(List<String> keys, @Nullable String hostName) {
     private static final Pattern KEY =
@@ -23,23 +23,22 @@ public record FirstBoot(List<String> keys, @Nullable String hostName) {
     /** Linux's limit (sethostname(2)). */
     private static final int MAX_HOST_NAME = 64;
 
-    /** Copies what is given. */
+    /** Copies the keys. */
     public FirstBoot {
         keys = List.copyOf(keys);
     }
 
     /**
-     * The same, once it is sure that each is what it should be: both become lines of the guest's
-     * files.
+     * Validates the keys and the name, which become lines of the guest's files, and returns this.
      *
-     * @throws CommandException if a key or the name is none
+     * @throws CommandException if a key or the name is invalid
      */
     public FirstBoot checked() {
         for (String key : keys) {
             if (!isKey(key)) {
                 throw new CommandException(
                         ErrorCode.INVALID_ARGUMENT,
-                        "'%s' is no public key of OpenSSH.".formatted(key));
+                        "'%s' is not an OpenSSH public key.".formatted(key));
             }
         }
         checkHostName(hostName);
@@ -47,16 +46,16 @@ public record FirstBoot(List<String> keys, @Nullable String hostName) {
     }
 
     /**
-     * Checks a guest's name.
+     * Checks a host name, which may be null.
      *
-     * @throws CommandException if it is none; null may be
+     * @throws CommandException if it is invalid
      */
     public static void checkHostName(@Nullable String name) {
         if (name != null && !isHostName(name)) {
             throw new CommandException(
                     ErrorCode.INVALID_ARGUMENT,
-                    "--hostname takes letters, digits and - inside, and dots between such names,"
-                            + " not '%s'.".formatted(name));
+                    "--hostname takes dot-separated labels of letters, digits and inner hyphens, not '%s'."
+                            .formatted(name));
         }
     }
 
@@ -65,7 +64,7 @@ public record FirstBoot(List<String> keys, @Nullable String hostName) {
         return KEY.matcher(line).matches();
     }
 
-    /** Whether Linux takes a name, and others can look it up (RFC 1123, 2.1). */
+    /** Whether Linux accepts a host name, and DNS can resolve it (RFC 1123, 2.1). */
     public static boolean isHostName(String name) {
         return name.length() <= MAX_HOST_NAME && HOST_NAME.matcher(name).matches();
     }

@@ -8,12 +8,12 @@ import org.jspecify.annotations.Nullable;
 
 /** What a VM boots. */
 public sealed interface Guest {
-    /** Whether it runs one command and tells its status. */
+    /** Whether it runs one command and reports its exit status. */
     default boolean commanded() {
         return false;
     }
 
-    /** Whether Queztl starts it up, and so has a say in what is mounted where. */
+    /** Whether Queztl's init starts it, and so controls its mounts. */
     default boolean ours() {
         return true;
     }
@@ -26,12 +26,12 @@ public sealed interface Guest {
     /**
      * How a Linux kernel is started.
      *
-     * @param append added to its command line, or null
-     * @param unpackInitrd decompress the initrd before the guest starts, rather than in it
+     * @param append appended to its command line, or null
+     * @param unpackInitrd decompress the initrd on the host instead of in the guest
      * @param verbose show the messages of Debian's kernel
-     * @param cold boot it, even where an earlier run has kept a guest that has booted
-     * @param kernel which of the user's kernels, {@code stock} for Debian's; null for the one that
-     *     {@code queztl kernel use} has named
+     * @param cold boot it even if an earlier run has cached a booted guest
+     * @param kernel the name of one of the user's kernels, or {@code stock} for Debian's; null for
+     *     the one selected by {@code queztl kernel use}
      */
     record Linux(
             @Nullable String append,
@@ -39,7 +39,7 @@ public sealed interface Guest {
             boolean verbose,
             boolean cold,
             @Nullable String kernel) {
-        /** On the kernel that is chosen. */
+        /** Uses the selected kernel. */
         public Linux(@Nullable String append, boolean unpackInitrd, boolean verbose, boolean cold) {
             this(append, unpackInitrd, verbose, cold, null);
         }
@@ -48,7 +48,7 @@ public sealed interface Guest {
     /**
      * Debian's kernel and busybox.
      *
-     * @param exec a line for the guest's shell, which ends with it; null for somebody who types
+     * @param exec a shell line, after which the guest powers off; null for an interactive shell
      */
     record Stock(@Nullable String exec, Linux linux) implements Guest {
         @Override
@@ -66,7 +66,7 @@ public sealed interface Guest {
      */
     record Kernel(@Nullable Path kernel, @Nullable Path initrd, @Nullable String exec, Linux linux)
             implements Guest {
-        /** Checks that a command has somewhere to be. */
+        /** Checks that a command has the stock initrd to run it. */
         public Kernel {
             if (exec != null && initrd != null) {
                 throw new CommandException(
@@ -92,17 +92,18 @@ public sealed interface Guest {
     }
 
     /**
-     * An OCI image on Debian's kernel: its own command, another one, or all of it.
+     * An OCI image on Debian's kernel, which runs the image's command, another command, or its
+     * init.
      *
      * @param image its name, such as {@code alpine:3.20}
-     * @param pull when the registry is asked for it
-     * @param persist the name of the disk that is kept, or null for one that ends with the run
+     * @param pull when it is pulled from the registry
+     * @param persist the name of a persistent disk, or null for one that ends with the run
      * @param init boot its own {@code /sbin/init} instead of a command
-     * @param command the words of another command; empty for the image's own
-     * @param changes what is wanted otherwise than the image says
-     * @param surroundings what the command finds around it
-     * @param hostName the guest's name, or null
-     * @param publishAll publish the ports that the image names, each at a free one of the host
+     * @param command the arguments that replace the image's command; empty for the image's own
+     * @param changes overrides of the image's configuration
+     * @param surroundings the environment of the command
+     * @param hostName the guest's host name, or null
+     * @param publishAll publish each port that the image exposes at a free port of the host
      */
     record Image(
             String image,
@@ -116,7 +117,7 @@ public sealed interface Guest {
             boolean publishAll,
             Linux linux)
             implements Guest {
-        /** One of which nothing else is said. */
+        /** Returns an image guest with default settings. */
         public static Image of(
                 String image, List<String> command, ImageOverrides changes, Linux linux) {
             return new Image(
@@ -132,7 +133,7 @@ public sealed interface Guest {
                     linux);
         }
 
-        /** The same, of which the registry is asked at another time. */
+        /** Returns a copy with another pull policy. */
         public Image pulled(Pull when) {
             return new Image(
                     image,
@@ -147,7 +148,7 @@ public sealed interface Guest {
                     linux);
         }
 
-        /** Checks the guest's name, and that an init gets nothing that only a command can have. */
+        /** Checks the host name, and that an init has no settings that only apply to a command. */
         public Image {
             command = List.copyOf(command);
             FirstBoot.checkHostName(hostName);
@@ -157,12 +158,11 @@ public sealed interface Guest {
                             && surroundings.equals(ContainerSetup.NONE))) {
                 throw new CommandException(
                         ErrorCode.INVALID_ARGUMENT,
-                        "'init' boots all of an image; leave 'command', 'changes' and"
-                                + " 'surroundings' out.");
+                        "'init' boots the image's own init; leave 'command', 'changes' and 'surroundings' out.");
             }
         }
 
-        /** The same with something else around its command. */
+        /** Returns a copy with another container setup. */
         public Image with(ContainerSetup other) {
             return new Image(
                     image,
@@ -183,19 +183,19 @@ public sealed interface Guest {
         }
     }
 
-    /** When the registry is asked for an image. */
+    /** When an image is pulled from its registry. */
     enum Pull {
         ALWAYS,
-        /** If it is not here. */
+        /** Only if the image store lacks it. */
         MISSING,
         NEVER
     }
 
     /**
-     * Debian as a whole, on a disk that is made here.
+     * A whole Debian system, on a disk that Queztl builds.
      *
-     * @param firstBoot keys and name
-     * @param persist the name of the disk that is kept, or null for one that ends with the run
+     * @param firstBoot SSH keys and host name
+     * @param persist the name of a persistent disk, or null for one that ends with the run
      */
     record Debian(FirstBoot firstBoot, @Nullable String persist, Linux linux) implements Guest {
         /** Checks keys and name. */
@@ -205,9 +205,9 @@ public sealed interface Guest {
     }
 
     /**
-     * The first disk's own kernel, taken out of its file system.
+     * The first disk's own kernel, read from its file system.
      *
-     * @param cloudInit what the disk's cloud-init is told
+     * @param cloudInit the settings for the disk's cloud-init
      */
     record Disk(CloudInit cloudInit, Linux linux) implements Guest {
         @Override
@@ -217,12 +217,12 @@ public sealed interface Guest {
     }
 
     /**
-     * What firmware finds on a disk.
+     * What firmware boots from a disk.
      *
      * @param firmware {@code seabios}, {@code ovmf} or the file of a ROM
-     * @param variables the file that keeps the UEFI variables; null to forget them with the VM
+     * @param variables the file that stores the UEFI variables; null to discard them with the VM
      * @param debug print what the firmware writes to its debug port
-     * @param cloudInit what the disk's cloud-init is told
+     * @param cloudInit the settings for the disk's cloud-init
      */
     record Firmware(String firmware, @Nullable Path variables, boolean debug, CloudInit cloudInit)
             implements Guest {
@@ -233,13 +233,12 @@ public sealed interface Guest {
     }
 
     /**
-     * Nothing: a VM that goes on from where it was saved.
+     * No boot: the VM resumes from a snapshot.
      *
-     * @param snapshot the folder with it
-     * @param origin what it had booted
+     * @param snapshot the snapshot's folder
+     * @param origin what the saved VM had booted
      * @param piped its command has pipes, which the agent carries
-     * @param script what the guest's shell does by the agent before it lets anybody else in; null
-     *     for nothing
+     * @param script shell lines that the agent runs before it accepts other programs; null for none
      */
     record Saved(Path snapshot, Guest origin, boolean piped, @Nullable String script)
             implements Guest {

@@ -3,16 +3,16 @@ package io.queztl.api.spec;
 import java.util.List;
 
 /**
- * How it is found out whether a VM's command is well: another program in the guest says so, by its
- * status, from time to time.
+ * A complete health check: a program that runs in the guest at intervals, and whose exit status
+ * says whether the VM's command is healthy.
  *
- * @param words that program and its arguments
- * @param user whom it runs as, by name or number; empty for root
- * @param intervalMillis from the end of one to the next, and from the start to the first
- * @param timeoutMillis how long one may take
- * @param retries how many have to fail in a row
+ * @param words the program and its arguments
+ * @param user its user, by name or number; empty for root
+ * @param intervalMillis from the end of one check to the next, and from the VM's start to the first
+ * @param timeoutMillis how long one check may take
+ * @param retries how many checks must fail in a row
  * @param startMillis how long after the start failures do not count
- * @param startIntervalMillis the interval then, until one succeeds
+ * @param startIntervalMillis the interval during that period, until a check succeeds
  */
 public record HealthCheck(
         List<String> words,
@@ -31,14 +31,15 @@ public record HealthCheck(
     /** Docker's number of failures. */
     public static final int USUAL_RETRIES = 3;
 
-    /** Checks what a file may have changed. */
+    /** Checks the values, which may come from a damaged file. */
     public HealthCheck {
         words = List.copyOf(words);
         if (words.isEmpty()
                 || Math.min(intervalMillis, Math.min(timeoutMillis, startIntervalMillis)) < 1
                 || retries < 1
                 || startMillis < 0) {
-            throw new IllegalArgumentException("a health check without a program or its times");
+            throw new IllegalArgumentException(
+                    "a health check needs a program, and positive times and retries");
         }
     }
 }

@@ -8,19 +8,18 @@ import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
 /**
- * How a program is to be asked whether it is well, as far as somebody has said it: an image, who
- * runs one, or a client of Docker's, whose configurations have it as {@code Healthcheck}. What is 0
- * or empty is left to others.
+ * A partial health check, from an image, a user, or the {@code Healthcheck} of a Docker client. A
+ * component that is 0 or empty is not set.
  *
  * @param test {@code CMD} and a program with its arguments, {@code CMD-SHELL} and a line, or {@code
  *     NONE}
  * @param shell what runs such a line
- * @param user whom it runs as
- * @param interval nanoseconds, as all times here
- * @param timeout how long one may take
+ * @param user the user that it runs as
+ * @param interval in nanoseconds, like all times here
+ * @param timeout how long one check may take
  * @param startPeriod how long failures do not count
- * @param startInterval the interval then
- * @param retries how many have to fail in a row
+ * @param startInterval the interval during that period
+ * @param retries how many checks must fail in a row
  */
 public record HealthCheckSpec(
         List<String> test,
@@ -31,7 +30,7 @@ public record HealthCheckSpec(
         long startPeriod,
         long startInterval,
         long retries) {
-    /** Nothing is said. */
+    /** Nothing is set. */
     public static final HealthCheckSpec NONE =
             new HealthCheckSpec(List.of(), List.of(), "", 0, 0, 0, 0, 0);
 
@@ -41,7 +40,7 @@ public record HealthCheckSpec(
 
     private static final List<String> SHELL = List.of("/bin/sh", "-c");
 
-    /** Copies the lists; a test of empty words is none. */
+    /** Copies the lists; a test of empty strings counts as not set. */
     public HealthCheckSpec {
         test = test.stream().allMatch(String::isEmpty) ? List.of() : List.copyOf(test);
         shell = List.copyOf(shell);
@@ -68,8 +67,8 @@ public record HealthCheckSpec(
     }
 
     /**
-     * What a configuration says. An image runs whatever that is, so what makes no sense counts as
-     * not said.
+     * Reads an image's configuration. An invalid check counts as not set, since it must not keep
+     * the image from running.
      */
     static HealthCheckSpec of(JsonDocument config) {
         JsonDocument health = config.get("Healthcheck");
@@ -91,7 +90,7 @@ public record HealthCheckSpec(
         }
     }
 
-    /** The same; what it leaves out, another one says. */
+    /** Returns a copy that takes what is not set from {@code other}. */
     public HealthCheckSpec or(HealthCheckSpec other) {
         return new HealthCheckSpec(
                 test.isEmpty() ? other.test : test,
@@ -114,7 +113,7 @@ public record HealthCheckSpec(
         return times;
     }
 
-    /** The members of {@code Healthcheck} that say something. */
+    /** The members of {@code Healthcheck} that are set. */
     public Map<String, Object> members() {
         Map<String, Object> members = new LinkedHashMap<>();
         if (!test.isEmpty()) {
@@ -128,10 +127,10 @@ public record HealthCheckSpec(
     }
 
     /**
-     * What a VM is told, with Docker's defaults for what nobody has said; null if it is not to be
-     * asked.
+     * Returns the complete check, with Docker's defaults for what is not set; null if there is none
+     * to run.
      *
-     * @throws IllegalArgumentException with a sentence, if it makes no sense
+     * @throws IllegalArgumentException if it is invalid
      */
     public @Nullable HealthCheck check() {
         times().forEach((name, nanos) -> {

@@ -8,22 +8,22 @@ import java.util.ArrayList;
 import java.util.List;
 
 /**
- * The host as a guest finds it by {@code --add-host NAME:host-gateway}, as in Docker: the gateway
- * of its first interface of user mode, which leads to what listens on the host's loopback address.
+ * The target of {@code --add-host NAME:host-gateway}, as in Docker: the gateway of the guest's
+ * first user-mode interface, which forwards to the host's loopback address.
  */
 public final class HostGateway {
-    /** In the place of an address. */
+    /** The keyword in place of an address. */
     static final String WORD = "host-gateway";
 
-    /** The same gateway, which leads to the host as far as that is told later. */
+    /** The keyword for that gateway without access to the host; single ports are opened later. */
     public static final String CLOSED = "gateway";
 
     private HostGateway() {}
 
     /**
-     * Has the gateway lead to the host, if the guest is to find it by a name.
+     * Makes the gateway forward to the host, if the guest has a name for it.
      *
-     * @throws CommandException if there is no such interface
+     * @throws CommandException if the VM has no user-mode interface
      */
     static List<DeviceConfig> open(Guest guest, List<DeviceConfig> devices) {
         if (!(guest instanceof Guest.Image image) || !image.surroundings().namesHost()) {
@@ -38,6 +38,6 @@ public final class HostGateway {
         }
         throw new CommandException(
                 ErrorCode.INVALID_ARGUMENT,
-                "--add-host NAME:host-gateway needs an interface of user mode; add --net user.");
+                "--add-host NAME:host-gateway needs a user-mode interface; add --net user.");
     }
 }

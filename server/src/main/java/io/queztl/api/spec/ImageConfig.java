@@ -9,18 +9,19 @@ import java.util.List;
 import java.util.Map;
 
 /**
- * What an image says about its command (OCI image specification, "Image Configuration").
+ * An image's configuration (OCI image specification, "Image Configuration").
  *
  * @param entrypoint what always runs
- * @param command what is added if the user gives no command
+ * @param command what is appended if the user gives no command
  * @param environment variables by name
- * @param workingFolder where it starts
- * @param user as whom; see {@code Account}
- * @param volumes folders that are there even if no layer has them
- * @param ports what the command may listen on, such as {@code 80/tcp}
+ * @param workingFolder the command's working directory
+ * @param user the command's user, {@code USER[:GROUP]}
+ * @param volumes folders that exist even if no layer has them
+ * @param ports the exposed ports, such as {@code 80/tcp}
  * @param layers digests of the unpacked layers
- * @param health how the command is asked whether it is well
- * @param stopSignal what asks the command to end, see {@link SignalName}; empty for SIGTERM
+ * @param health its health check
+ * @param stopSignal the signal that asks the command to end, see {@link SignalName}; empty for
+ *     SIGTERM
  */
 public record ImageConfig(
         List<String> entrypoint,
@@ -36,7 +37,7 @@ public record ImageConfig(
     private static final String PATH =
             "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
 
-    /** One without a stop signal. */
+    /** Creates a configuration without a stop signal. */
     public ImageConfig(
             List<String> entrypoint,
             List<String> command,
@@ -60,7 +61,7 @@ public record ImageConfig(
                 "");
     }
 
-    /** Copies what is given. */
+    /** Copies the collections. */
     public ImageConfig {
         entrypoint = List.copyOf(entrypoint);
         command = List.copyOf(command);
@@ -71,9 +72,9 @@ public record ImageConfig(
     }
 
     /**
-     * Reads an image's configuration.
+     * Parses an image's configuration.
      *
-     * @throws IOException if it is none, or for another kind of machine
+     * @throws IOException if it is invalid, or for another platform
      */
     public static ImageConfig parse(byte[] document) throws IOException {
         JsonDocument all = JsonDocument.parse(document);
@@ -117,7 +118,7 @@ public record ImageConfig(
         return result;
     }
 
-    /** What to run when the user gives these words, or none. */
+    /** Returns the command line for the user's arguments, which may be empty. */
     public List<String> words(List<String> given) {
         List<String> words = new ArrayList<>(entrypoint);
         words.addAll(given.isEmpty() ? command : given);

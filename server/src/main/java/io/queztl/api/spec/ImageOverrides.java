@@ -9,24 +9,24 @@ import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What a user wants otherwise than the image says, with the meaning that it has in {@code docker
- * run}.
+ * The user's overrides of an image's configuration, with the meaning that they have in {@code
+ * docker run}.
  *
- * @param environment values by name; a variable without one is taken away
- * @param workingFolder where the command starts, null for the image's own
- * @param user as whom, null for the image's own; see {@code Account}
- * @param entrypoint what runs in place of the image's entry point and of its command; an empty text
- *     for none; null for the image's own
+ * @param environment values by name; an empty value removes the variable
+ * @param workingFolder the working directory; null for the image's
+ * @param user {@code USER[:GROUP]}; null for the image's
+ * @param entrypoint replaces the image's entry point and command; empty for none; null for the
+ *     image's
  */
 public record ImageOverrides(
         Map<String, Optional<String>> environment,
         @Nullable String workingFolder,
         @Nullable String user,
         @Nullable String entrypoint) {
-    /** All as the image says. */
+    /** No overrides. */
     public static final ImageOverrides NONE = new ImageOverrides(Map.of(), null, null, null);
 
-    /** Checks where the command starts. */
+    /** Checks the working directory. */
     public ImageOverrides {
         if (workingFolder != null && !workingFolder.startsWith("/")) {
             throw new CommandException(
@@ -36,12 +36,12 @@ public record ImageOverrides(
         }
     }
 
-    /** The same for words that are the whole command: the image's entry point is not run. */
+    /** Returns a copy that does not run the image's entry point. */
     public ImageOverrides withoutEntrypoint() {
         return new ImageOverrides(environment, workingFolder, user, "");
     }
 
-    /** The image's configuration with them. */
+    /** Returns the image's configuration with these overrides. */
     public ImageConfig applyTo(ImageConfig config) {
         Map<String, String> variables = new LinkedHashMap<>(config.environment());
         environment.forEach((name, value) ->

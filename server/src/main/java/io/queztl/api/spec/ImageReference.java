@@ -7,10 +7,9 @@ import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The name of an OCI image, with what may be left out filled in: {@code alpine} is {@code
- * docker.io/library/alpine:latest}.
+ * The full name of an OCI image: {@code alpine} is {@code docker.io/library/alpine:latest}.
  *
- * @param registry host and perhaps port
+ * @param registry host and optional port
  * @param repository path in the registry
  * @param tag null if there is a digest
  * @param digest {@code sha256:} and 64 hexadecimal digits
@@ -25,13 +24,13 @@ public record ImageReference(
                     "([A-Za-z0-9]([A-Za-z0-9.-]*[A-Za-z0-9])?|\\[[0-9A-Fa-f:]+])(:[0-9]{1,5})?");
     private static final String DEFAULT_REGISTRY = "docker.io";
 
-    /** The most characters of a repository's path, and of a registry's name. */
+    /** The maximum length of a repository's path, and of a registry's name. */
     public static final int MAX_NAME = 255;
 
     /**
-     * Reads a name.
+     * Parses a name.
      *
-     * @throws CommandException if it is none
+     * @throws CommandException if it is invalid
      */
     public static ImageReference parse(String text) {
         String rest = text;
@@ -60,7 +59,7 @@ public record ImageReference(
         if (registry.length() > MAX_NAME || rest.length() > MAX_NAME) {
             throw new CommandException(
                     ErrorCode.INVALID_ARGUMENT,
-                    "'%.40s...' is no name of an image: it has more than %d characters."
+                    "'%.40s...' is not a valid image name: it has more than %d characters."
                             .formatted(text, MAX_NAME));
         }
         if (!REGISTRY.matcher(registry).matches()
@@ -69,7 +68,7 @@ public record ImageReference(
                 || digest != null && !Digest.isOne(digest)) {
             throw new CommandException(
                     ErrorCode.INVALID_ARGUMENT,
-                    "'%s' is no name of an image; examples are alpine:3.20 and".formatted(text)
+                    "'%s' is not a valid image name; examples are alpine:3.20 and".formatted(text)
                             + " registry.example:5000/team/app@sha256:....");
         }
         if (digest != null) {
@@ -85,7 +84,7 @@ public record ImageReference(
         return part.indexOf('.') >= 0 || part.indexOf(':') >= 0 || part.equals("localhost");
     }
 
-    /** What the registry knows it by: the tag or the digest. */
+    /** The reference in the registry's URLs: the tag or the digest. */
     public String version() {
         return tag != null ? tag : Objects.requireNonNull(digest);
     }

@@ -13,15 +13,15 @@ import org.jspecify.annotations.Nullable;
  */
 public record JsonDocument(@Nullable Object value) {
     /**
-     * Reads a document in UTF-8.
+     * Parses a document in UTF-8.
      *
-     * @throws IOException if it is none
+     * @throws IOException if it is not JSON
      */
     public static JsonDocument parse(byte[] bytes) throws IOException {
         try {
             return new JsonDocument(Json.parse(new String(bytes, StandardCharsets.UTF_8)));
         } catch (Json.SyntaxException e) {
-            throw new IOException("a document of it is no JSON: " + e.getMessage(), e);
+            throw new IOException("one of its documents is not valid JSON: " + e.getMessage(), e);
         }
     }
 

@@ -8,13 +8,13 @@ import java.util.Locale;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What a container's programs are started with: its command, those of {@code exec} and its health
- * checks. All is written as in the options of {@code docker run}; the guest's agent applies it.
+ * The process attributes of a container's programs: its command, those of {@code exec} and its
+ * health checks. The syntax is that of {@code docker run}; the guest's agent applies them.
  *
  * @param ulimits {@code NAME=SOFT[:HARD]}, -1 for no limit; of two with one name the last counts
- * @param groups further groups: numbers, or names in the guest's {@code /etc/group}
+ * @param groups supplementary groups: numbers, or names in the guest's {@code /etc/group}
  * @param dropCapabilities names such as {@code NET_RAW}, or {@code ALL}; root has all others
- * @param addCapabilities those that stay although they are dropped; {@code ALL} cancels a dropped
+ * @param addCapabilities exceptions to {@code dropCapabilities}; {@code ALL} cancels a dropped
  *     {@code ALL}
  * @param noNewPrivileges set-user-ID programs and file capabilities grant nothing
  * @param stopSignal what {@code queztl stop} sends the command; null for the image's own
@@ -26,11 +26,11 @@ public record ProcessSettings(
         List<String> addCapabilities,
         boolean noNewPrivileges,
         @Nullable String stopSignal) {
-    /** Nothing is asked for. */
+    /** No settings. */
     public static final ProcessSettings NONE =
             new ProcessSettings(List.of(), List.of(), List.of(), List.of(), false, null);
 
-    /** The agent's setting that has it report the start on the {@code StatusPort}. */
+    /** The setting that makes the agent report the command's start on the status port. */
     private static final String REPORT = "r,";
 
     private static final int MAX_ITEMS = 256;
@@ -60,9 +60,9 @@ public record ProcessSettings(
     }
 
     /**
-     * Checks how they are written.
+     * Checks the syntax.
      *
-     * @throws CommandException if one is written differently
+     * @throws CommandException if it is wrong
      */
     public ProcessSettings {
         ulimits = bounded(ulimits, "--ulimit");
@@ -83,7 +83,7 @@ public record ProcessSettings(
         }
     }
 
-    /** Those of a guest, also of one that is restored; none unless it runs an image's command. */
+    /** Returns the settings of a guest, restored or not; only an image's command has any. */
     public static ProcessSettings of(Guest guest) {
         return switch (guest) {
             case Guest.Saved saved -> of(saved.origin());
@@ -95,7 +95,7 @@ public record ProcessSettings(
         };
     }
 
-    /** Whether nothing is asked for. */
+    /** Whether nothing is set. */
     public boolean isEmpty() {
         return ulimits.isEmpty()
                 && groups.isEmpty()
@@ -105,7 +105,7 @@ public record ProcessSettings(
                 && stopSignal == null;
     }
 
-    /** The same with all capabilities. */
+    /** Returns a copy with all capabilities. */
     public ProcessSettings privileged() {
         return new ProcessSettings(
                 ulimits, groups, List.of(), List.of(), noNewPrivileges, stopSignal);

@@ -2,28 +2,22 @@ package io.queztl.api.spec;
 
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
-import io.queztl.devices.net.PublishedPort;
 import io.queztl.devices.net.user.PortForward;
-import io.queztl.devices.virtio.net.VirtioNet;
-import io.queztl.vmm.builder.VirtualMachine;
 import io.queztl.vmm.config.NetConfig;
-import io.queztl.vmm.config.VmConfig;
-import java.io.PrintStream;
 import java.util.ArrayList;
 import java.util.List;
-import org.jspecify.annotations.Nullable;
 
-/** Ports of the host that lead to ports of a guest, by its first interface of user mode. */
+/** Host ports that are forwarded to a guest through its first user-mode interface. */
 public final class PublishedPorts {
-    /** Ports as an image names them; SCTP is not forwarded. */
+    /** The syntax of an image's exposed ports; SCTP is not forwarded. */
     private static final String EXPOSED = "[0-9-]+(/(tcp|udp))?";
 
     private PublishedPorts() {}
 
     /**
-     * Reads ports as {@link PortForward#SYNTAX} has them.
+     * Parses ports in {@link PortForward#SYNTAX}.
      *
-     * @throws CommandException if one is written differently
+     * @throws CommandException if the syntax is wrong
      */
     public static List<PortForward> parse(List<String> ports) {
         try {
@@ -34,7 +28,7 @@ public final class PublishedPorts {
     }
 
     /**
-     * Gives the ports to the first interface of user mode, in place of those that it had.
+     * Replaces the ports of the first user-mode interface.
      *
      * @throws CommandException if there are ports, but no such interface
      */
@@ -51,11 +45,11 @@ public final class PublishedPorts {
         }
         throw new CommandException(
                 ErrorCode.INVALID_ARGUMENT,
-                "--publish needs an interface of user mode; add --net user.");
+                "--publish needs a user-mode interface; add --net user.");
     }
 
     /**
-     * The same with the ports of an image that are not published yet, each at any free one.
+     * Also publishes an image's exposed ports that are not published yet, each at a free port.
      *
      * @param exposed such as {@code 80/tcp}
      */
@@ -88,48 +82,5 @@ public final class PublishedPorts {
         return net.link() instanceof NetConfig.UserLink user
                 ? user.options().forwards()
                 : List.of();
-    }
-
-    /** The ports of the host that lead to a VM, as {@code docker ps} has them; null if none do. */
-    public static @Nullable List<String> shown(VirtualMachine vm) {
-        List<String> ports = new ArrayList<>();
-        for (VirtioNet card : vm.devices(VirtioNet.class)) {
-            for (PublishedPort port : card.published()) {
-                ports.add(
-                        "%s->%d/%s"
-                                .formatted(
-                                        address(port),
-                                        port.guestPort(),
-                                        port.udp() ? "udp" : "tcp"));
-            }
-        }
-        return ports.isEmpty() ? null : ports;
-    }
-
-    private static String address(PublishedPort port) {
-        String address =
-                port.host().getAddress().getHostAddress().replaceFirst("(^|:)(0(:|$)){2,}", "::");
-        return "%s:%d"
-                .formatted(
-                        address.indexOf(':') < 0 ? address : "[" + address + "]",
-                        port.host().getPort());
-    }
-
-    /** Says which ports of the host were chosen, where that was left open. */
-    public static void tellChosen(VmConfig config, VirtualMachine vm, PrintStream err) {
-        List<PortForward> asked = of(config.devices());
-        if (asked.isEmpty()) {
-            return;
-        }
-        List<PublishedPort> published =
-                vm.devices(VirtioNet.class).stream().flatMap(n -> n.published().stream()).toList();
-        for (int i = 0; i < asked.size(); i++) {
-            if (asked.get(i).host().getPort() == 0) {
-                PublishedPort port = published.get(i);
-                err.printf(
-                        "queztl: port %d%s of the guest is %s.%n",
-                        port.guestPort(), port.udp() ? "/udp" : "", address(port));
-            }
-        }
     }
 }

@@ -1,10 +1,10 @@
 package io.queztl.api.spec;
 
 /**
- * When a VM that has ended is started again by itself, as Docker has it.
+ * A restart policy, as in Docker.
  *
- * @param policy when
- * @param times how often in a row with {@link Policy#ON_FAILURE}; 0 for always
+ * @param policy when the VM is restarted
+ * @param times the most restarts in a row with {@link Policy#ON_FAILURE}; 0 for no limit
  */
 public record Restart(Policy policy, int times) {
     /** Never. */
@@ -12,14 +12,14 @@ public record Restart(Policy policy, int times) {
 
     private static final String ON_FAILURE = "on-failure";
 
-    /** When a VM is started again. */
+    /** When a VM is restarted. */
     public enum Policy {
         NO,
         /** If its status was not 0. */
         ON_FAILURE,
-        /** Whatever the end was; after a stop, when the daemon starts. */
+        /** After any end; after a stop, when the daemon starts. */
         ALWAYS,
-        /** The same, but never after a stop. */
+        /** Like {@link #ALWAYS}, but never after a stop. */
         UNLESS_STOPPED
     }
 
@@ -27,14 +27,14 @@ public record Restart(Policy policy, int times) {
     public Restart {
         if (times < 0 || times > 0 && policy != Policy.ON_FAILURE) {
             throw new IllegalArgumentException(
-                    "only 'on-failure' takes a number of times, from 0 on");
+                    "only 'on-failure' takes a number of retries, which is 0 or more");
         }
     }
 
     /**
-     * Reads {@code no}, {@code on-failure[:TIMES]}, {@code always} or {@code unless-stopped}.
+     * Parses {@code no}, {@code on-failure[:TIMES]}, {@code always} or {@code unless-stopped}.
      *
-     * @throws IllegalArgumentException if it is anything else; the message is part of a sentence
+     * @throws IllegalArgumentException if it is anything else; the message has no final period
      */
     public static Restart parse(String text) {
         if (text.matches(ON_FAILURE + ":[0-9]{1,9}")) {
@@ -48,16 +48,16 @@ public record Restart(Policy policy, int times) {
             case "unless-stopped" -> new Restart(Policy.UNLESS_STOPPED, 0);
             default ->
                     throw new IllegalArgumentException(
-                            "it is 'no', 'on-failure', 'on-failure:TIMES', 'always' or"
+                            "expected 'no', 'on-failure', 'on-failure:TIMES', 'always' or"
                                     + " 'unless-stopped', not '%s'".formatted(text));
         };
     }
 
     /**
-     * Whether a VM that has ended now is to be started again.
+     * Whether a VM that has just ended is restarted.
      *
-     * @param status with which it ended
-     * @param stopped somebody wanted it to end
+     * @param status its exit status
+     * @param stopped whether a stop was requested
      * @param failures how often in a row it has failed, this time included
      */
     public boolean applies(int status, boolean stopped, int failures) {

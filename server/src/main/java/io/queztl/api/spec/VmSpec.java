@@ -19,25 +19,26 @@ import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
- * All that is wanted of a VM, in plain components. {@code VmRunner} runs it.
+ * The complete description of a VM, as plain data. {@link #builder} creates one.
  *
- * @param name what other commands call it; null for a name that is free
+ * @param name the VM's name; null for any free name
  * @param guest what it boots
  * @param cpus number of vCPUs
  * @param memoryBytes RAM
  * @param cpuModel name of a CPU model
  * @param accelerator what runs the vCPUs
- * @param devices disks and the like; those of a kind in the order of the guest's names for them
- * @param mounts where guests that Queztl starts up have shared folders: paths by tag; a folder that
- *     is not here is at {@code /mnt/TAG}
- * @param patience how many seconds a disk waits for room on the host: 0 to give the guest an error,
- *     {@link Long#MAX_VALUE} for ever; null for ever if somebody is there, else 300
- * @param tty give the guest's command a terminal, if standard input is none, too
- * @param interactive give it standard input, if that is no terminal
- * @param restarts a guest that resets the machine starts again, instead of ending the VM
- * @param inspection what is to be seen of its insides
- * @param limits the most that it takes of the host
- * @param maximum what the guest may be given while it runs
+ * @param devices disks, interfaces and others; those of one kind in the order in which the guest
+ *     numbers them
+ * @param mounts where Queztl's init mounts shared folders: paths by tag; the default is {@code
+ *     /mnt/TAG}
+ * @param patience how many seconds a disk waits for free space on the host: 0 to give the guest an
+ *     error, {@link Long#MAX_VALUE} for no limit; null for no limit in an attended run, else 300
+ * @param tty give the guest's command a terminal even if standard input is not one
+ * @param interactive give it standard input even if that is not a terminal
+ * @param restarts a reset reboots the guest instead of ending the VM
+ * @param inspection tracing, GDB and counters
+ * @param limits the limits on its use of the host
+ * @param maximum the size up to which the running VM can grow
  */
 public record VmSpec(
         @Nullable String name,
@@ -56,14 +57,13 @@ public record VmSpec(
         Limits limits,
         Maximum maximum) {
     /**
-     * The most CPUs and memory that a guest can be given while it runs, of which it begins with
-     * less.
+     * The CPUs and memory up to which a running guest can grow.
      *
      * @param cpus number of vCPUs; 0 for no more than at the start
      * @param memoryBytes RAM; 0 for no more than at the start
      */
     public record Maximum(int cpus, long memoryBytes) {
-        /** What it begins with stays. */
+        /** The guest cannot grow. */
         public static final Maximum NONE = new Maximum(0, 0);
     }
 
@@ -122,7 +122,7 @@ public record VmSpec(
                 .build();
     }
 
-    /** Checks what concerns several components; the others check themselves. */
+    /** Checks the rules between components; each component checks its own. */
     public VmSpec {
         devices = List.copyOf(DnsSettings.forwarded(guest, HostGateway.open(guest, devices)));
         mounts = Map.copyOf(mounts);
@@ -137,12 +137,11 @@ public record VmSpec(
             Guest guest, int cpus, long memoryBytes, List<DeviceConfig> devices, Maximum maximum) {
         if (maximum.cpus != 0 && maximum.cpus < cpus
                 || maximum.memoryBytes != 0 && maximum.memoryBytes < memoryBytes) {
-            throw usage("--max-cpus and --max-memory are not less than --cpus and --memory.");
+            throw usage("--max-cpus and --max-memory cannot be less than --cpus and --memory.");
         }
         if (maximum.cpus > cpus && guest instanceof Guest.Firmware) {
             throw usage(
-                    "--max-cpus is for guests whose kernel Queztl starts; with --firmware say all"
-                            + " CPUs with --cpus.");
+                    "--max-cpus needs a kernel that Queztl starts; with --firmware, give all CPUs with --cpus.");
         }
         if (maximum.memoryBytes > memoryBytes
                 && devices.stream().anyMatch(BalloonConfig.class::isInstance)) {
@@ -172,12 +171,12 @@ public record VmSpec(
         }
         if (!mounts.isEmpty() && !guest.ours()) {
             throw usage(
-                    "'mounts' are for guests that Queztl starts up; mount shared folders in the"
-                            + " guest.");
+                    "'mounts' need a guest with Queztl's init; mount shared folders in the guest.");
         }
         mounts.forEach((tag, path) -> {
             if (!tags.contains(tag)) {
-                throw usage("'mounts' names '%s', which no shared folder is.".formatted(tag));
+                throw usage(
+                        "'mounts' names '%s', but no shared folder has that tag.".formatted(tag));
             }
             if (!path.startsWith("/") || path.matches("[/.]*")) {
                 throw usage(
@@ -257,7 +256,7 @@ public record VmSpec(
         if (networks().stream().anyMatch(each -> each.network().equals(added.network()))) {
             throw new CommandException(
                     ErrorCode.CONFLICT,
-                    "the VM is in the network '%s' already.".formatted(added.network()));
+                    "the VM is already connected to network '%s'.".formatted(added.network()));
         }
         List<DeviceConfig> all = new ArrayList<>(devices);
         for (int i = 0; i < all.size(); i++) {
@@ -290,7 +289,8 @@ public record VmSpec(
         }
         if (!found) {
             throw new CommandException(
-                    ErrorCode.CONFLICT, "the VM is not in the network '%s'.".formatted(network));
+                    ErrorCode.CONFLICT,
+                    "the VM is not connected to network '%s'.".formatted(network));
         }
         return toBuilder().devices(all).build();
     }

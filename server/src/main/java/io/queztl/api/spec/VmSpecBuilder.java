@@ -1,9 +1,11 @@
 package io.queztl.api.spec;
 
 import io.queztl.base.CommandException;
+import io.queztl.devices.net.TapNetwork;
 import io.queztl.devices.net.user.PortForward;
 import io.queztl.devices.net.user.UserNetworkOptions;
 import io.queztl.images.disk.ImageFormat;
+import io.queztl.linux.Tap;
 import io.queztl.vmm.config.AgentConfig;
 import io.queztl.vmm.config.DeviceConfig;
 import io.queztl.vmm.config.DiskConfig;
@@ -188,9 +190,29 @@ public final class VmSpecBuilder {
      * @param tap its name; empty to let the host's kernel choose one
      * @param bridge the bridge that it joins, or null
      * @param queues the number of queue pairs
+     * @throws CommandException if a name or the number is invalid
      */
     public VmSpecBuilder tap(String tap, @Nullable String bridge, int queues) {
+        if (!tap.isEmpty()) {
+            checkInterfaceName(tap);
+        }
+        if (bridge != null) {
+            checkInterfaceName(bridge);
+        }
+        if (queues < 1 || queues > TapNetwork.MAX_QUEUES) {
+            throw CommandException.usage(
+                    "a TAP interface has 1 to %d queue pairs, not %d."
+                            .formatted(TapNetwork.MAX_QUEUES, queues));
+        }
         return nic(new NetConfig.TapLink(tap, bridge, queues));
+    }
+
+    private static void checkInterfaceName(String name) {
+        if (!name.matches("[!-~&&[^/:]]{1," + Tap.MAX_NAME + "}")) {
+            throw CommandException.usage(
+                    "invalid interface name '%s': use 1 to %d ASCII characters, without space, / or :."
+                            .formatted(name, Tap.MAX_NAME));
+        }
     }
 
     private VmSpecBuilder nic(NetConfig.Link link) {

@@ -23,10 +23,12 @@ import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A {@link VmSpec} as JSON: its components as {@link RecordJson} has them, and the {@code version}
- * of all that. Texts of this version stay readable; whoever changes what one of them means, or what
- * a component may be, gives the next version a reader of its own. What is not known is refused: a
- * VM without what was asked for is worse than none.
+ * A {@link VmSpec} as JSON: its components as {@link RecordJson} writes them, and a {@code
+ * version}. Descriptions of this version must stay readable; a change of their meaning, or of a
+ * component's values, needs a new version with its own reader. Unknown keys are refused, because a
+ * VM without a requested feature is worse than none.
+ *
+ * <p>The {@link Home} locates the named volumes.
  */
 public final class VmSpecJson {
     private static final long VERSION = 1;
@@ -47,7 +49,7 @@ public final class VmSpecJson {
 
     private static final UserNetworkOptions NETWORK = UserNetworkOptions.DEFAULT;
 
-    /** What is so if it is left out, where that is not nothing. */
+    /** The defaults of absent keys, other than null, false and empty. */
     private static final Map<String, Object> DEFAULTS =
             Map.ofEntries(
                     Map.entry(
@@ -104,7 +106,9 @@ public final class VmSpecJson {
         return read(text, source, Home.current());
     }
 
-    /** The text, on one line. It is ASCII, so that bytes of the host that are no UTF-8 survive. */
+    /**
+     * Returns the text: one line of ASCII, so that bytes of the host that are not UTF-8 survive.
+     */
     public static String write(VmSpec spec, Home home) {
         return text(members(spec, home));
     }
@@ -118,7 +122,7 @@ public final class VmSpecJson {
         return text.toString();
     }
 
-    /** The members of the object. */
+    /** Returns the members of the JSON object. */
     public static Map<String, @Nullable Object> members(VmSpec spec, Home home) {
         Map<String, @Nullable Object> members = new LinkedHashMap<>();
         members.put(VERSION_NAME, VERSION);
@@ -128,9 +132,9 @@ public final class VmSpecJson {
     }
 
     /**
-     * Reads a file of it.
+     * Reads a description from a file.
      *
-     * @throws CommandException if it is none, or asks for what no VM can have
+     * @throws CommandException if it cannot be read or describes no valid VM
      */
     public static VmSpec read(Path file, Home home) {
         return read(parse(file), file.toString(), home);
@@ -147,7 +151,8 @@ public final class VmSpecJson {
             if (bytes.length > MAX_BYTES) {
                 throw new CommandException(
                         ErrorCode.INVALID_ARGUMENT,
-                        "%s has more than 16 MiB, and describes no VM.".formatted(file));
+                        "%s is not a valid VM description: it has more than 16 MiB."
+                                .formatted(file));
             }
             return parse(UserText.decode(bytes), file.toString());
         } catch (UserText.EncodingException e) {
@@ -161,10 +166,10 @@ public final class VmSpecJson {
     }
 
     /**
-     * Reads a text of it.
+     * Reads a description from a text.
      *
-     * @param source what the text is called in messages
-     * @throws CommandException if it is none, or asks for what no VM can have
+     * @param source what error messages call the text
+     * @throws CommandException if it describes no valid VM
      */
     public static VmSpec read(String text, String source, Home home) {
         return read(parse(text, source), source, home);
@@ -175,7 +180,7 @@ public final class VmSpecJson {
         try {
             json = Json.parse(text);
         } catch (Json.SyntaxException e) {
-            throw wrong(source, "it is no JSON: " + e.getMessage());
+            throw wrong(source, "invalid JSON: " + e.getMessage());
         }
         if (!(json instanceof Map<?, ?> members)) {
             throw wrong(source, "it must be a JSON object");
@@ -201,7 +206,7 @@ public final class VmSpecJson {
         }
     }
 
-    /** All members but the version, which comes first: of another one nothing else can be said. */
+    /** Returns all members but the version, which is checked first: the rest depends on it. */
     private static Map<?, ?> components(Map<?, ?> members, String source, Home home) {
         Object version = members.get(VERSION_NAME);
         if (version instanceof Long number && number > VERSION) {
@@ -224,7 +229,7 @@ public final class VmSpecJson {
     public static CommandException wrong(String source, String reason) {
         return new CommandException(
                 ErrorCode.INVALID_ARGUMENT,
-                "%s describes no VM: %s%s"
+                "%s is not a valid VM description: %s%s"
                         .formatted(source, reason, reason.endsWith(".") ? "" : "."));
     }
 

@@ -17,27 +17,28 @@ import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A folder or file of the host, or a volume with a name, at a path of the guest, as {@code docker
- * run -v} says it.
+ * A host folder, host file or named volume at a path of the guest, as in {@code docker run -v}.
  *
- * @param folder of the host, or the file
+ * @param folder the host's folder or file
  * @param path in the guest, absolute; {@link ByteText}
  * @param writable whether the guest may change it
- * @param copy whether an empty volume is filled with what the guest has at the path
- * @param subpath what the guest gets of the folder; null for all
+ * @param copy whether an empty volume is filled with the guest's files at the path
+ * @param subpath the part of the folder that the guest gets; null for all
  */
 public record Volume(
         Path folder, String path, boolean writable, boolean copy, @Nullable String subpath) {
-    /** What other programs' options ask for here comes by itself or means nothing to a VM. */
+    /** Options of Docker and Podman that are the default here, or have no meaning for a VM. */
     private static final Set<String> IGNORED =
             Set.of("", "z", "Z", "cached", "consistent", "delegated", "nocopy", "U");
 
     private static final String SUBPATH = "subpath=";
 
-    /** No tag of a user's is likely to start so. */
+    /** A prefix that users' tags are unlikely to have. */
     private static final String TAG = "queztl-volume-";
 
-    /** The same with only a folder or file beneath it, as Docker's {@code volume-subpath}. */
+    /**
+     * Returns a copy that mounts only a folder or file beneath, as Docker's {@code volume-subpath}.
+     */
     public Volume beneath(String newSubpath) {
         return new Volume(folder, path, writable, copy, newSubpath.isEmpty() ? null : newSubpath);
     }
@@ -54,7 +55,7 @@ public record Volume(
 
     private static void checkBelowRoot(String path) {
         if (Path.of("/", path.replaceAll("[^/.]", "x")).normalize().getNameCount() == 0) {
-            throw usage("--volume: the guest's root is its disk; name a path below it.");
+            throw usage("--volume: cannot mount over the guest's root; name a path below it.");
         }
     }
 
@@ -68,7 +69,7 @@ public record Volume(
         for (Volume volume : volumes) {
             if (!paths.add(volume.path.replaceAll("/+", "/").replaceAll("(.)/$", "$1"))) {
                 throw usage(
-                        "--volume: two folders are to be at %s; choose another path for one."
+                        "--volume: two volumes have the path %s; choose another path for one."
                                 .formatted(volume.path));
             }
         }
@@ -100,7 +101,7 @@ public record Volume(
                         && !option.equals("rw")
                         && !IGNORED.contains(option)) {
                     throw usage(
-                            "--volume: '%s' knows 'ro' and 'rw' behind the path, not '%s'."
+                            "--volume: '%s' has the unknown option '%s'; expected 'ro' or 'rw'."
                                     .formatted(text, option));
                 }
                 writable &= !option.equals("ro");
@@ -114,10 +115,10 @@ public record Volume(
     }
 
     /**
-     * What {@code --mount type=bind,source=FOLDER,target=/PATH[,readonly]} says, as {@link #parse}
-     * reads it; {@code type=volume} is for one with a name.
+     * Translates {@code --mount type=bind,source=FOLDER,target=/PATH[,readonly]} into the syntax of
+     * {@link #parse}; {@code type=volume} takes a named volume.
      *
-     * @throws CommandException if it is something else
+     * @throws CommandException if the syntax is wrong, or the volume does not exist
      */
     public static String ofMount(String text, Predicate<String> volumeExists) {
         Map<String, String> values = new HashMap<>();
@@ -136,19 +137,20 @@ public record Volume(
         String source = values.get("source");
         String target = values.get("target");
         if (type.equals("tmpfs") && target != null) {
-            throw usage("--mount: '--tmpfs %s' gives the guest such a folder.".formatted(target));
+            throw usage(
+                    "--mount: type=tmpfs is not supported; use '--tmpfs %s'.".formatted(target));
         }
         if (!type.matches("bind|volume")
                 || source == null
                 || target == null
                 || !target.startsWith("/")) {
             throw usage(
-                    "--mount takes type=bind,source=FOLDER,target=/PATH[,readonly], or type=volume and the name of one, not '%s'."
+                    "--mount takes type=bind,source=FOLDER,target=/PATH[,readonly], or type=volume with a volume's name, not '%s'."
                             .formatted(text));
         }
         if (type.equals("volume") && !volumeExists.test(source)) {
             throw usage(
-                    "--mount: there is no volume '%s'; make it with 'queztl volume create', or name a folder by type=bind,source=FOLDER."
+                    "--mount: volume '%s' does not exist; create it with 'queztl volume create', or name a folder with type=bind,source=FOLDER."
                             .formatted(source));
         }
         boolean readOnly = !values.getOrDefault("readonly", "false").matches("false|0");
@@ -165,7 +167,7 @@ public record Volume(
         return source + ":" + target + (options.isEmpty() ? "" : ":" + String.join(",", options));
     }
 
-    /** The devices that bring them to the guest, in the order of the list. */
+    /** Returns the volumes' devices, in order. */
     public static List<ShareConfig> shares(List<Volume> volumes) {
         List<ShareConfig> shares = new ArrayList<>();
         for (Volume volume : volumes) {
@@ -183,7 +185,7 @@ public record Volume(
         return shares;
     }
 
-    /** Where the guest has them: paths by the tags of {@link #shares}. */
+    /** Returns the volumes' guest paths by the tags of {@link #shares}. */
     public static Map<String, String> paths(List<Volume> volumes) {
         Map<String, String> paths = new HashMap<>();
         List<ShareConfig> shares = shares(volumes);

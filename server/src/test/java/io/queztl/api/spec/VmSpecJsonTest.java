@@ -246,8 +246,8 @@ class VmSpecJsonTest {
             delimiter = '|',
             quoteCharacter = '`',
             value = {
-                " | it is no JSON",
-                "{\"cpus\": | it is no JSON",
+                " | invalid JSON",
+                "{\"cpus\": | invalid JSON",
                 "[] | must be a JSON object",
                 "{\"version\": 2, \"new\": 1} | it has version 2, and this Queztl reads version 1",
                 "{\"cpus\": 2} | 'version' must be 1",
@@ -284,7 +284,7 @@ class VmSpecJsonTest {
                 "\"mounts\": {\"a\": 1} | 'mounts.a' must be a string",
                 "\"inspection\": {\"kind\": \"x\"} | unknown field 'inspection.kind'",
                 "\"kind\": \"vm\" | unknown field 'kind'",
-                "\"mounts\": {\"src\": \"/src\"} | 'mounts' names 'src', which no shared folder is",
+                "\"mounts\": {\"src\": \"/src\"} | 'mounts' names 'src', but no shared folder has that tag",
                 "\"guest\": {\"kind\": \"image\", \"image\": \"a\", \"init\": true, \"command\": [\"ls\"]} | leave 'command'",
             })
     void whatIsWrong_isSaidInOneSentence(String members, String reason) {
@@ -295,7 +295,7 @@ class VmSpecJsonTest {
     @CsvSource({
         "stock, src, src, must be a path below the guest's root",
         "stock, src, /.., must be a path below the guest's root",
-        "disk, src, /src, are for guests that Queztl starts up",
+        "disk, src, /src, need a guest with Queztl's init",
         "stock, b, /src, two shared folders have the tag 'b'",
     })
     void mountsThatCannotBe_areRefused(String guest, String tag, String path, String reason) {
@@ -328,7 +328,8 @@ class VmSpecJsonTest {
         Files.write(file, new byte[] {'"', (byte) 0xff, '"'});
         assertThatExceptionOfType(CommandException.class)
                 .isThrownBy(() -> VmSpecJson.read(file))
-                .withMessageStartingWith("%s describes no VM: it is not valid UTF-8 at byte", file);
+                .withMessageStartingWith(
+                        "%s is not a valid VM description: it is not valid UTF-8 at byte", file);
         Files.writeString(file, VmSpecJson.write(spec(new Guest.Stock(null, PLAIN), List.of())));
         assertThat(VmSpecJson.read(file).name()).isEqualTo("web");
     }

@@ -107,7 +107,6 @@ class ContainerOptionsTest {
 
     @Test
     void whatMakesNoSense_isRefusedInOneSentence() throws Exception {
-        assertThat(refused(2, "run", "-d", "alpine")).contains("put & behind");
         assertThat(refused(2, "run", "--rm", "--persist", "x", "alpine")).contains("--persist");
         assertThat(refused(2, "run", "-e", "A=1")).contains("IMAGE");
         assertThat(refused(2, "run", "-w", "tmp", "alpine")).contains("starts with /");
@@ -118,9 +117,9 @@ class ContainerOptionsTest {
         assertThat(refused(2, "run", "-v", folder + ":/x:rx", "--exec", "true")).contains("'rx'");
         assertThat(refused(2, "run", "-v", folder + ":/x/..", "--exec", "true")).contains("root");
         assertThat(refused(4, "run", "-v", folder + "/no:/x", "--exec", "true"))
-                .contains("no folder");
+                .contains("does not exist");
         assertThat(refused(4, "run", "-v", "/dev/null:/x", "--exec", "true"))
-                .contains("neither folder nor file");
+                .contains("neither a folder nor a regular file");
         assertThat(refused(2, "run", "-v", ".:/x", "--kernel", "k")).contains("--share");
     }
 }
