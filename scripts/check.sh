@@ -1,5 +1,6 @@
 #!/bin/bash
-# The checks of './dev check' that need no JVM: shellcheck, and the two checked-in binaries.
+# The checks of './dev check' other than the format: shellcheck, the library's API, and the two
+# checked-in binaries.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 export LC_ALL=C
@@ -12,6 +13,18 @@ mapfile -t scripts < <(
 )
 shellcheck "${scripts[@]}"
 echo "dev: shellcheck passes ${#scripts[@]} scripts."
+
+# The launcher's test for a fresh build does not look at the library.
+if [ ! -d library/target/classes ] || [ ! -d junit/target/classes ] ||
+    [ -n "$(find library/src/main junit/src/main -newer target/dist/.built -print -quit 2>&1)" ]; then
+    scripts/build.sh
+else
+    scripts/build.sh --if-needed
+fi
+rm -rf library/api/target
+MAVEN_OPTS="${MAVEN_OPTS:--XX:+UseSerialGC -XX:TieredStopAtLevel=1}" \
+    ./mvnw -B -ntp -q -Dstyle.color=never -f library/api/pom.xml verify
+echo "dev: Revapi finds io.queztl compatible with the API in library/api."
 
 # Another compiler makes other bytes of the same source.
 compiler=12.2.0

@@ -1,0 +1,65 @@
+<?xml version="1.0" encoding="UTF-8"?>
+<!--
+  Revapi compares the packages io.queztl and io.queztl.junit with the stubs in src/main/java, which
+  are the API that programs have been compiled against. scripts/check.sh runs it after a build.
+  Add new API to the stubs when it is released; never remove anything from them.
+-->
+<project xmlns="http://maven.apache.org/POM/4.0.0">
+  <modelVersion>4.0.0</modelVersion>
+  <groupId>io.queztl</groupId>
+  <artifactId>queztl-api-baseline</artifactId>
+  <version>0-SNAPSHOT</version>
+  <properties>
+    <maven.compiler.release>25</maven.compiler.release>
+    <project.build.sourceEncoding>UTF-8</project.build.sourceEncoding>
+    <current>${project.build.directory}/current</current>
+  </properties>
+  <dependencies>
+    <dependency><groupId>org.junit.jupiter</groupId><artifactId>junit-jupiter-api</artifactId><version>6.1.3</version></dependency>
+  </dependencies>
+  <build>
+    <plugins>
+      <plugin><groupId>org.apache.maven.plugins</groupId><artifactId>maven-compiler-plugin</artifactId><version>3.16.0</version></plugin>
+      <plugin><groupId>org.apache.maven.plugins</groupId><artifactId>maven-surefire-plugin</artifactId><version>3.6.1</version></plugin>
+      <plugin>
+        <groupId>org.apache.maven.plugins</groupId><artifactId>maven-resources-plugin</artifactId><version>3.3.1</version>
+        <executions>
+          <execution>
+            <phase>prepare-package</phase><goals><goal>copy-resources</goal></goals>
+            <configuration>
+              <outputDirectory>${current}</outputDirectory>
+              <resources>
+                <resource><directory>../target/classes</directory><includes><include>io/**</include></includes></resource>
+                <resource><directory>../../junit/target/classes</directory><includes><include>io/**</include></includes></resource>
+              </resources>
+            </configuration>
+          </execution>
+        </executions>
+      </plugin>
+      <plugin>
+        <groupId>org.apache.maven.plugins</groupId><artifactId>maven-jar-plugin</artifactId><version>3.5.1</version>
+        <executions>
+          <execution>
+            <id>current</id><goals><goal>jar</goal></goals>
+            <configuration><classesDirectory>${current}</classesDirectory><classifier>current</classifier></configuration>
+          </execution>
+        </executions>
+      </plugin>
+      <plugin>
+        <groupId>org.revapi</groupId><artifactId>revapi-maven-plugin</artifactId><version>0.15.1</version>
+        <dependencies>
+          <dependency><groupId>org.revapi</groupId><artifactId>revapi-java</artifactId><version>0.28.4</version></dependency>
+        </dependencies>
+        <executions><execution><goals><goal>check</goal></goals></execution></executions>
+        <configuration>
+          <oldArtifacts><artifact>${project.groupId}:${project.artifactId}:jar:${project.version}</artifact></oldArtifacts>
+          <newArtifacts><artifact>${project.groupId}:${project.artifactId}:jar:current:${project.version}</artifact></newArtifacts>
+          <alwaysCheckForReleaseVersion>false</alwaysCheckForReleaseVersion>
+          <failOnUnresolvedArtifacts>true</failOnUnresolvedArtifacts>
+          <failOnUnresolvedDependencies>true</failOnUnresolvedDependencies>
+          <outputIgnoreSuggestions>false</outputIgnoreSuggestions>
+        </configuration>
+      </plugin>
+    </plugins>
+  </build>
+</project>

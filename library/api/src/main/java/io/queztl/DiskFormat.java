@@ -1,0 +1,6 @@
+package io.queztl;
+
+public enum DiskFormat {
+    RAW,
+    QCOW2
+}

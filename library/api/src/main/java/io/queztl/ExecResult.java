@@ -1,0 +1,3 @@
+package io.queztl;
+
+public record ExecResult(int status, String output, String errors) {}

@@ -1,0 +1,7 @@
+package io.queztl;
+
+public record MiB(long count) {
+    public static MiB of(long count) {
+        return new MiB(count);
+    }
+}
