@@ -5,6 +5,8 @@
   <artifactId>queztl-hotspot</artifactId>
   <name>Queztl HotSpot interface</name>
   <build>
+    <!-- In the jar, for VMs that start from a program's class path. -->
+    <resources><resource><directory>src/main/directives</directory></resource></resources>
     <plugins>
       <plugin>
         <!-- On the boot class path, not the module path. -->

@@ -7,5 +7,7 @@
   <description>Virtual machines for Java programs and their tests, without KVM and without root.</description>
   <dependencies>
     <dependency><groupId>io.queztl</groupId><artifactId>queztl-server</artifactId></dependency>
+    <!-- For the boot class path of the VMs' processes. -->
+    <dependency><groupId>io.queztl</groupId><artifactId>queztl-hotspot</artifactId><version>${project.version}</version><scope>runtime</scope></dependency>
   </dependencies>
 </project>

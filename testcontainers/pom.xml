@@ -16,6 +16,7 @@
       <!-- The tests choose how they log. -->
       <exclusions><exclusion><groupId>org.slf4j</groupId><artifactId>slf4j-jdk14</artifactId></exclusion></exclusions>
     </dependency>
+    <dependency><groupId>io.queztl</groupId><artifactId>queztl-hotspot</artifactId><version>${project.version}</version><scope>runtime</scope></dependency>
     <!-- The tests have their own, with all that it needs. -->
     <dependency>
       <groupId>org.testcontainers</groupId><artifactId>testcontainers</artifactId><version>2.0.5</version><scope>provided</scope>

@@ -4,6 +4,7 @@ import org.jspecify.annotations.NullMarked;
 @NullMarked
 module io.queztl {
     requires static transitive org.jspecify;
+    requires io.queztl.images;
     requires io.queztl.server;
     requires io.queztl.vmm;
 

@@ -1,50 +1,52 @@
 package io.queztl;
 
-import io.queztl.store.vm.LogReader;
+import io.queztl.api.control.ExecFrames;
+import io.queztl.api.control.VmStream;
 import java.io.IOException;
 import java.io.InputStream;
-import java.io.InterruptedIOException;
+import java.nio.ByteBuffer;
+import java.util.Objects;
 
-/** What a VM prints, as it comes; at its end when the VM is. */
+/** A VM's log as a blocking input stream. */
 final class ConsoleOutput extends InputStream {
-    private static final int POLL_MILLIS = 20;
+    private final VmStream log;
+    private ByteBuffer unread = ByteBuffer.allocate(0);
 
-    private final LogReader log;
-
-    ConsoleOutput(LogReader log) {
+    ConsoleOutput(VmStream log) {
         this.log = log;
     }
 
     @Override
     public int read() throws IOException {
-        byte[] one = new byte[1];
-        return read(one, 0, 1) < 0 ? -1 : one[0] & 0xff;
+        return fill() ? unread.get() & 0xff : -1;
     }
 
     @Override
     public int read(byte[] buffer, int offset, int length) throws IOException {
+        Objects.checkFromIndexSize(offset, length, buffer.length);
         if (length == 0) {
             return 0;
         }
-        byte[] bytes = new byte[length];
-        while (true) {
-            // Asked before the file is read: a VM's last words come before its end.
-            boolean running = log.running();
-            int n = log.read(bytes);
-            if (n > 0) {
-                System.arraycopy(bytes, 0, buffer, offset, n);
-                return n;
+        if (!fill()) {
+            return -1;
+        }
+        int count = Math.min(length, unread.remaining());
+        unread.get(buffer, offset, count);
+        return count;
+    }
+
+    /** Waits for output; returns false at the end of the log. */
+    private boolean fill() throws IOException {
+        while (!unread.hasRemaining()) {
+            ExecFrames.Frame frame = log.read();
+            if (frame == null) {
+                return false;
             }
-            if (!running) {
-                return -1;
-            }
-            try {
-                Thread.sleep(POLL_MILLIS);
-            } catch (InterruptedException e) {
-                Thread.currentThread().interrupt();
-                throw new InterruptedIOException("nobody waits for the console any more");
+            if (frame.kind() == ExecFrames.OUTPUT) {
+                unread = ByteBuffer.wrap(frame.data());
             }
         }
+        return true;
     }
 
     @Override

@@ -1,8 +1,8 @@
 package io.queztl;
 
-/** How an image file holds a disk. It is always said, never guessed from what is in the file. */
+/** The format of a disk image. It is always stated, never guessed from the file's content. */
 public enum DiskFormat {
-    /** The disk's bytes, one after the other. */
+    /** The disk's bytes, in order. */
     RAW,
     /** QEMU's format. */
     QCOW2

@@ -1,10 +1,10 @@
 package io.queztl;
 
 /**
- * What a program of the guest has done.
+ * The result of a program that ran in the guest.
  *
  * @param status its exit status
- * @param output what it has printed, as UTF-8
- * @param errors what it has printed on standard error
+ * @param output its standard output, decoded as UTF-8
+ * @param errors its standard error, decoded as UTF-8
  */
 public record ExecResult(int status, String output, String errors) {}

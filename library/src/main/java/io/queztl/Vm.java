@@ -1,176 +1,189 @@
 package io.queztl;
 
-import io.queztl.api.control.ControlClient;
-import io.queztl.api.control.ExecClient;
+import static java.nio.charset.StandardCharsets.ISO_8859_1;
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import io.queztl.api.Node;
+import io.queztl.api.StopOptions;
+import io.queztl.api.VmDefinition;
+import io.queztl.api.VmInfo;
+import io.queztl.api.VmRef;
+import io.queztl.api.VmUpdate;
 import io.queztl.api.control.Operation;
-import io.queztl.api.control.Operations;
-import io.queztl.api.spec.VmSpec;
-import io.queztl.base.CommandException;
-import io.queztl.base.files.Home;
 import io.queztl.base.process.InputSource;
 import io.queztl.node.GuestFiles;
-import io.queztl.node.ProgramVms;
-import io.queztl.node.Vms;
-import io.queztl.store.snapshot.SnapshotStore;
-import io.queztl.store.vm.LogReader;
-import io.queztl.vmm.config.VmException;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
-import java.io.IOException;
 import java.io.InputStream;
+import java.io.OutputStream;
 import java.io.PrintStream;
-import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.List;
-import java.util.Map;
+import java.util.Locale;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A virtual machine. It runs from {@link #boot} to {@link #close}, as a process of its own that
- * ends with this one. Any thread may call; all methods throw {@link QueztlException} if the VM
- * cannot.
+ * A virtual machine. It exists from {@link #boot} or {@link #create} until {@link #close} or the
+ * end of this program, and runs in a process of its own. All methods are thread-safe, and report
+ * failures as {@link QueztlException}.
  */
 public final class Vm implements AutoCloseable {
-    private final @Nullable VmSpec spec;
-    private @Nullable String name;
+    private final VmHost host;
+    private final Node node;
+    private final @Nullable VmDefinition definition;
 
-    Vm(VmSpec spec) {
-        this.spec = spec;
+    /** Null until the VM exists. */
+    private volatile @Nullable VmHandle handle;
+
+    Vm(VmHost host, VmDefinition definition) {
+        this.host = host;
+        this.definition = definition;
+        node = host.node();
     }
 
-    private Vm(String name) {
-        spec = null;
-        this.name = name;
+    Vm(VmHost host, VmRef running) {
+        this.host = host;
+        definition = null;
+        node = host.node();
+        handle = new VmHandle(host, running);
     }
 
-    /** Describes a VM. */
+    /** Returns a builder for a VM on the {@linkplain VmHost#local local host}. */
     public static VmBuilder builder() {
-        return new VmBuilder();
+        return VmHost.local().builder();
     }
 
-    interface Work<T> {
-        T run() throws IOException, InterruptedException;
-    }
-
-    /** Does something, and has what goes wrong be said in this package's words. */
-    static <T> T guarded(Work<T> work) {
-        try {
-            return work.run();
-        } catch (CommandException | VmException e) {
-            throw new QueztlException(String.valueOf(e.getMessage()), e);
-        } catch (IOException e) {
-            throw new QueztlException("the VM does not answer: %s.".formatted(e.getMessage()), e);
-        } catch (InterruptedException e) {
-            Thread.currentThread().interrupt();
-            throw new QueztlException("nobody waits for the VM any more.", e);
-        }
-    }
-
-    /**
-     * A VM that goes on from a snapshot, which stays as it is: one of {@link #snapshot} or of
-     * {@code queztl snapshot}.
-     */
+    /** Starts a VM from a snapshot of {@link #snapshot} or {@code queztl snapshot}. */
     public static Vm restore(String snapshot) {
-        return new Vm(guarded(() -> ProgramVms.restore(snapshot)));
+        return VmHost.local().restore(snapshot);
     }
 
-    /** Deletes a snapshot. VMs that have begun there go on. */
+    /** Deletes a snapshot. VMs that were restored from it keep running. */
     public static void deleteSnapshot(String snapshot) {
-        Object _ =
-                guarded(() -> {
-                    SnapshotStore.of(Home.current()).remove(snapshot);
-                    return snapshot;
-                });
+        VmHost.local().deleteSnapshot(snapshot);
     }
+
+    // ---- life cycle
 
     /**
-     * Starts it; returns when its command has started, or without one when its guest begins. {@link
-     * #exec} waits until that is up.
+     * Creates and starts the VM. Returns when its command has started, or, if it has none, when its
+     * guest begins to boot; {@link #exec} waits until the guest is up. If the start fails, nothing
+     * remains to be closed.
      */
     public synchronized Vm boot() {
-        VmSpec wanted = spec;
-        if (name != null || wanted == null) {
-            throw new IllegalStateException("it has booted already");
-        }
-        name = guarded(() -> ProgramVms.start(wanted));
+        handle = VmHandle.run(host, unused());
         return this;
     }
 
-    /** What {@code queztl ps} and other commands call it. */
-    public synchronized String name() {
-        String known = name;
+    /** Creates the VM without starting it; see {@link #start}. */
+    public synchronized Vm create() {
+        handle = VmHandle.create(host, unused());
+        return this;
+    }
+
+    private VmDefinition unused() {
+        if (handle != null || definition == null) {
+            throw new IllegalStateException("the VM has been created already; use start()");
+        }
+        return definition;
+    }
+
+    private VmHandle vm() {
+        VmHandle known = handle;
         if (known == null) {
-            throw new IllegalStateException("it has not booted yet");
+            throw new IllegalStateException("the VM does not exist yet; call boot() first");
         }
         return known;
     }
 
-    private <R extends Record> R ask(Operation<R> operation) {
-        return guarded(() -> {
-            try (ControlClient client = Vms.of(Home.current()).connect(name())) {
-                return Operations.ask(client, operation);
-            }
-        });
+    /** Starts a created or stopped VM, unless it is running. An image's disk keeps its content. */
+    public void start() {
+        vm().start();
     }
 
-    /** Runs a program in the guest, and waits for its end. */
-    public ExecResult exec(String... command) {
-        return execWithInput("", command);
+    /** Stops the VM with a grace period of 10 s; see {@link #stop(Duration)}. */
+    public void stop() {
+        stop(Duration.ofSeconds(StopOptions.DEFAULT_GRACE_SECONDS));
     }
 
     /**
-     * The same.
-     *
-     * @param input what the program reads
+     * Asks the guest to end, and force stops it after a grace period, which is rounded up to
+     * seconds. Does nothing if the VM is not running.
      */
-    public ExecResult execWithInput(String input, String... command) {
-        return guarded(() -> {
-            ByteArrayOutputStream output = new ByteArrayOutputStream();
-            ByteArrayOutputStream errors = new ByteArrayOutputStream();
-            try (ControlClient client = Vms.of(Home.current()).connect(name())) {
-                Operations.ask(client, Operation.Exec.program(List.of(command)));
-                byte[] bytes = input.getBytes(StandardCharsets.UTF_8);
-                int status =
-                        new ExecClient(client.connection())
-                                .run(
-                                        InputSource.of(new ByteArrayInputStream(bytes)),
-                                        output,
-                                        errors);
-                return new ExecResult(
-                        status,
-                        output.toString(StandardCharsets.UTF_8),
-                        errors.toString(StandardCharsets.UTF_8));
-            }
-        });
+    public void stop(Duration grace) {
+        long seconds =
+                Math.clamp(grace.getSeconds(), 0, Integer.MAX_VALUE - 1)
+                        + (grace.getNano() > 0 ? 1 : 0);
+        Failures.run(() -> node.stop(vm().id(), StopOptions.within((int) seconds)));
     }
 
-    private static GuestFiles files() {
-        return new GuestFiles(
-                new PrintStream(PrintStream.nullOutputStream(), false, StandardCharsets.UTF_8));
+    /** Shuts the guest down, and waits for that without a time limit. */
+    public void shutdown() {
+        // Unlike stop(), it fails if the VM is not running.
+        send(new Operation.Info());
+        StopOptions how = StopOptions.graceful(StopOptions.Request.SHUTDOWN, Integer.MAX_VALUE);
+        Failures.run(() -> node.stop(vm().id(), how));
     }
 
-    /** Copies a file or folder into the guest: into a folder that is there, or to a new name. */
-    public void copyIn(Path from, String to) {
-        Object _ =
-                guarded(() -> {
-                    files().upload(from, new GuestFiles.Remote(name(), to));
-                    return to;
+    /** Force stops the VM and deletes it. Its name, output and exit remain readable here. */
+    @Override
+    public synchronized void close() {
+        VmHandle known = handle;
+        if (known != null) {
+            known.close();
+        }
+    }
+
+    // ---- state
+
+    /** Returns the name under which {@code queztl ps} and other commands know the VM. */
+    public synchronized String name() {
+        return vm().name();
+    }
+
+    /** Returns whether the VM has a process, which it also has while it is paused. */
+    public synchronized boolean isRunning() {
+        VmInfo info = handle == null ? null : vm().info();
+        return info != null && info.active();
+    }
+
+    /** Returns how the last run ended; empty if the VM is running or has never run. */
+    public Optional<GuestExit> exit() {
+        return Optional.ofNullable(vm().exit());
+    }
+
+    /** Returns a future that completes when the current run has ended, for whatever reason. */
+    public CompletableFuture<Vm> onExit() {
+        VmHandle vm = vm();
+        CompletableFuture<Vm> end = new CompletableFuture<>();
+        Thread.ofPlatform()
+                .daemon()
+                .name("queztl-exit")
+                .start(() -> {
+                    try {
+                        vm.awaitEnd();
+                        end.complete(this);
+                    } catch (QueztlException e) {
+                        end.completeExceptionally(e);
+                    }
                 });
+        return end;
     }
 
-    /** Copies a file or folder out of the guest: into a folder that is there, or to a new name. */
-    public void copyOut(String from, Path to) {
-        Object _ =
-                guarded(() -> {
-                    files().download(new GuestFiles.Remote(name(), from), to);
-                    return to;
-                });
+    /** Returns the result of the VM's health check. */
+    public Health health() {
+        VmInfo info = vm().info();
+        return info == null || !info.active() || info.health() == null
+                ? Health.NONE
+                : Health.valueOf(info.health().toUpperCase(Locale.ROOT));
     }
 
-    /** The port of 127.0.0.1 that leads to a published TCP port of the guest. */
+    /** Returns the port of 127.0.0.1 that is forwarded to a published TCP port of the guest. */
     public int port(int guestPort) {
-        List<String> ports = ask(new Operation.Info()).ports();
+        List<String> ports = send(new Operation.Info()).ports();
         String end = "->" + guestPort + "/tcp";
         for (String each : ports == null ? List.<String>of() : ports) {
             if (each.endsWith(end)) {
@@ -181,121 +194,133 @@ public final class Vm implements AutoCloseable {
         throw new IllegalArgumentException("port " + guestPort + " is not published");
     }
 
-    /** What the guest's command has printed so far, or its console if it has none. */
-    public String output() {
-        return guarded(() -> {
-            try (LogReader log = LogReader.of(name(), Home.current())) {
-                ByteArrayOutputStream bytes = new ByteArrayOutputStream();
-                if (log != null) {
-                    log.copy(bytes);
-                }
-                return bytes.toString(StandardCharsets.UTF_8);
-            }
+    // ---- programs, files and the console
+
+    /** Runs a program in the guest, and waits for its end. */
+    public ExecResult exec(String... command) {
+        return execWithInput("", command);
+    }
+
+    /** Runs a program in the guest with a text as its standard input, and waits for its end. */
+    public ExecResult execWithInput(String input, String... command) {
+        return vm().whileRunning(() -> {
+            ByteArrayOutputStream output = new ByteArrayOutputStream();
+            ByteArrayOutputStream errors = new ByteArrayOutputStream();
+            InputSource in = InputSource.of(new ByteArrayInputStream(input.getBytes(UTF_8)));
+            int status =
+                    node.exec(
+                            vm().id(),
+                            Operation.Exec.program(List.of(command)),
+                            in,
+                            output,
+                            errors);
+            return new ExecResult(status, output.toString(UTF_8), errors.toString(UTF_8));
         });
     }
 
+    /** Copies a file or folder into the guest: into an existing folder, or to a new name. */
+    public void copyIn(Path from, String to) {
+        vm().runWhileRunning(() -> files().upload(from, new GuestFiles.Remote(vm().id(), to)));
+    }
+
+    /** Copies a file or folder out of the guest: into an existing folder, or to a new name. */
+    public void copyOut(String from, Path to) {
+        vm().runWhileRunning(() -> files().download(new GuestFiles.Remote(vm().id(), from), to));
+    }
+
+    private GuestFiles files() {
+        return new GuestFiles(node, new PrintStream(OutputStream.nullOutputStream(), false, UTF_8));
+    }
+
+    /** Returns what the guest's command has printed so far, or its console if it has no command. */
+    public String output() {
+        return vm().output();
+    }
+
     /**
-     * The same and what is still to come, up to the VM's end. Whoever reads waits for it; a
-     * program's output is that of {@link #exec}.
+     * Returns a stream of {@link #output}, which blocks for more until the VM ends. It does not
+     * include the output of {@link #exec}.
      */
     public InputStream console() {
-        return guarded(() -> {
-            LogReader log = LogReader.of(name(), Home.current());
-            return log == null ? InputStream.nullInputStream() : new ConsoleOutput(log);
-        });
+        return vm().log(true);
     }
 
     /** Types on the guest's terminal; see {@link VmBuilder#terminal}. */
     public void type(String text) {
-        String bytes =
-                new String(text.getBytes(StandardCharsets.UTF_8), StandardCharsets.ISO_8859_1);
-        ask(new Operation.Input(bytes));
+        send(new Operation.Input(new String(text.getBytes(UTF_8), ISO_8859_1)));
     }
 
-    /** Stops vCPUs and the guest's time. */
+    // ---- changes
+
+    /** Pauses the vCPUs and the guest's time. */
     public void pause() {
-        ask(new Operation.Pause());
+        send(new Operation.Pause());
     }
 
-    /** Lets them go on. */
+    /** Resumes a paused VM. */
     public void resume() {
-        ask(new Operation.Resume());
-    }
-
-    /** Gives the guest other CPUs and memory, up to what {@link VmBuilder#resizableTo} has said. */
-    public void resize(int cpus, MiB memory) {
-        ask(new Operation.Size((long) cpus, memory.count() << 20));
-    }
-
-    /** Sets limits in place of those of the same name; see {@link VmBuilder#limits}. */
-    public void limit(String limits) {
-        ask(new Operation.Limit(limits));
-    }
-
-    /** Brings it into a network that {@code queztl network create} has made. */
-    public void connect(String network) {
-        ask(new Operation.NetworkConnect(network, List.of(), null, Map.of()));
-    }
-
-    /** Takes it out of one. */
-    public void disconnect(String network) {
-        ask(new Operation.NetworkDisconnect(network));
+        send(new Operation.Resume());
     }
 
     /**
-     * Saves memory, devices and disks while the VM runs on; {@link #restore} goes on from there.
+     * Changes the number of vCPUs and the memory size, also for later starts. A running VM can grow
+     * up to {@link VmBuilder#resizableTo}.
+     */
+    public void resize(int cpus, MiB memory) {
+        update(VmUpdate.NONE.withSize((long) cpus, memory.bytes()));
+    }
+
+    /** Replaces the limits that the text names; see {@link VmBuilder#limits}. */
+    public void limit(String limits) {
+        update(VmUpdate.NONE.withLimits(limits));
+    }
+
+    /** Changes the VM's name. */
+    public void rename(String name) {
+        update(VmUpdate.NONE.withName(name));
+    }
+
+    /** Changes the restart policy. */
+    public void restartPolicy(RestartPolicy policy) {
+        update(VmUpdate.NONE.withRestart(policy.restart()));
+    }
+
+    private void update(VmUpdate change) {
+        Failures.run(() -> node.update(vm().id(), change));
+    }
+
+    /** Connects the VM to a named network. */
+    public void connect(String network) {
+        connect(Network.named(network));
+    }
+
+    /** Connects the VM to a named network, with aliases or a fixed address. */
+    public void connect(Network network) {
+        Failures.run(() -> node.networks().connect(vm().id(), network.membership()));
+    }
+
+    /** Disconnects the VM from a named network. */
+    public void disconnect(String network) {
+        Failures.run(() -> node.networks().disconnect(vm().id(), network));
+    }
+
+    // ---- snapshots
+
+    /**
+     * Saves memory, devices and disks for {@link #restore}; the VM keeps running.
      *
      * @param snapshot its name
      */
     public void snapshot(String snapshot) {
-        Object _ =
-                guarded(() -> {
-                    SnapshotStore.checkName(snapshot);
-                    return ask(new Operation.Snapshot(snapshot, false));
-                });
+        vm().runWhileRunning(() -> node.snapshots().take(vm().id(), snapshot, false));
     }
 
-    /** A copy that goes on from where this one is, with an identity of its own. */
+    /** Starts a copy that resumes from this VM's current state, with an identity of its own. */
     public Vm fork() {
-        return new Vm(guarded(() -> ProgramVms.fork(name())));
+        return vm().whileRunning(() -> host.fork(vm().id()));
     }
 
-    /** Whether it runs. */
-    public synchronized boolean isRunning() {
-        String known = name;
-        return known != null && Vms.of(Home.current()).line(known) != null;
-    }
-
-    /** Has the guest switch itself off, and waits for that. */
-    public void shutdown() {
-        ask(new Operation.Shutdown());
-        Object _ = onExit().join();
-    }
-
-    /** Done when the VM has ended, whyever. */
-    public CompletableFuture<Vm> onExit() {
-        CompletableFuture<Vm> end = new CompletableFuture<>();
-        String known = name();
-        Thread.ofPlatform()
-                .daemon()
-                .name("queztl-exit-" + known)
-                .start(() -> {
-                    ProgramVms.awaitEnd(known);
-                    boolean unused = end.complete(this);
-                });
-        return end;
-    }
-
-    /** Pulls the plug, if it runs. */
-    @Override
-    public synchronized void close() {
-        String known = name;
-        if (known != null) {
-            Object _ =
-                    guarded(() -> {
-                        ProgramVms.end(known);
-                        return known;
-                    });
-        }
+    private <R extends Record> R send(Operation<R> operation) {
+        return vm().whileRunning(() -> node.call(vm().id(), operation));
     }
 }

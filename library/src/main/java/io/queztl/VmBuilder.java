@@ -1,233 +1,330 @@
 package io.queztl;
 
+import static io.queztl.base.CommandException.usage;
+
+import io.queztl.api.VmDefinition;
+import io.queztl.api.spec.AcceleratorChoice;
+import io.queztl.api.spec.ContainerSetup;
+import io.queztl.api.spec.FirstBoot;
 import io.queztl.api.spec.Guest;
+import io.queztl.api.spec.ImageOverrides;
 import io.queztl.api.spec.VmSpec;
-import io.queztl.base.CommandException;
-import io.queztl.base.files.Home;
-import io.queztl.node.VmRequest;
+import io.queztl.api.spec.VmSpecBuilder;
+import io.queztl.api.spec.Volume;
+import io.queztl.base.process.ShellText;
+import io.queztl.guests.debian.DebianImage;
+import io.queztl.vmm.config.Limits;
+import io.queztl.vmm.config.NetConfig;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
-import java.util.Locale;
 import java.util.Map;
+import java.util.Optional;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
-/** What a VM is to have. Without an image it is a small Linux with busybox. */
+/**
+ * Describes a VM. Without an image or a kernel, its guest is a small Linux with busybox. {@link
+ * #build} checks the description, and can be called any number of times.
+ */
 public final class VmBuilder {
+    private final VmHost host;
+
+    /** Settings of the machine. They are applied, and so checked, by {@link #build}. */
+    private final List<Consumer<VmSpecBuilder>> machine = new ArrayList<>();
+
+    private boolean choseNetwork;
+    private boolean hasVolumes;
     private @Nullable String image;
     private List<String> command = List.of();
-    private int cpus = 1;
-    private MiB memory = MiB.of(512);
-    private final List<String> ports = new ArrayList<>();
-    private final Map<String, String> environment = new LinkedHashMap<>();
-    private final List<String> volumes = new ArrayList<>();
-    private final List<String> disks = new ArrayList<>();
-    private final List<String> networks = new ArrayList<>();
-    private @Nullable String name;
-    private boolean terminal;
-    private @Nullable String limits;
-    private @Nullable Integer maxCpus;
-    private @Nullable String maxMemory;
+    private final Map<String, Optional<String>> environment = new LinkedHashMap<>();
     private @Nullable String hostName;
     private @Nullable String user;
     private @Nullable String workingFolder;
     private @Nullable Path kernel;
     private @Nullable Path initrd;
     private @Nullable String kernelOptions;
+    private @Nullable HealthCheck healthCheck;
+    private RestartPolicy restartPolicy = RestartPolicy.NEVER;
 
-    VmBuilder() {}
+    VmBuilder(VmHost host) {
+        this.host = host;
+    }
 
-    /** An OCI image, such as {@code alpine:3.20}; or {@code debian}, which is Debian as a whole. */
+    private VmBuilder with(Consumer<VmSpecBuilder> setting) {
+        machine.add(setting);
+        return this;
+    }
+
+    // ---- the guest
+
+    /** Sets an OCI image, such as {@code alpine:3.20}; {@code debian} is a whole Debian system. */
     public VmBuilder image(String name) {
         image = name;
         return this;
     }
 
-    /** What runs in place of the image's own command. */
-    public VmBuilder command(String... words) {
-        command = List.of(words);
+    /** Replaces the image's command. The stock guest runs a single argument as a shell line. */
+    public VmBuilder command(String... arguments) {
+        command = List.of(arguments);
         return this;
     }
 
-    /** Number of vCPUs; 1 if it is not said. */
-    public VmBuilder cpus(int count) {
-        cpus = count;
-        return this;
-    }
-
-    /** Memory; 512 MiB if it is not said. */
-    public VmBuilder memory(MiB amount) {
-        memory = amount;
-        return this;
-    }
-
-    /** Has a port of 127.0.0.1 lead to a TCP port of the guest. */
-    public VmBuilder publish(int hostPort, int guestPort) {
-        ports.add(hostPort + ":" + guestPort);
-        return this;
-    }
-
-    /** The same with any free port, which {@link Vm#port} tells. */
-    public VmBuilder publish(int guestPort) {
-        ports.add(String.valueOf(guestPort));
-        return this;
-    }
-
-    /** A variable of the image's command. */
+    /** Sets an environment variable of the image's command. */
     public VmBuilder environment(String name, String value) {
-        environment.put(name, value);
+        environment.put(name, Optional.of(value));
         return this;
     }
 
-    /** A folder of this host at a path of the guest, which may write to it. */
-    public VmBuilder volume(Path folder, String path) {
-        volumes.add(folder.toAbsolutePath() + ":" + path);
+    /** Sets the guest's host name. */
+    public VmBuilder hostName(String name) {
+        hostName = name;
         return this;
     }
 
-    /** The same for a guest that may only read it. */
-    public VmBuilder readOnlyVolume(Path folder, String path) {
-        volumes.add(folder.toAbsolutePath() + ":" + path + ":ro");
-        return this;
-    }
-
-    /** A disk, which the guest may write to: its {@code /dev/vda}, {@code /dev/vdb} and so on. */
-    public VmBuilder disk(Path image, DiskFormat format) {
-        return disk(image, format, "");
-    }
-
-    /** A disk that the guest may only read. */
-    public VmBuilder readOnlyDisk(Path image, DiskFormat format) {
-        return disk(image, format, ",ro");
-    }
-
-    private VmBuilder disk(Path image, DiskFormat format, String more) {
-        String path = image.toAbsolutePath().toString().replace(",", ",,");
-        disks.add(path + ",format=" + format.name().toLowerCase(Locale.ROOT) + more);
-        return this;
-    }
-
-    /**
-     * A network that {@code queztl network create} has made, where VMs find each other by name; or
-     * anything else that {@code --net} takes. Without one it has a network of its own, by which it
-     * reaches others.
-     */
-    public VmBuilder network(String network) {
-        networks.add(network);
-        return this;
-    }
-
-    /** What other VMs and commands call it; a name that is free if it is not said. */
-    public VmBuilder name(String wanted) {
-        name = wanted;
-        return this;
-    }
-
-    /** Gives the guest's command a terminal, to {@link Vm#type} on. */
-    public VmBuilder terminal() {
-        terminal = true;
-        return this;
-    }
-
-    /** The most that it takes of this host, such as {@code cpu=0.5,disk=10M,iops=1000,net=5M}. */
-    public VmBuilder limits(String text) {
-        limits = text;
-        return this;
-    }
-
-    /** The most that {@link Vm#resize} can give the guest. */
-    public VmBuilder resizableTo(int mostCpus, MiB mostMemory) {
-        maxCpus = mostCpus;
-        maxMemory = mostMemory.count() + "M";
-        return this;
-    }
-
-    /** The guest's name. */
-    public VmBuilder hostName(String wanted) {
-        hostName = wanted;
-        return this;
-    }
-
-    /** Whom the image's command runs as: {@code USER[:GROUP]}. */
+    /** Sets the user of the image's command: {@code USER[:GROUP]}. */
     public VmBuilder user(String name) {
         user = name;
         return this;
     }
 
-    /** Where the image's command starts. */
+    /** Sets the working directory of the image's command. */
     public VmBuilder workingFolder(String path) {
         workingFolder = path;
         return this;
     }
 
-    /** A kernel of your own, in place of an image: a bzImage, vmlinux or multiboot kernel. */
+    /** Boots a kernel file instead of an image: a bzImage, vmlinux or multiboot kernel. */
     public VmBuilder kernel(Path file) {
-        kernel = file;
+        kernel = file.toAbsolutePath();
         return this;
     }
 
-    /** Its initial RAM disk. */
+    /** Sets the initial RAM disk. */
     public VmBuilder initrd(Path file) {
-        initrd = file;
+        initrd = file.toAbsolutePath();
         return this;
     }
 
-    /** What is added to the kernel's command line. */
+    /** Sets text that is appended to the kernel's command line. */
     public VmBuilder kernelOptions(String text) {
         kernelOptions = text;
         return this;
     }
 
-    /**
-     * A VM that can boot.
-     *
-     * @throws QueztlException if something makes no sense
-     */
-    public Vm build() {
-        return new Vm(Vm.guarded(this::spec));
+    /** Gives the guest's command a terminal, for {@link Vm#type}. */
+    public VmBuilder terminal() {
+        return with(spec -> spec.tty(true).interactive(true));
     }
 
-    /** The VM's description. */
-    VmSpec spec() {
-        VmSpec spec =
-                new VmRequest(
-                                image,
-                                command,
-                                cpus,
-                                memory.count() + "M",
-                                ports,
-                                environment,
-                                volumes,
-                                disks,
-                                networks,
-                                List.of(),
-                                null,
-                                hostName,
-                                List.of(),
-                                user,
-                                workingFolder,
-                                terminal,
-                                limits,
-                                maxCpus,
-                                maxMemory)
-                        .spec(Home.current(), kernelOptions)
-                        .named(name);
-        if (kernel == null && initrd == null) {
-            return spec;
+    /** Sets the health check, which {@link Vm#health} reports. The default is the image's. */
+    public VmBuilder healthCheck(HealthCheck check) {
+        healthCheck = check;
+        return this;
+    }
+
+    /** Sets when the VM is restarted after it has ended; the default is never. */
+    public VmBuilder restartPolicy(RestartPolicy policy) {
+        restartPolicy = policy;
+        return this;
+    }
+
+    // ---- the machine
+
+    /** Sets the VM's name; the default is any free name. */
+    public VmBuilder name(String name) {
+        return with(spec -> spec.name(name));
+    }
+
+    /** Sets the number of vCPUs; the default is 1. */
+    public VmBuilder cpus(int count) {
+        return with(spec -> spec.cpus(count));
+    }
+
+    /** Sets the memory size; the default is 512 MiB. */
+    public VmBuilder memory(MiB amount) {
+        return with(spec -> spec.memoryBytes(amount.bytes()));
+    }
+
+    /** Sets the size up to which {@link Vm#resize} can grow the running VM. */
+    public VmBuilder resizableTo(int maxCpus, MiB maxMemory) {
+        return with(spec -> spec.maximum(new VmSpec.Maximum(maxCpus, maxMemory.bytes())));
+    }
+
+    /** Sets what runs the vCPUs; the default is that of {@code queztl run}, the software CPU. */
+    public VmBuilder accelerator(Accelerator accelerator) {
+        AcceleratorChoice choice =
+                switch (accelerator) {
+                    case AUTO -> AcceleratorChoice.AUTO;
+                    case SOFTWARE -> AcceleratorChoice.SOFTWARE;
+                    case KVM -> AcceleratorChoice.KVM;
+                };
+        return with(spec -> spec.accelerator(choice));
+    }
+
+    /** Limits the VM's use of the host, such as {@code cpu=0.5,disk=10M,iops=1000,net=5M}. */
+    public VmBuilder limits(String text) {
+        return with(spec -> spec.limits(Limits.NONE.parse(text)));
+    }
+
+    // ---- storage
+
+    /** Mounts a folder or file of the host at a path of the guest, which may write to it. */
+    public VmBuilder volume(Path folder, String path) {
+        return volume(folder.toAbsolutePath(), path, true);
+    }
+
+    /** Mounts a folder or file of the host at a path of the guest, which can only read it. */
+    public VmBuilder readOnlyVolume(Path folder, String path) {
+        return volume(folder.toAbsolutePath(), path, false);
+    }
+
+    private VmBuilder volume(Path folder, String path, boolean writable) {
+        hasVolumes = true;
+        return with(spec -> {
+            Path source = host.resolver().source(folder.toString());
+            spec.volumes(List.of(Volume.of(source, path, writable)));
+        });
+    }
+
+    /** Adds a disk. The guest has them in order: {@code /dev/vda}, {@code /dev/vdb} and so on. */
+    public VmBuilder disk(Disk disk) {
+        return with(spec -> spec.device(disk.config()));
+    }
+
+    /** Adds a disk that the guest may write to. */
+    public VmBuilder disk(Path image, DiskFormat format) {
+        return disk(Disk.of(image, format));
+    }
+
+    /** Adds a disk that the guest can only read. */
+    public VmBuilder readOnlyDisk(Path image, DiskFormat format) {
+        return disk(Disk.of(image, format).readOnly());
+    }
+
+    // ---- networks
+
+    /** Forwards a port of 127.0.0.1 to a TCP port of the guest. */
+    public VmBuilder publish(int hostPort, int guestPort) {
+        return with(spec -> spec.publish(hostPort, guestPort));
+    }
+
+    /** Forwards any free port of 127.0.0.1 to a TCP port of the guest; see {@link Vm#port}. */
+    public VmBuilder publish(int guestPort) {
+        return publish(0, guestPort);
+    }
+
+    /**
+     * Adds an interface in a named network. A VM for which no interface is chosen gets one in user
+     * mode, through which it reaches the outside.
+     */
+    public VmBuilder network(Network network) {
+        return nic(spec -> {
+            host.resolver().requireNetwork(network.membership().network());
+            spec.network(network.membership());
+        });
+    }
+
+    /** Adds an interface in the syntax of {@code queztl run --net}, such as a network's name. */
+    public VmBuilder network(String network) {
+        return nic(spec -> {
+            NetConfig config = host.resolver().network(network);
+            if (config != null) {
+                spec.device(config);
+            }
+        });
+    }
+
+    /** Adds an interface that is connected to a TAP interface of the host. */
+    public VmBuilder tap(Tap tap) {
+        return nic(tap::addTo);
+    }
+
+    /** Leaves out the default interface. */
+    public VmBuilder noNetwork() {
+        return nic(spec -> {});
+    }
+
+    private VmBuilder nic(Consumer<VmSpecBuilder> setting) {
+        choseNetwork = true;
+        return with(setting);
+    }
+
+    // ---- the result
+
+    /**
+     * Returns a VM that can {@linkplain Vm#boot boot}.
+     *
+     * @throws QueztlException if a setting is invalid, or does not apply to the kind of guest
+     */
+    public Vm build() {
+        return new Vm(host, Failures.call(this::definition));
+    }
+
+    VmDefinition definition() {
+        VmSpecBuilder spec = VmSpec.builder(guest()).agent();
+        machine.forEach(setting -> setting.accept(spec));
+        if (!choseNetwork) {
+            spec.userNetwork();
         }
-        if (!(spec.guest() instanceof Guest.Stock stock)) {
-            throw CommandException.usage(
-                    "an image has a kernel; leave the image or the other kernel out.");
+        VmDefinition definition =
+                VmDefinition.of(spec.build())
+                        .withRestart(restartPolicy.restart())
+                        .withHealth(healthCheck == null ? null : healthCheck.spec());
+        definition.validate();
+        return definition;
+    }
+
+    private Guest guest() {
+        Guest.Linux linux = new Guest.Linux(kernelOptions, false, false, false);
+        boolean ownFiles = kernel != null || initrd != null;
+        refuse(image != null && ownFiles, "kernel() and initrd()", "an image, which has a kernel");
+        if (image != null && !image.equals(DebianImage.NAME)) {
+            ImageOverrides overrides =
+                    new ImageOverrides(new LinkedHashMap<>(environment), workingFolder, user, null);
+            return new Guest.Image(
+                    image,
+                    Guest.Pull.MISSING,
+                    null,
+                    false,
+                    command,
+                    overrides,
+                    ContainerSetup.NONE,
+                    hostName,
+                    false,
+                    linux);
         }
-        if (initrd != null && stock.exec() != null) {
-            throw CommandException.usage(
-                    "command() needs the stock initrd to carry it; leave it or initrd() out.");
+        refuse(
+                !environment.isEmpty() || user != null || workingFolder != null,
+                "environment(), user() and workingFolder()",
+                "a guest that is not an OCI image");
+        if (image != null) {
+            refuse(
+                    !command.isEmpty(),
+                    "command()",
+                    "the image 'debian', which boots a whole system");
+            return new Guest.Debian(new FirstBoot(List.of(), hostName), null, linux);
         }
-        if (!volumes.isEmpty()) {
-            throw CommandException.usage(
-                    "volume() is for guests that Queztl starts up; leave it or kernel() and initrd() out.");
+        refuse(hostName != null, "hostName()", "a guest without an image");
+        String line =
+                command.isEmpty()
+                        ? null
+                        : command.size() == 1 ? command.getFirst() : ShellText.quoted(command);
+        if (!ownFiles) {
+            return new Guest.Stock(line, linux);
         }
-        return spec.booting(new Guest.Kernel(kernel, initrd, stock.exec(), stock.linux()));
+        refuse(
+                initrd != null && line != null,
+                "command()",
+                "initrd(), since only the stock initrd runs it");
+        refuse(hasVolumes, "volume()", "kernel() or initrd(), since Queztl's init mounts volumes");
+        return new Guest.Kernel(kernel, initrd, line, linux);
+    }
+
+    private static void refuse(boolean wrong, String methods, String guest) {
+        if (wrong) {
+            throw usage("cannot use %s with %s.".formatted(methods, guest));
+        }
     }
 }

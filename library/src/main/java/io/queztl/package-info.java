@@ -7,7 +7,7 @@
  * }
  * }</pre>
  *
- * <p>Each is a process of its own, which ends with this one. What is public here stays as it is in
- * later versions.
+ * <p>Each VM runs in a process of its own, which ends with the program. Later versions keep this
+ * package's public API.
  */
 package io.queztl;

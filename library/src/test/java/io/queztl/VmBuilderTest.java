@@ -1,8 +1,10 @@
 package io.queztl;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
 
-import io.queztl.api.spec.VmSpecJson;
+import io.queztl.api.VmDefinition;
+import io.queztl.vmm.config.DiskConfig;
 import java.lang.reflect.Method;
 import java.lang.reflect.Modifier;
 import java.nio.file.Path;
@@ -10,6 +12,7 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -26,12 +29,16 @@ class VmBuilderTest {
 
     @TempDir Path folder = Path.of("");
 
-    private static VmBuilder guest(String kind) {
+    private VmHost host() {
+        return VmHost.of(Map.of("HOME", folder.toString(), "XDG_RUNTIME_DIR", folder.toString()));
+    }
+
+    private VmBuilder guest(String kind) {
         return switch (kind) {
-            case "stock" -> Vm.builder();
-            case "kernel" -> Vm.builder().kernel(Path.of("/k"));
-            case "initrd" -> Vm.builder().initrd(Path.of("/i"));
-            default -> Vm.builder().image(kind);
+            case "stock" -> host().builder();
+            case "kernel" -> host().builder().kernel(Path.of("/k"));
+            case "initrd" -> host().builder().initrd(Path.of("/i"));
+            default -> host().builder().image(kind);
         };
     }
 
@@ -43,6 +50,12 @@ class VmBuilderTest {
             case "Path" -> folder;
             case "MiB" -> MiB.of(1024);
             case "DiskFormat" -> DiskFormat.RAW;
+            case "Disk" -> Disk.of(folder, DiskFormat.QCOW2);
+            case "Network" -> host().createNetwork("backend");
+            case "Tap" -> Tap.named("tap0");
+            case "Accelerator" -> Accelerator.KVM;
+            case "HealthCheck" -> HealthCheck.of("true");
+            case "RestartPolicy" -> RestartPolicy.ALWAYS;
             default -> throw new AssertionError("give a sample of " + type);
         };
     }
@@ -50,7 +63,7 @@ class VmBuilderTest {
     @ParameterizedTest
     @ValueSource(strings = {"stock", "alpine", "debian", "kernel", "initrd"})
     void eachMethod_changesTheDescription_orIsRefused(String kind) throws Exception {
-        String plain = VmSpecJson.write(guest(kind).spec());
+        VmDefinition plain = guest(kind).definition();
         List<String> refused = new ArrayList<>();
         for (Method method : VmBuilder.class.getDeclaredMethods()) {
             if (!Modifier.isPublic(method.getModifiers())
@@ -64,7 +77,7 @@ class VmBuilderTest {
                             .map(type -> sample(method, type))
                             .toArray());
             try {
-                String changed = VmSpecJson.write(Vm.guarded(builder::spec));
+                VmDefinition changed = Failures.call(builder::definition);
                 assertThat(changed).as(method.getName()).isNotEqualTo(plain);
             } catch (QueztlException e) {
                 refused.add(method.getName());
@@ -76,9 +89,53 @@ class VmBuilderTest {
                     case "stock" -> ofImages;
                     case "alpine" -> "kernel initrd";
                     case "debian" -> "kernel initrd command environment user workingFolder";
-                    case "kernel" -> ofImages + " image volume readOnlyVolume";
-                    default -> ofImages + " image volume readOnlyVolume command";
+                    case "kernel" -> ofImages + " image volume readOnlyVolume healthCheck";
+                    default -> ofImages + " image volume readOnlyVolume healthCheck command";
                 };
         assertThat(refused).containsExactlyInAnyOrder(expected.split(" "));
+    }
+
+    @Test
+    void typedDevices_equalTheirOptions() {
+        VmBuilder typed =
+                host().builder()
+                        .tap(Tap.named("tap0").bridge("br0").queues(2))
+                        .network(host().createNetwork("backend").alias("db").address("10.0.0.9"));
+        VmBuilder text =
+                host().builder()
+                        .network("tap,name=tap0,bridge=br0,queues=2")
+                        .network("backend,alias=db,ip=10.0.0.9");
+        assertThat(typed.definition()).isEqualTo(text.definition());
+        assertThat(
+                        Disk.of(Path.of("/a"), DiskFormat.QCOW2)
+                                .readOnly()
+                                .discardWrites()
+                                .writeThrough()
+                                .serial("s")
+                                .config())
+                .isEqualTo(
+                        DiskConfig.parse(
+                                "/a,format=qcow2,ro,snapshot,cache=writethrough,serial=s"));
+    }
+
+    @Test
+    void invalidSettings_areRefusedByBuild() {
+        List<VmBuilder> invalid =
+                List.of(
+                        host().builder().tap(Tap.named("a/b")),
+                        host().builder().tap(Tap.named("tap0").queues(0)),
+                        host().builder().network(Network.named("missing")),
+                        host().builder().noNetwork().publish(80),
+                        host().builder().publish(70_000),
+                        host().builder().volume(folder, "relative"),
+                        host().builder().healthCheck(HealthCheck.of()),
+                        host().builder()
+                                .disk(Disk.of(folder, DiskFormat.RAW).serial("x".repeat(21))));
+        for (VmBuilder builder : invalid) {
+            assertThatExceptionOfType(QueztlException.class)
+                    .isThrownBy(builder::build)
+                    .satisfies(e ->
+                            assertThat(e.code()).isEqualTo(QueztlException.Code.INVALID_ARGUMENT));
+        }
     }
 }

@@ -12,8 +12,8 @@ import org.junit.jupiter.api.extension.ParameterContext;
 import org.junit.jupiter.api.extension.ParameterResolver;
 
 /**
- * Boots a VM once for a class of tests, and gives each test that asks for a {@link Vm} a fresh copy
- * of it, which ends with the test:
+ * Boots a VM once for a class of tests, and gives each test with a {@link Vm} parameter a fresh
+ * copy of it, which ends with the test:
  *
  * <pre>{@code
  * @RegisterExtension
@@ -25,32 +25,32 @@ import org.junit.jupiter.api.extension.ParameterResolver;
  * }</pre>
  */
 public final class VmExtension implements BeforeAllCallback, AfterAllCallback, ParameterResolver {
-    private final VmBuilder wanted;
+    private final VmBuilder builder;
     private final Consumer<Vm> preparation;
     private @Nullable Vm origin;
 
-    private VmExtension(VmBuilder wanted, Consumer<Vm> preparation) {
-        this.wanted = wanted;
+    private VmExtension(VmBuilder builder, Consumer<Vm> preparation) {
+        this.builder = builder;
         this.preparation = preparation;
     }
 
-    /** Copies of a VM that has booted. */
-    public static VmExtension of(VmBuilder wanted) {
-        return of(wanted, vm -> vm.exec("true"));
+    /** Returns an extension whose copies start from a guest that has booted. */
+    public static VmExtension of(VmBuilder builder) {
+        return of(builder, vm -> vm.exec("true"));
     }
 
     /**
-     * The same.
+     * Returns an extension whose copies start from a prepared guest.
      *
-     * @param preparation what is done once, before the copies are made
+     * @param preparation runs once, before the first copy is made
      */
-    public static VmExtension of(VmBuilder wanted, Consumer<Vm> preparation) {
-        return new VmExtension(wanted, preparation);
+    public static VmExtension of(VmBuilder builder, Consumer<Vm> preparation) {
+        return new VmExtension(builder, preparation);
     }
 
     @Override
     public void beforeAll(ExtensionContext context) {
-        Vm booted = wanted.build().boot();
+        Vm booted = builder.build().boot();
         origin = booted;
         preparation.accept(booted);
     }
@@ -80,9 +80,7 @@ public final class VmExtension implements BeforeAllCallback, AfterAllCallback, P
         return copy;
     }
 
-    /**
-     * Closed with the test's store: before JUnit 5.13 only the deprecated interface has that done.
-     */
+    /** Closed with the test's store; before JUnit 5.13 that needs the deprecated interface. */
     @SuppressWarnings("deprecation")
     private record Copy(Vm vm) implements AutoCloseable, ExtensionContext.Store.CloseableResource {
         @Override

@@ -133,7 +133,7 @@ public final class Launcher {
             if (name == null) {
                 throw crashed(runner.awaitExit(), log, logStart);
             }
-            AotCache.make();
+            AotCache.make(home);
             return name;
         }
     }

@@ -18,6 +18,7 @@ import java.nio.file.Path;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CountDownLatch;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Runs the VM of a {@link LaunchRequest} in the background, in a new runner or in a pool worker.
@@ -45,7 +46,7 @@ public final class DetachedRun {
         try {
             Terminal.leaveSession();
             if (request.parent() != null) {
-                exitWith(request.parent());
+                exitWith(request.parent(), home, request.id());
             }
             int status = run(home, request, io, reporter, runners);
             reporter.exited(status);
@@ -78,11 +79,21 @@ public final class DetachedRun {
                 .run(ending -> RunEnd.status(ending, io));
     }
 
-    private static void exitWith(long parent) {
+    private static void exitWith(long parent, Home home, @Nullable String id) {
         ProcessHandle.of(parent)
                 .map(ProcessHandle::onExit)
                 .orElseGet(() -> CompletableFuture.completedFuture(null))
-                .thenRun(() -> System.exit(ExitStatus.TERMINATED));
+                .thenRun(() -> {
+                    try {
+                        if (id != null) {
+                            // It counts as a stop, so that no daemon applies the restart policy.
+                            VmStore store = VmStore.of(home);
+                            store.change(store.get(id), metadata -> metadata.wanted(false));
+                        }
+                    } finally {
+                        System.exit(ExitStatus.TERMINATED);
+                    }
+                });
     }
 
     /** The input of an interactive VM: it has no data, and no end. */

@@ -1,38 +1,45 @@
 package io.queztl.base.process;
 
+import io.queztl.base.CommandException;
 import io.queztl.base.DebugLog;
+import io.queztl.base.files.CacheFolder;
+import io.queztl.base.files.Home;
+import java.io.File;
 import java.io.IOException;
 import java.nio.file.FileAlreadyExistsException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The JVM's cache of loaded classes and profiles, with which a VM starts in two thirds of the time.
- * The script {@code queztl} makes it after a run in the foreground, and says where; whoever only
- * ever has VMs in the background, as Docker's clients do, has one made by a run of its own.
+ * The script {@code queztl} builds it after a foreground run. For users who only start background
+ * VMs, as Docker's clients and the library do, this class starts a training run.
  */
 public final class AotCache {
-    /** Where it is, or will be. */
+    /** The system property in which the script names the cache, which may not exist yet. */
     private static final String FILE = "queztl.aot";
 
-    /** The script. */
+    /** The system property in which the script names itself. */
     private static final String SCRIPT = "queztl.script";
 
     private static final String OPTION = "-XX:AOTCache=";
+    private static final String TRAINING_MAIN = "io.queztl.runner.TrainingMain";
 
-    /** A run that makes it has ended after so long, or never will. */
-    private static final long MOST_MINUTES = 10;
+    /** A training run that has not ended after this time has failed. */
+    private static final long MAX_MINUTES = 10;
 
-    /** The VM that has just been started is not to wait for it. */
-    private static final int PAUSE_SECONDS = 20;
+    /** Lets the VM that has just been started go first. */
+    private static final int DELAY_SECONDS = 20;
 
     /**
-     * The smallest VM, which other commands do not see, when the host has nothing better to do. The
-     * script goes on for a moment after it.
+     * Runs the smallest VM at low priority, invisible to other commands. The script builds the
+     * cache after that run. Arguments: the script, the delay.
      */
-    private static final String MAKE =
+    private static final String TRAIN_BY_SCRIPT =
             """
             sleep $1
             folder=$(mktemp -d) || exit
@@ -40,53 +47,122 @@ public final class AotCache {
             rm -rf "$folder"
             """;
 
+    /**
+     * Does both steps without the script, and without a delay, because a test run may be short.
+     * Arguments: the cache, the JVM's command.
+     */
+    private static final String TRAIN =
+            """
+            java=$1
+            shift
+            find "${0%/*}" -maxdepth 1 -type f -name '*.aot*' -mtime +30 -exec rm -f {} +
+            folder=$(mktemp -d) || exit
+            XDG_RUNTIME_DIR=$folder nice -n 19 "$java" -XX:AOTMode=record \\
+                "-XX:AOTConfiguration=$folder/conf" "-Dqueztl.training=$folder/ran" "$@"
+            [ -e "$folder/ran" ] && nice -n 19 "$java" -XX:AOTMode=create \\
+                "-XX:AOTConfiguration=$folder/conf" "-XX:AOTCache=$0.$$" "$@" &&
+                [ -s "$0.$$" ] && mv -f "$0.$$" "$0" && rm -f "$0.begun"
+            rm -rf "$folder" "$0.$$"
+            """;
+
     private AotCache() {}
 
-    /** Has another process of Queztl use it, if it is there. */
+    /** Adds the script's cache, if it exists, to the command of another process. */
     static void addTo(List<String> command) {
         String file = System.getProperty(FILE);
+        addTo(command, file == null ? null : Path.of(file));
+    }
+
+    /** Adds a cache, if it exists, to the command of another process. */
+    static void addTo(List<String> command, @Nullable Path file) {
         if (file != null
                 && !command.isEmpty()
-                && command.stream().noneMatch(word -> word.startsWith(OPTION))
-                && Path.of(file).toFile().length() > 0) {
-            // A cache that the JVM does not accept is no reason to trouble anybody.
+                && command.stream().noneMatch(argument -> argument.startsWith(OPTION))
+                && file.toFile().length() > 0) {
+            // A JVM that rejects the cache runs without it, and need not say so.
             command.addAll(
                     1, List.of(OPTION + file, "-Xlog:disable", "-Xlog:all=error,aot*=off:stderr"));
         }
     }
 
-    /** Has it made, if nobody has or does. Returns at once. */
-    public static void make() {
-        make(PAUSE_SECONDS);
+    /** Returns the cache of a JVM, which may not exist yet; null with {@code QUEZTL_AOT=off}. */
+    static @Nullable Path fileOf(ClassPathJvm jvm, Home home) {
+        String setting = home.environment().getOrDefault("QUEZTL_AOT", "");
+        if (setting.equals("off")) {
+            return null;
+        }
+        Path folder =
+                setting.startsWith("/")
+                        ? Path.of(setting)
+                        : CacheFolder.of(home).root().resolve("aot");
+        return folder.resolve(jvm.key() + ".aot");
     }
 
-    static void make(int pause) {
+    /** Starts a training run unless the cache exists or is being built. Returns at once. */
+    public static void make(Home home) {
+        make(home, DELAY_SECONDS);
+    }
+
+    static void make(Home home, int delaySeconds) {
         String file = System.getProperty(FILE);
         String script = System.getProperty(SCRIPT);
-        if (file == null || script == null || Files.exists(Path.of(file))) {
-            return;
-        }
         try {
-            Path begun = Path.of(file + ".begun");
-            if (Files.exists(begun)) {
-                long age = System.currentTimeMillis() - Files.getLastModifiedTime(begun).toMillis();
-                if (age < TimeUnit.MINUTES.toMillis(MOST_MINUTES)) {
-                    return;
+            if (file != null && script != null) {
+                if (claim(Path.of(file))) {
+                    start(
+                            HostProgram.builder(
+                                    List.of("sh", "-c", TRAIN_BY_SCRIPT, script, "" + delaySeconds),
+                                    home));
                 }
-                Files.deleteIfExists(begun);
+            } else if (!QueztlProgram.isMainModule()) {
+                trainClassPath(home);
             }
-            Files.createFile(begun);
-            Process _ =
-                    new ProcessBuilder("sh", "-c", MAKE, script, "" + pause)
-                            .directory(Path.of("/").toFile())
-                            .redirectInput(Path.of("/dev/null").toFile())
-                            .redirectOutput(ProcessBuilder.Redirect.DISCARD)
-                            .redirectError(ProcessBuilder.Redirect.DISCARD)
-                            .start();
-        } catch (FileAlreadyExistsException e) {
-            // Another process does it.
-        } catch (IOException e) {
-            DebugLog.ended(AotCache.class, "a run for the AOT cache", e);
+        } catch (IOException | CommandException e) {
+            DebugLog.ended(AotCache.class, "a training run for the AOT cache", e);
         }
+    }
+
+    private static void trainClassPath(Home home) throws IOException {
+        ClassPathJvm jvm = ClassPathJvm.of(home);
+        Path file = fileOf(jvm, home);
+        if (file != null && claim(file)) {
+            List<String> command = new ArrayList<>(List.of("sh", "-c", TRAIN, file.toString()));
+            command.addAll(jvm.command(home, false));
+            command.add(TRAINING_MAIN);
+            ProcessBuilder builder = HostProgram.builder(command, home);
+            ClassPathJvm.adjust(builder.environment());
+            builder.environment().remove("XDG_RUNTIME_DIR");
+            start(builder);
+        }
+    }
+
+    /** Returns whether the cache is missing, and no other process is building it. */
+    private static boolean claim(Path file) throws IOException {
+        if (Files.exists(file)) {
+            return false;
+        }
+        Path begun = Path.of(file + ".begun");
+        if (Files.exists(begun)) {
+            long age = System.currentTimeMillis() - Files.getLastModifiedTime(begun).toMillis();
+            if (age < TimeUnit.MINUTES.toMillis(MAX_MINUTES)) {
+                return false;
+            }
+            Files.deleteIfExists(begun);
+        }
+        Files.createDirectories(file.resolveSibling(""));
+        try {
+            Files.createFile(begun);
+            return true;
+        } catch (FileAlreadyExistsException e) {
+            return false;
+        }
+    }
+
+    private static void start(ProcessBuilder builder) throws IOException {
+        builder.directory(new File("/"))
+                .redirectInput(new File("/dev/null"))
+                .redirectOutput(ProcessBuilder.Redirect.DISCARD)
+                .redirectError(ProcessBuilder.Redirect.DISCARD)
+                .start();
     }
 }

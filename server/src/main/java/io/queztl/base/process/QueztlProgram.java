@@ -1,17 +1,15 @@
 package io.queztl.base.process;
 
 import io.queztl.base.files.Home;
-import java.io.File;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.stream.Collectors;
-import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Builds the other processes of Queztl. Each gets the Java, the JVM options and the AOT cache of
- * this process, and the environment of a {@link Home}.
+ * Builds the other processes of Queztl, with the environment of a {@link Home}. After a start by
+ * the script {@code queztl}, each gets the Java, the JVM options and the AOT cache of this process;
+ * otherwise {@link ClassPathJvm} provides them.
  */
 public final class QueztlProgram {
     /** The system property that names the folder of a worker's pool. */
@@ -77,15 +75,19 @@ public final class QueztlProgram {
         return path.replaceFirst(":[^:]*/dist/daemon$", "");
     }
 
+    /**
+     * Whether the script {@code queztl} has started this JVM, or one that passed its options on.
+     */
+    static boolean isMainModule() {
+        return MAIN.equals(System.getProperty("jdk.module.main.class"));
+    }
+
     private static ProcessBuilder builder(Home home, String moduleMain, String classPathMain) {
-        List<String> command = ownCommand();
+        List<String> command = isMainModule() ? ownCommand() : null;
         if (command == null) {
-            command = library();
-            command.add(classPathMain);
-        } else {
-            String module = command.removeLast().replace(MAIN, "");
-            command.add(module.isEmpty() ? classPathMain : module + moduleMain);
+            return fromClassPath(home, classPathMain);
         }
+        command.add(command.removeLast().replace(MAIN, moduleMain));
         return HostProgram.builder(command, home);
     }
 
@@ -107,8 +109,8 @@ public final class QueztlProgram {
     }
 
     /**
-     * Returns this process's command up to and including its main class; null if Queztl is a
-     * library of another program.
+     * Returns this process's command up to and including its main module; null if the host does not
+     * report it.
      */
     private static @Nullable List<String> ownCommand() {
         List<String> command = new ArrayList<>();
@@ -116,7 +118,7 @@ public final class QueztlProgram {
             if (NOT_INHERITED.stream().noneMatch(argument::startsWith)) {
                 command.add(withoutDaemon(argument));
             }
-            if (argument.equals(MAIN) || argument.endsWith("/" + MAIN)) {
+            if (argument.endsWith("/" + MAIN)) {
                 command.set(0, ProcessHandle.current().info().command().orElse(command.getFirst()));
                 AotCache.addTo(command);
                 return command;
@@ -126,22 +128,13 @@ public final class QueztlProgram {
     }
 
     /** For a program that has Queztl on its class path, or on its module path. */
-    private static List<String> library() {
-        String path =
-                Stream.of(
-                                System.getProperty("java.class.path"),
-                                System.getProperty("jdk.module.path"))
-                        .filter(each -> each != null && !each.isEmpty())
-                        .collect(Collectors.joining(File.pathSeparator));
-        return new ArrayList<>(
-                List.of(
-                        System.getProperty("java.home") + "/bin/java",
-                        "-XX:+UseSerialGC",
-                        "-Xms80m",
-                        "-Xmn64m",
-                        "--sun-misc-unsafe-memory-access=allow",
-                        "--enable-native-access=ALL-UNNAMED",
-                        "-cp",
-                        path));
+    private static ProcessBuilder fromClassPath(Home home, String main) {
+        ClassPathJvm jvm = ClassPathJvm.of(home);
+        List<String> command = jvm.command(home, main.equals(MAIN));
+        AotCache.addTo(command, AotCache.fileOf(jvm, home));
+        command.add(main);
+        ProcessBuilder builder = HostProgram.builder(command, home);
+        ClassPathJvm.adjust(builder.environment());
+        return builder;
     }
 }

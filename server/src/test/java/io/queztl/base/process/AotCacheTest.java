@@ -2,6 +2,7 @@ package io.queztl.base.process;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.queztl.base.files.Home;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
@@ -51,8 +52,8 @@ class AotCacheTest {
         Files.writeString(script, "#!/bin/sh\necho \"$XDG_RUNTIME_DIR $@\" >>%s\n".formatted(said));
         Files.setPosixFilePermissions(script, PosixFilePermissions.fromString("rwx------"));
         System.setProperty("queztl.script", script.toString());
-        AotCache.make(0);
-        AotCache.make(0);
+        AotCache.make(new Home(System.getenv()), 0);
+        AotCache.make(new Home(System.getenv()), 0);
         while (!Files.exists(said) || Files.size(said) == 0) {
             Thread.sleep(10);
         }

@@ -1,0 +1,65 @@
+package io.queztl;
+
+import io.queztl.images.disk.ImageFormat;
+import io.queztl.vmm.config.DiskConfig;
+import java.nio.file.Path;
+
+/** A disk image for {@link VmBuilder#disk(Disk)}. It is immutable: the methods return copies. */
+public final class Disk {
+    private final Path image;
+    private final DiskFormat format;
+    private final boolean readOnly;
+    private final boolean discardWrites;
+    private final boolean writeThrough;
+    private final String serial;
+
+    private Disk(
+            Path image,
+            DiskFormat format,
+            boolean readOnly,
+            boolean discardWrites,
+            boolean writeThrough,
+            String serial) {
+        this.image = image;
+        this.format = format;
+        this.readOnly = readOnly;
+        this.discardWrites = discardWrites;
+        this.writeThrough = writeThrough;
+        this.serial = serial;
+    }
+
+    /** Returns a disk that the guest may write to. */
+    public static Disk of(Path image, DiskFormat format) {
+        return new Disk(image.toAbsolutePath(), format, false, false, false, "");
+    }
+
+    /** The guest can only read the disk. */
+    public Disk readOnly() {
+        return new Disk(image, format, true, discardWrites, writeThrough, serial);
+    }
+
+    /** The guest's writes go to an overlay that ends with the run; the image does not change. */
+    public Disk discardWrites() {
+        return new Disk(image, format, readOnly, true, writeThrough, serial);
+    }
+
+    /** Each write is durable before it completes, not only after a flush. */
+    public Disk writeThrough() {
+        return new Disk(image, format, readOnly, discardWrites, true, serial);
+    }
+
+    /** Sets the serial number that the guest sees: at most 20 printable ASCII characters. */
+    public Disk serial(String text) {
+        return new Disk(image, format, readOnly, discardWrites, writeThrough, text);
+    }
+
+    DiskConfig config() {
+        ImageFormat stored =
+                switch (format) {
+                    case RAW -> ImageFormat.RAW;
+                    case QCOW2 -> ImageFormat.QCOW2;
+                };
+        return new DiskConfig(
+                image.toString(), stored, readOnly, serial, writeThrough, false, discardWrites);
+    }
+}

@@ -1,0 +1,171 @@
+package io.queztl;
+
+import io.queztl.api.ForkOptions;
+import io.queztl.api.Node;
+import io.queztl.api.RestoreOptions;
+import io.queztl.api.VmDefinition;
+import io.queztl.api.VmRef;
+import io.queztl.api.resource.NetworkRequest;
+import io.queztl.base.files.Home;
+import io.queztl.node.Launcher;
+import io.queztl.node.LocalNode;
+import io.queztl.node.SpecResolver;
+import io.queztl.node.StartQueue;
+import io.queztl.node.Supervisor;
+import io.queztl.store.vm.VmStore;
+import java.io.IOException;
+import java.util.Map;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The folders in which VMs, images, snapshots and networks are stored. The static methods of {@link
+ * Vm} use {@link #local}; {@link #of} separates a program's VMs from the user's others. All methods
+ * are thread-safe.
+ */
+public final class VmHost {
+    /** A library prints nothing; a VM's log has the same lines. */
+    static final Consumer<String> NO_PROGRESS = line -> {};
+
+    private static final class Local {
+        static final VmHost HOST = of(System.getenv());
+    }
+
+    private final Home home;
+    private final LocalNode node;
+    private final OwnedVms owned;
+    private @Nullable Thread supervisor;
+
+    private VmHost(Home home) {
+        this.home = home;
+        Launcher launcher = new Launcher(home).withParent(ProcessHandle.current().pid());
+        node = new LocalNode(home, launcher, StartQueue.unlimited(), this::supervise);
+        owned = new OwnedVms(node, home);
+    }
+
+    /** Returns the host that {@code queztl} commands in this program's environment use. */
+    public static VmHost local() {
+        return Local.HOST;
+    }
+
+    /**
+     * Returns a host with other environment variables.
+     *
+     * @param environment all variables of the VMs' processes; {@code XDG_DATA_HOME}, {@code
+     *     XDG_RUNTIME_DIR} and {@code XDG_CACHE_HOME} choose the folders
+     */
+    public static VmHost of(Map<String, String> environment) {
+        return Failures.call(() -> new VmHost(new Home(Map.copyOf(environment))));
+    }
+
+    /** Returns a builder for a VM on this host. */
+    public VmBuilder builder() {
+        return new VmBuilder(this);
+    }
+
+    /** Starts a VM from a snapshot, which does not change. */
+    public Vm restore(String snapshot) {
+        return Failures.call(() -> {
+            owned.removeAbandoned();
+            return adopt(
+                    node.snapshots().restore(snapshot, RestoreOptions.named(null), NO_PROGRESS));
+        });
+    }
+
+    /** Deletes a snapshot. VMs that were restored from it keep running. */
+    public void deleteSnapshot(String snapshot) {
+        Failures.run(() -> node.snapshots().remove(snapshot));
+    }
+
+    /** Creates a named network with a free subnet. It exists until it is deleted. */
+    public Network createNetwork(String name) {
+        Failures.run(() -> node.networks().create(NetworkRequest.named(name)));
+        return Network.named(name);
+    }
+
+    /** Deletes a named network in which no VM is running. */
+    public void deleteNetwork(String name) {
+        Failures.run(() -> node.networks().remove(name));
+    }
+
+    Node node() {
+        return node;
+    }
+
+    Home home() {
+        return home;
+    }
+
+    SpecResolver resolver() {
+        return new SpecResolver(home);
+    }
+
+    /** Creates a VM that belongs to this program, and returns its id. */
+    String create(VmDefinition definition) throws IOException, InterruptedException {
+        owned.removeAbandoned();
+        String id = VmStore.newId();
+        owned.add(id);
+        try {
+            node.create(definition, id, vm -> {});
+        } catch (IOException | RuntimeException e) {
+            owned.remove(id);
+            throw e;
+        }
+        return id;
+    }
+
+    /**
+     * Creates and starts a VM that belongs to this program, and returns its name.
+     *
+     * @param created receives its id before it starts, so that the caller can remove it if it fails
+     */
+    String run(VmDefinition definition, Consumer<String> created)
+            throws IOException, InterruptedException {
+        owned.removeAbandoned();
+        return node.run(
+                definition,
+                vm -> {
+                    owned.add(vm.id());
+                    created.accept(vm.id());
+                },
+                NO_PROGRESS);
+    }
+
+    /** Starts a copy of a running VM. */
+    Vm fork(String id) throws IOException, InterruptedException {
+        return adopt(node.snapshots().fork(id, ForkOptions.of(1), NO_PROGRESS).getFirst());
+    }
+
+    private Vm adopt(String name) throws IOException {
+        VmRef vm = node.resolve(name);
+        owned.add(vm.key());
+        return new Vm(this, vm);
+    }
+
+    void remove(String id) throws IOException, InterruptedException {
+        owned.remove(id);
+        synchronized (this) {
+            if (supervisor != null && owned.isEmpty()) {
+                supervisor.interrupt();
+                supervisor = null;
+            }
+        }
+    }
+
+    /** A program has no daemon, so one of its threads applies the restart policies of its VMs. */
+    private synchronized void supervise() {
+        if (supervisor == null) {
+            System.Logger log = System.getLogger(VmHost.class.getName());
+            Supervisor restarts =
+                    new Supervisor(
+                            node,
+                            (vm, message) -> log.log(System.Logger.Level.WARNING, message),
+                            owned::contains);
+            supervisor =
+                    Thread.ofPlatform()
+                            .daemon()
+                            .name("queztl-restarts")
+                            .start(() -> restarts.run(false));
+        }
+    }
+}
