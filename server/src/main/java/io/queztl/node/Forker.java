@@ -66,8 +66,11 @@ final class Forker {
     /** Adds the first available names to the list. */
     private void reserve(String vm, ForkOptions options, List<String> names) throws IOException {
         Set<String> running = new HashSet<>(node.runningNames());
+        // An id is too long to be the start of a name.
+        StoredVm stored = node.store().find(vm);
+        String own = stored != null && stored.id().equals(vm) ? stored.title() : vm;
         for (int number = 1; names.size() < options.copies(); number++) {
-            String name = (options.prefix() == null ? vm : options.prefix()) + "-" + number;
+            String name = (options.prefix() == null ? own : options.prefix()) + "-" + number;
             if (!RuntimeFolder.NAME.matcher(name).matches()) {
                 throw CommandException.usage(
                         "invalid VM name '%s'; choose another prefix with --name.".formatted(name));
