@@ -94,7 +94,7 @@ final class Cloner {
             return;
         }
         ImageMetadata.write(files, vm.folder());
-        String damage = ImageStore.keptDamage(vm.folder());
+        String damage = ImageStore.metadataDamage(vm.folder());
         if (damage != null) {
             throw new CommandException(
                     ErrorCode.BAD_IMAGE, "the snapshot cannot be used: %s.".formatted(damage));

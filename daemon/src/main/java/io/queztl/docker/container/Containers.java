@@ -148,7 +148,7 @@ public final class Containers implements ImageUse {
                 folder -> {
                     // The image may be deleted before the first start.
                     RootDisk.ofVm(image.image().disk(), ImageFormat.RAW, folder);
-                    ImageStore.keep(image.image(), folder);
+                    ImageStore.copyMetadata(image.image(), folder);
                 });
     }
 

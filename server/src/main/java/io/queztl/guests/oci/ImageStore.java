@@ -209,13 +209,13 @@ public final class ImageStore {
     }
 
     /** Copies an image's metadata into a VM's folder, so that the VM outlives the image. */
-    public static void keep(Image image, Path folder) throws IOException {
+    public static void copyMetadata(Image image, Path folder) throws IOException {
         Path copy = copy(image.disk().resolveSibling("."), folder, FACTS, CONFIG);
         DurableFiles.write(copy.resolve(DIGEST), image.digest());
     }
 
     /** Copies the image metadata of another VM, whose disk this VM takes. */
-    public static void keep(Path other, Path folder) throws IOException {
+    public static void copyMetadata(Path other, Path folder) throws IOException {
         copy(other.resolve(OF_VM), folder, FACTS, CONFIG, DIGEST);
     }
 
@@ -237,7 +237,7 @@ public final class ImageStore {
     }
 
     /**
-     * Reads the metadata that {@link #keep} copied.
+     * Reads the metadata that {@link #copyMetadata} copied.
      *
      * @return an image without a disk, which the VM has itself
      * @throws CommandException if the metadata is missing
@@ -251,8 +251,11 @@ public final class ImageStore {
         return ImageFiles.read(copy, reference, Files.readString(copy.resolve(DIGEST)), false);
     }
 
-    /** Describes any damage to the metadata that {@link #keep} copied; null if there is none. */
-    public static @Nullable String keptDamage(Path folder) {
+    /**
+     * Describes any damage to the metadata that {@link #copyMetadata} copied; null if there is
+     * none.
+     */
+    public static @Nullable String metadataDamage(Path folder) {
         try {
             readCopy("", folder);
             return null;

@@ -172,7 +172,7 @@ public final class ImageGuest {
         }
         ImageStore.Image pulled = pull(store(home, progress), reference);
         if (vmFolder != null) {
-            ImageStore.keep(pulled, vmFolder);
+            ImageStore.copyMetadata(pulled, vmFolder);
         }
         return pulled;
     }

@@ -54,7 +54,7 @@ final class StandbyDisk implements AutoCloseable {
                     "VM '%s' has run meanwhile; start it again.".formatted(other.title()));
         }
         try {
-            ImageStore.keep(vm.folder(), other.folder());
+            ImageStore.copyMetadata(vm.folder(), other.folder());
             RootDisk.share(vm.folder(), other.folder());
         } catch (IOException e) {
             throw new CommandException(

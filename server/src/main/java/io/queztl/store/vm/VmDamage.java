@@ -59,7 +59,7 @@ public final class VmDamage {
             VmSpec spec = VmSpecJson.read(vm.description());
             PendingFiles.list(vm);
             if (spec.guest() instanceof Guest.Image && RootDisk.hasDisk(vm.folder())) {
-                damage = ImageStore.keptDamage(vm.folder());
+                damage = ImageStore.metadataDamage(vm.folder());
             }
         } catch (CommandException | IOException e) {
             String message = String.valueOf(e.getMessage()).replace(vm.folder() + "/", "");
