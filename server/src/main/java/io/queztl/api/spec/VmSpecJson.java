@@ -160,7 +160,7 @@ public final class VmSpecJson {
         } catch (IOException e) {
             throw new CommandException(
                     ErrorCode.INVALID_ARGUMENT,
-                    FileFailure.sentence("%s cannot be read".formatted(file), e),
+                    FileFailure.message("%s cannot be read".formatted(file), e),
                     e);
         }
     }

@@ -20,11 +20,6 @@ public final class Privileges {
         ofVm = !"off".equals(home.environment().get(SWITCH));
     }
 
-    /** Stopgap until every caller passes a Home. */
-    public static void ofCommand() {
-        ofCommand(Home.current());
-    }
-
     /**
      * Installs the system call filter. Call it once everything that the guest needs is prepared.
      */

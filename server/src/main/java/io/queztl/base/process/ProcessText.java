@@ -40,11 +40,6 @@ public final class ProcessText {
         return read("/proc/self/cmdline");
     }
 
-    /** Stopgap until every caller passes a Home. */
-    public static Map<String, String> environment() {
-        return environment(Home.current());
-    }
-
     /**
      * The environment of this process, as {@link ByteText}.
      *

@@ -70,7 +70,7 @@ final class ImageInspectCommand implements Callable<Integer> {
         } catch (IOException e) {
             throw new CommandException(
                     ErrorCode.BAD_IMAGE,
-                    FileFailure.sentence("the disk %s cannot be read".formatted(path), e),
+                    FileFailure.message("the disk %s cannot be read".formatted(path), e),
                     e);
         }
     }

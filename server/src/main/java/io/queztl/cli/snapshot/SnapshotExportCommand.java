@@ -64,7 +64,7 @@ final class SnapshotExportCommand implements Callable<Integer> {
         } catch (IOException e) {
             throw new CommandException(
                     ErrorCode.HOST_FAILURE,
-                    FileFailure.sentence("cannot export snapshot '%s'".formatted(name), e),
+                    FileFailure.message("cannot export snapshot '%s'".formatted(name), e),
                     e);
         }
         return ExitStatus.OK;

@@ -88,7 +88,7 @@ final class ExecCommand extends VmCommand {
             more.add("TERM=xterm");
         }
         variables
-                .read(ProcessText.environment())
+                .read(ProcessText.environment(home))
                 .forEach((name, value) -> value.ifPresent(v -> more.add(name + "=" + v)));
         return new Operation.Exec(
                 arguments,

@@ -142,7 +142,7 @@ public record DiskKernel(Path kernel, @Nullable Path initrd, String options, int
         } catch (IOException e) {
             throw new CommandException(
                     ErrorCode.HOST_FAILURE,
-                    FileFailure.sentence("cannot read the disk %s".formatted(disk.location()), e),
+                    FileFailure.message("cannot read the disk %s".formatted(disk.location()), e),
                     e);
         }
     }

@@ -75,7 +75,7 @@ final class EphemeralDisks {
         } catch (IOException e) {
             throw new CommandException(
                     ErrorCode.HOST_FAILURE,
-                    FileFailure.sentence("cannot open disk %s".formatted(disk.location()), e),
+                    FileFailure.message("cannot open disk %s".formatted(disk.location()), e),
                     e);
         }
         return disk.overlaid(RootDisk.overlay(Path.of(disk.location()), disk.format(), file));

@@ -81,7 +81,7 @@ final class Disks {
         } catch (IOException e) {
             throw new VmException(
                     VmException.Code.HOST,
-                    FileFailure.sentence("cannot open the disk %s".formatted(disk.location()), e),
+                    FileFailure.message("cannot open the disk %s".formatted(disk.location()), e),
                     e);
         }
     }

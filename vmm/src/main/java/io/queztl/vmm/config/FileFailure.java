@@ -24,7 +24,7 @@ public final class FileFailure {
      * @param what what cannot be done, such as "the disk x cannot be read"; left out where the
      *     exception names the disk itself
      */
-    public static String sentence(String what, IOException e) {
+    public static String message(String what, IOException e) {
         return (e instanceof ImageException ? "" : what + ": ") + reason(e) + ".";
     }
 }
