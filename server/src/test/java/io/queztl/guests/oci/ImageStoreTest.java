@@ -202,7 +202,7 @@ class ImageStoreTest {
     @Test
     void documentsThatAreNone_areRefused() throws Exception {
         images.manifest("<html>");
-        assertRefused("no JSON");
+        assertRefused("not valid JSON");
         images.manifest("{}");
         assertRefused("its manifest is not an image manifest");
         images.manifest("x".repeat(5 << 20));
