@@ -18,15 +18,15 @@ import org.eclipse.jetty.unixdomain.server.UnixDomainServerConnector;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Who may ask for anything: whoever reaches the private socket, which only this user does, and
- * whoever has the token. A web page of another origin has neither: a browser sends no token by
+ * Authorizes requests: those on the private socket, which only this user can open, and those with
+ * the token. A web page of another origin has neither, since a browser never adds the token by
  * itself.
  */
 final class Access {
     private static final int TOKEN_BYTES = 32;
     private static final String BEARER = "Bearer ";
 
-    /** How browsers tell it when they open a WebSocket, which has no headers of their choice. */
+    /** Browsers cannot set the headers of a WebSocket, so they send the token as a subprotocol. */
     private static final String PROTOCOL = "token.";
 
     private final String token;
@@ -35,10 +35,10 @@ final class Access {
         this.token = token;
     }
 
-    /** That of a token in a file, which is made if it is not there. */
+    /** Reads the token from a file, which is created if it is missing. */
     static Access of(Path file) {
         try {
-            // An empty token would admit everybody, so a damaged file is replaced.
+            // An empty token would admit every client, so a damaged file is replaced.
             if (!Files.isRegularFile(file)
                     || !Files.readString(file, StandardCharsets.ISO_8859_1)
                             .strip()
@@ -56,7 +56,7 @@ final class Access {
         } catch (IOException e) {
             throw new CommandException(
                     ErrorCode.HOST_FAILURE,
-                    "the token in %s cannot be read or made: %s."
+                    "cannot read or create the token file %s: %s."
                             .formatted(file, CacheFolder.reason(e)),
                     e);
         }

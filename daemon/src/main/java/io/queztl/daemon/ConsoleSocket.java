@@ -1,20 +1,18 @@
 package io.queztl.daemon;
 
-import io.queztl.api.control.ControlClient;
-import io.queztl.api.control.Operation;
-import io.queztl.api.control.Operations;
+import io.queztl.api.Node;
+import io.queztl.api.StreamRequest;
+import io.queztl.api.VmInfo;
+import io.queztl.api.control.ExecFrames;
+import io.queztl.api.control.VmStream;
 import io.queztl.base.CommandException;
 import io.queztl.base.DebugLog;
-import io.queztl.base.files.Home;
 import io.queztl.base.json.Json;
 import io.queztl.docker.request.Limit;
-import io.queztl.node.Vms;
-import io.queztl.store.vm.LogReader;
 import java.io.IOException;
 import java.io.InterruptedIOException;
 import java.io.OutputStream;
 import java.nio.ByteBuffer;
-import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
@@ -23,18 +21,21 @@ import org.eclipse.jetty.server.Server;
 import org.eclipse.jetty.websocket.api.Callback;
 import org.eclipse.jetty.websocket.api.Session;
 import org.eclipse.jetty.websocket.server.ServerWebSocketContainer;
+import org.jspecify.annotations.Nullable;
 
 /**
- * {@code /v1/vms/{vm}/console}: a VM's terminal by WebSocket. Binary messages are what is printed
- * and typed; a text message tells the terminal's size as {@code {"rows":24,"columns":80}}.
+ * {@code /v1/vms/{vm}/console}: a VM's terminal by WebSocket. Binary messages carry output and
+ * input; a text message sets the terminal's size as {@code {"rows":24,"columns":80}}.
  */
 public final class ConsoleSocket implements Session.Listener.AutoDemanding {
     private static final String PROTOCOL = "queztl";
 
-    /** As much as a few screens, for who comes later. */
+    /** How much earlier output a new client receives: a few screens. */
     private static final int SHOWN_BYTES = 1 << 16;
 
-    private static final int POLL_MILLIS = 20;
+    /** The most rows or columns of a terminal: 16 bits. */
+    private static final int MAX_CELLS = 0xffff;
+
     private static final int NORMAL = 1000;
     private static final int REFUSED = 1008;
 
@@ -42,44 +43,59 @@ public final class ConsoleSocket implements Session.Listener.AutoDemanding {
     private static final int MAX_REASON = 120;
 
     private final String vm;
-    private final ControlClient client;
 
-    private ConsoleSocket(String vm, ControlClient client) {
+    /** Null for a foreground VM, whose console is the terminal that started it. */
+    private final @Nullable VmStream console;
+
+    private ConsoleSocket(String vm, @Nullable VmStream console) {
         this.vm = vm;
-        this.client = client;
+        this.console = console;
     }
 
-    static void addTo(Router router, Server server) {
+    static void addTo(Router router, Node node, Server server) {
         ServerWebSocketContainer container = ServerWebSocketContainer.ensure(server);
         container.setIdleTimeout(Duration.ZERO);
         container.setMaxBinaryMessageSize(Limit.WEBSOCKET_MESSAGE_BYTES.value());
         container.setMaxTextMessageSize(Limit.WEBSOCKET_MESSAGE_BYTES.value());
-        router.add(
-                "GET",
-                "/v1/vms/{vm}/console",
-                (exchange, path) -> {
-                    String vm = path.getOrDefault("vm", "");
-                    ControlClient client = Vms.of(Home.current()).connect(vm);
-                    // Before, since the request may be complete when upgrade returns.
-                    exchange.upgraded(true);
-                    boolean upgraded =
-                            container.upgrade(
-                                    (request, response, callback) -> {
-                                        if (request.hasSubProtocol(PROTOCOL)) {
-                                            response.setAcceptedSubProtocol(PROTOCOL);
-                                        }
-                                        return new ConsoleSocket(vm, client);
-                                    },
-                                    exchange.request(),
-                                    exchange.response(),
-                                    exchange.callback());
-                    if (!upgraded) {
-                        exchange.upgraded(false);
-                        client.close();
-                        exchange.header("Upgrade", "websocket");
-                        throw new Problem(426, "a console is a WebSocket.");
-                    }
-                });
+        router.add("GET", "/v1/vms/{vm}/console", exchange -> upgrade(exchange, node, container));
+    }
+
+    private static void upgrade(Exchange exchange, Node node, ServerWebSocketContainer container)
+            throws Problem, IOException {
+        String vm = exchange.path("vm");
+        ConsoleSocket socket = new ConsoleSocket(vm, open(node, vm));
+        // Set first, since the request may be complete when upgrade returns.
+        exchange.upgraded(true);
+        boolean upgraded =
+                container.upgrade(
+                        (request, response, callback) -> {
+                            if (request.hasSubProtocol(PROTOCOL)) {
+                                response.setAcceptedSubProtocol(PROTOCOL);
+                            }
+                            return socket;
+                        },
+                        exchange.request(),
+                        exchange.response(),
+                        exchange.callback());
+        if (!upgraded) {
+            exchange.upgraded(false);
+            socket.closeConsole();
+            exchange.header("Upgrade", "websocket");
+            throw new Problem(426, "the console needs a WebSocket; send an upgrade request.");
+        }
+    }
+
+    /** A browser cannot read an error response, so a foreground VM is refused after the upgrade. */
+    private static @Nullable VmStream open(Node node, String vm) throws IOException {
+        try {
+            return node.open(vm, new StreamRequest.Console(SHOWN_BYTES));
+        } catch (CommandException e) {
+            VmInfo info = node.find(vm);
+            if (info == null || info.pid() == null) {
+                throw e;
+            }
+            return null;
+        }
     }
 
     @Override
@@ -88,19 +104,22 @@ public final class ConsoleSocket implements Session.Listener.AutoDemanding {
     }
 
     private void show(Session session) {
-        try (LogReader log = LogReader.of(vm, Home.current())) {
-            if (log == null) {
-                close(session, REFUSED, "the VM has its console where it was started");
-                return;
-            }
-            log.tailBytes(SHOWN_BYTES);
-            boolean _ = log.follow(new Output(session), POLL_MILLIS, session::isOpen);
+        if (console == null) {
+            close(
+                    session,
+                    REFUSED,
+                    "the VM runs in the foreground; use the terminal that started it");
+            return;
+        }
+        try {
+            Output out = new Output(session);
+            console.copyTo(out, out, session::isOpen);
             close(session, NORMAL, "the VM has ended");
         } catch (IOException e) {
             DebugLog.ended(ConsoleSocket.class, "a console", e);
             session.disconnect();
-        } catch (InterruptedException e) {
-            Thread.currentThread().interrupt();
+        } finally {
+            closeConsole();
         }
     }
 
@@ -124,12 +143,12 @@ public final class ConsoleSocket implements Session.Listener.AutoDemanding {
                     ByteBuffer.wrap(bytes, offset, length),
                     Callback.from(() -> sent.complete(null), sent::completeExceptionally));
             try {
-                Void _ = sent.get();
+                sent.get();
             } catch (ExecutionException e) {
                 throw new IOException(e);
             } catch (InterruptedException e) {
                 Thread.currentThread().interrupt();
-                throw new InterruptedIOException("the console is no longer wanted");
+                throw new InterruptedIOException("interrupted while sending console output");
             }
         }
     }
@@ -141,34 +160,47 @@ public final class ConsoleSocket implements Session.Listener.AutoDemanding {
 
     @Override
     public void onWebSocketBinary(ByteBuffer payload, Callback callback) {
-        ask(new Operation.Input(StandardCharsets.ISO_8859_1.decode(payload).toString()));
+        byte[] input = new byte[payload.remaining()];
+        payload.get(input);
+        try {
+            if (console != null) {
+                console.write(ExecFrames.INPUT, input, input.length);
+            }
+        } catch (IOException | CommandException e) {
+            DebugLog.ended(ConsoleSocket.class, "console input", e);
+        }
         callback.succeed();
     }
 
     @Override
     public void onWebSocketText(String message) {
         try {
-            if (Json.parse(message, Limit.JSON_VALUES.value()) instanceof Map<?, ?> size
+            if (console != null
+                    && Json.parse(message, Limit.JSON_VALUES.value()) instanceof Map<?, ?> size
                     && size.get("rows") instanceof Long rows
-                    && size.get("columns") instanceof Long columns) {
-                ask(new Operation.Resize(rows, columns));
+                    && size.get("columns") instanceof Long columns
+                    && Math.min(rows, columns) >= 0
+                    && Math.max(rows, columns) <= MAX_CELLS) {
+                console.resize(rows.intValue(), columns.intValue());
             }
-        } catch (Json.SyntaxException e) {
-            DebugLog.ended(ConsoleSocket.class, "what a terminal says of its size", e);
-        }
-    }
-
-    private synchronized void ask(Operation<Operation.Done> operation) {
-        try {
-            Operations.ask(client, operation);
-        } catch (CommandException e) {
-            DebugLog.ended(ConsoleSocket.class, "what is typed", e);
+        } catch (Json.SyntaxException | IOException | CommandException e) {
+            DebugLog.ended(ConsoleSocket.class, "a terminal resize", e);
         }
     }
 
     @Override
     public void onWebSocketClose(int status, String reason, Callback callback) {
-        client.close();
+        closeConsole();
         callback.succeed();
+    }
+
+    private void closeConsole() {
+        try {
+            if (console != null) {
+                console.close();
+            }
+        } catch (IOException e) {
+            DebugLog.ended(ConsoleSocket.class, "closing a console", e);
+        }
     }
 }

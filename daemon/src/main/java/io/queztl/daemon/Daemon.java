@@ -12,9 +12,9 @@ import io.queztl.docker.DockerService;
 import io.queztl.docker.request.Limit;
 import io.queztl.node.Launcher;
 import io.queztl.node.LocalNode;
+import io.queztl.node.StartQueue;
 import io.queztl.node.Supervision;
-import io.queztl.runner.ExitStatus;
-import io.queztl.store.vm.VmStore;
+import io.queztl.node.Supervisor;
 import java.io.IOException;
 import java.io.PrintStream;
 import java.net.InetSocketAddress;
@@ -37,21 +37,27 @@ import org.eclipse.jetty.util.thread.VirtualThreadPool;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The daemon of a user. It holds no VM and knows nothing that is not on the disk or in the VMs'
- * processes, so that it can end and begin at any moment.
+ * One user's daemon: REST, the web console, Docker's API and the supervisor, all on one {@link
+ * LocalNode}. Its state is on disk and in the VMs' processes, so it can be killed and restarted at
+ * any time.
  */
 public final class Daemon implements DaemonService {
     private static final String SOCKET = "queztld";
     private static final long IDLE_NANOS = TimeUnit.MINUTES.toNanos(5);
-    private static final int LOOK_SECONDS = 10;
+    private static final int CHECK_SECONDS = 10;
 
     /** For the service loader. */
     public Daemon() {}
 
     @Override
     public int run(Options options, PrintStream err) throws InterruptedException {
+        run(Home.current(), options, err);
+        return 0;
+    }
+
+    private void run(Home home, Options options, PrintStream err) throws InterruptedException {
         InetSocketAddress address = Listeners.address(options);
-        Path folder = RuntimeFolder.of(Home.current()).path();
+        Path folder = RuntimeFolder.of(home).path();
         try (FileChannel lock =
                 FileChannel.open(
                         folder.resolve(SOCKET + ".lock"),
@@ -59,27 +65,31 @@ public final class Daemon implements DaemonService {
                         StandardOpenOption.WRITE)) {
             if (lock.tryLock() == null) {
                 if (options.idle()) {
-                    return ExitStatus.OK; // two have wanted one at the same time
+                    return; // two commands started a daemon at the same time
                 }
                 throw new CommandException(
-                        ErrorCode.CONFLICT, "a daemon of this user is running already.");
+                        ErrorCode.CONFLICT, "this user's daemon is running already.");
             }
             ServiceLog log = new ServiceLog(err, options.jsonLog());
             log.captureLoggers();
-            return serve(options, folder.resolve(SOCKET), address, log);
+            serve(home, options, folder.resolve(SOCKET), address, log);
         } catch (IOException e) {
             throw new CommandException(
                     ErrorCode.HOST_FAILURE,
-                    "the daemon's socket in %s cannot be made: %s."
+                    "cannot create the daemon's socket in %s: %s."
                             .formatted(folder, e.getMessage()),
                     e);
         }
     }
 
-    private static int serve(
-            Options options, Path socket, @Nullable InetSocketAddress address, ServiceLog log)
+    private static void serve(
+            Home home,
+            Options options,
+            Path socket,
+            @Nullable InetSocketAddress address,
+            ServiceLog log)
             throws IOException, InterruptedException {
-        Access access = Access.of(DataFolder.of(Home.current()).resolve("daemon/token"));
+        Access access = Access.of(DataFolder.of(home).resolve("daemon/token"));
         // No bound: handlers block, and the task that would wake one must not queue behind them.
         // ConnectionGate bounds the work.
         VirtualThreadPool threads = new VirtualThreadPool(0);
@@ -88,81 +98,72 @@ public final class Daemon implements DaemonService {
         HttpConfiguration http = new HttpConfiguration();
         http.setSendServerVersion(false);
         http.setRequestHeaderSize(Limit.REST_HEADER_BYTES.value());
-        Files.deleteIfExists(socket); // of one that was killed
-        UnixDomainServerConnector here =
+        Files.deleteIfExists(socket); // left by a daemon that was killed
+        UnixDomainServerConnector local =
                 new UnixDomainServerConnector(server, new HttpConnectionFactory(http));
-        here.setUnixDomainPath(socket);
-        here.setIdleTimeout(TimeUnit.SECONDS.toMillis(Limit.SOCKET_IDLE_SECONDS.value()));
-        here.setAcceptQueueSize(Limit.WAITING_CONNECTIONS.value());
-        ConnectionGate.addTo(here);
-        server.addConnector(here);
+        local.setUnixDomainPath(socket);
+        local.setIdleTimeout(TimeUnit.SECONDS.toMillis(Limit.SOCKET_IDLE_SECONDS.value()));
+        local.setAcceptQueueSize(Limit.WAITING_CONNECTIONS.value());
+        ConnectionGate.addTo(local);
+        server.addConnector(local);
         Listeners listeners = new Listeners(server, http, options);
         Tasks tasks = new Tasks();
         StartQueue starts = new StartQueue(options.starts(), options.waiting());
-        Router router = router(access, tasks, starts, server);
+        LocalNode node = new LocalNode(home, new Launcher(home), starts, Supervision.NONE);
+        Router router = router(access, node, tasks, server);
         router.add(
                 "POST",
                 "/v1/web",
-                (exchange, path) ->
+                exchange ->
                         exchange.json(200, Map.of("url", listeners.url() + "#" + access.token())));
-        LocalNode node =
-                new LocalNode(
-                        Home.current(),
-                        new Launcher(Home.current()),
-                        new io.queztl.node.StartQueue(options.starts(), options.waiting()),
-                        Supervision.NONE);
         DockerService docker = DockerService.open(node, folder(socket));
         router.add(
                 "POST",
                 "/v1/docker",
-                (exchange, path) -> exchange.json(200, Map.of("host", docker.address())));
+                exchange -> exchange.json(200, Map.of("host", docker.address())));
         WebFiles.addTo(router);
         server.setHandler(router);
         server.setErrorHandler(Router::refuse);
         CountDownLatch end = new CountDownLatch(1);
         Object own = null;
-        Supervisor supervisor = new Supervisor(starts, log);
-        Thread looks =
+        Supervisor supervisor = new Supervisor(node, log::log);
+        Thread restarts =
                 Thread.ofPlatform()
                         .daemon()
                         .name("queztl-restarts")
                         .unstarted(() -> supervisor.run(!options.idle()));
         Thread events =
-                Thread.ofPlatform()
-                        .daemon()
-                        .name("queztl-log")
-                        .unstarted(() -> log.follow(VmStore.of(Home.current()).journal()));
+                Thread.ofPlatform().daemon().name("queztl-log").unstarted(() -> log.follow(node));
         try (docker;
                 ShutdownHook _ = ShutdownHook.add("queztl-daemon", end::countDown)) {
             start(server);
-            Path _ =
-                    Files.setPosixFilePermissions(
-                            socket, PosixFilePermissions.fromString("rw-------"));
+
+            Files.setPosixFilePermissions(socket, PosixFilePermissions.fromString("rw-------"));
             own = fileKey(socket);
-            looks.start();
+            restarts.start();
             events.start();
-            log.say("the API is at the socket %s.".formatted(socket));
+            log.log("listening on the socket %s.".formatted(socket));
             if (address != null) {
                 listeners.listen(address);
-                log.say(
-                        "and at %s for who has the token; 'queztl web' prints both."
+                log.log(
+                        "listening on %s for clients with the token; 'queztl web' prints the URL and the token."
                                 .formatted(listeners.url()));
             }
-            while (!end.await(LOOK_SECONDS, TimeUnit.SECONDS)) {
-                long still = System.nanoTime() - router.lastNanos();
+            while (!end.await(CHECK_SECONDS, TimeUnit.SECONDS)) {
+                long idle = System.nanoTime() - router.lastNanos();
                 boolean needed = tasks.busy() || supervisor.needed() || docker.needed();
-                if (options.idle() && still > IDLE_NANOS && !needed) {
+                if (options.idle() && idle > IDLE_NANOS && !needed) {
                     break;
                 }
                 if (address == null && !Objects.equals(own, fileKey(socket))) {
-                    // As when the user has logged out: the next one to ask starts another.
-                    log.say("the socket %s is gone, and so is the daemon.".formatted(socket));
+                    // This happens at logout. The next command that needs a daemon starts one.
+                    log.log("the socket %s was deleted; exiting.".formatted(socket));
                     break;
                 }
             }
-            return ExitStatus.OK;
+
         } finally {
-            looks.interrupt();
+            restarts.interrupt();
             events.interrupt();
             stop(server);
             if (own == null || own.equals(fileKey(socket))) {
@@ -171,7 +172,7 @@ public final class Daemon implements DaemonService {
         }
     }
 
-    /** What a file is, whatever its name; null if there is none. */
+    /** The identity of a file (device and inode); null if it does not exist. */
     private static @Nullable Object fileKey(Path file) throws IOException {
         try {
             return Files.readAttributes(file, BasicFileAttributes.class).fileKey();
@@ -184,30 +185,28 @@ public final class Daemon implements DaemonService {
         return Objects.requireNonNull(socket.getParent());
     }
 
-    /** All that can be asked for, but for what needs a daemon that runs. */
-    static Router router(Access access, Tasks tasks, StartQueue starts, Server server) {
+    /** All routes, except those that need the listeners of a running daemon. */
+    static Router router(Access access, LocalNode node, Tasks tasks, Server server) {
         Router router = new Router(access);
         router.addOpen(
                 "/openapi.json",
-                (exchange, path) ->
-                        exchange.answer(
+                exchange ->
+                        exchange.respond(
                                 200, "application/json", WebFiles.resource("openapi.json")));
-        router.addOpen("/health", (exchange, path) -> exchange.json(200, Map.of("status", "ok")));
+        router.addOpen("/health", exchange -> exchange.json(200, Map.of("status", "ok")));
         router.add(
                 "GET",
                 "/v1/version",
-                (exchange, path) ->
-                        exchange.json(200, Map.of("version", QueztlVersion.TEXT, "api", 1)));
-        router.add("GET", "/v1/tasks", (exchange, path) -> exchange.json(200, tasks.list()));
+                exchange -> exchange.json(200, Map.of("version", QueztlVersion.TEXT, "api", 1)));
+        router.add("GET", "/v1/tasks", exchange -> exchange.json(200, tasks.list()));
         router.add(
-                "GET",
-                "/v1/tasks/{task}",
-                (exchange, path) -> tasks.answer(exchange, path.getOrDefault("task", "")));
-        VmRoutes.addTo(router, tasks, starts);
-        StoreRoutes.addTo(router, tasks, starts);
-        EventStream.addTo(router);
-        ConsoleSocket.addTo(router, server);
-        Metrics.addTo(router);
+                "GET", "/v1/tasks/{task}", exchange -> tasks.show(exchange, exchange.path("task")));
+        VmRoutes.addTo(router, node, tasks);
+        StoreRoutes.addTo(router, node, tasks);
+        SnapshotRoutes.addTo(router, node, tasks);
+        EventStream.addTo(router, node);
+        ConsoleSocket.addTo(router, node, server);
+        Metrics.addTo(router, node);
         return router;
     }
 
@@ -225,7 +224,7 @@ public final class Daemon implements DaemonService {
         try {
             server.stop();
         } catch (Exception e) {
-            // It ends with the process.
+            // The process is about to exit anyway.
         }
     }
 }

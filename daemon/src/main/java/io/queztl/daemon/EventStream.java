@@ -1,73 +1,72 @@
 package io.queztl.daemon;
 
-import io.queztl.base.files.Home;
-import io.queztl.store.vm.VmStore;
+import io.queztl.api.Node;
+import io.queztl.api.VmEvent;
+import io.queztl.base.json.Json;
+import io.queztl.base.json.RecordJson;
 import java.io.EOFException;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.io.UncheckedIOException;
 import java.nio.charset.StandardCharsets;
 import java.time.Instant;
-import java.util.Map;
 import java.util.concurrent.TimeUnit;
 
-/** {@code /v1/events}: what happens to VMs, as server-sent events. */
+/** {@code /v1/events}: the events of VMs, as server-sent events to one client. */
 final class EventStream {
-    private static final int POLL_MILLIS = 200;
+    /** An idle stream gets a comment this often, so that proxies keep it open. */
+    private static final long KEEP_ALIVE_NANOS = TimeUnit.SECONDS.toNanos(15);
 
-    /** So that whoever passes it on does not think that nobody is there. */
-    private static final long ALIVE_NANOS = TimeUnit.SECONDS.toNanos(15);
+    private final Exchange exchange;
+    private final OutputStream out;
+    private long lastNanos = System.nanoTime();
 
-    private EventStream() {}
-
-    static void addTo(Router router) {
-        router.add("GET", "/v1/events", EventStream::answer);
+    private EventStream(Exchange exchange, OutputStream out) {
+        this.exchange = exchange;
+        this.out = out;
     }
 
-    private static void answer(Exchange exchange, Map<String, String> path)
+    static void addTo(Router router, Node node) {
+        router.add("GET", "/v1/events", exchange -> serve(exchange, node));
+    }
+
+    private static void serve(Exchange exchange, Node node)
             throws Problem, IOException, InterruptedException {
         Instant from = exchange.flag("all") ? Instant.EPOCH : Instant.now();
-        long[] last = {System.nanoTime()};
         try (OutputStream out = exchange.stream("text/event-stream")) {
-            VmStore.of(Home.current())
-                    .journal()
-                    .follow(
-                            from,
-                            line -> {
-                                send(out, "data: " + line + "\n\n");
-                                last[0] = System.nanoTime();
-                            },
-                            () -> {
-                                if (System.nanoTime() - last[0] > ALIVE_NANOS) {
-                                    send(out, ":\n\n");
-                                    last[0] = System.nanoTime();
-                                }
-                                TimeUnit.MILLISECONDS.sleep(POLL_MILLIS);
-                                requireClient(exchange);
-                                return true;
-                            });
+            EventStream stream = new EventStream(exchange, out);
+            node.watch(from, stream::send, stream::keepAlive);
         } catch (UncheckedIOException e) {
-            exchange.callback().failed(e.getCause()); // whoever listened is gone
+            exchange.callback().failed(e.getCause()); // the client has disconnected
         }
     }
 
-    /** Ends the stream of a client that has left, which frees its connection. */
-    private static void requireClient(Exchange exchange) {
+    private void send(VmEvent event) {
         try {
-            if (!exchange.awaited()) {
-                throw new EOFException("the client has left");
+            write("data: " + Json.write(RecordJson.PLAIN.write(event)) + "\n\n");
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
+        }
+    }
+
+    /** Throws if the client has disconnected, which frees its connection. */
+    private boolean keepAlive() {
+        try {
+            if (System.nanoTime() - lastNanos > KEEP_ALIVE_NANOS) {
+                write(":\n\n");
             }
+            if (!exchange.clientWaits()) {
+                throw new EOFException("the client has disconnected");
+            }
+            return true;
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         }
     }
 
-    private static void send(OutputStream out, String text) {
-        try {
-            out.write(text.getBytes(StandardCharsets.UTF_8));
-            out.flush();
-        } catch (IOException e) {
-            throw new UncheckedIOException(e);
-        }
+    private void write(String text) throws IOException {
+        out.write(text.getBytes(StandardCharsets.UTF_8));
+        out.flush();
+        lastNanos = System.nanoTime();
     }
 }

@@ -9,6 +9,7 @@ import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.util.LinkedHashMap;
 import java.util.Map;
+import java.util.Objects;
 import org.eclipse.jetty.http.HttpHeader;
 import org.eclipse.jetty.io.Content;
 import org.eclipse.jetty.io.EndPoint;
@@ -18,12 +19,13 @@ import org.eclipse.jetty.util.BufferUtil;
 import org.eclipse.jetty.util.Callback;
 import org.jspecify.annotations.Nullable;
 
-/** A request and its answer, in words of the API. */
+/** One REST request and its response. */
 final class Exchange {
     private final Request request;
     private final Response response;
     private final Callback callback;
     private volatile boolean upgraded;
+    private Map<String, String> pathParameters = Map.of();
 
     Exchange(Request request, Response response, Callback callback) {
         this.request = request;
@@ -31,12 +33,12 @@ final class Exchange {
         this.callback = callback;
     }
 
-    /** The request itself, for what becomes another protocol. */
+    /** Jetty's request, for headers and protocol upgrades. */
     Request request() {
         return request;
     }
 
-    /** Says whether the connection becomes a WebSocket. */
+    /** Records whether the connection becomes a WebSocket. */
     void upgraded(boolean value) {
         upgraded = value;
     }
@@ -53,12 +55,22 @@ final class Exchange {
         return callback;
     }
 
-    /** A parameter behind the question mark, or null. */
+    /** Sets the values of the route's path parameters, by name. */
+    void pathParameters(Map<String, String> values) {
+        pathParameters = values;
+    }
+
+    /** The value of a path parameter, such as {@code vm} in {@code /v1/vms/{vm}}. */
+    String path(String name) {
+        return Objects.requireNonNull(pathParameters.get(name), name);
+    }
+
+    /** A query parameter, or null. */
     @Nullable String query(String name) {
         return Request.extractQueryParameters(request).getValue(name);
     }
 
-    /** One that is {@code true} or {@code false}, which it is if it is not there. */
+    /** A boolean query parameter; false if it is absent. */
     boolean flag(String name) throws Problem {
         String value = query(name);
         if (value == null || value.equals("false")) {
@@ -67,39 +79,40 @@ final class Exchange {
         if (value.equals("true") || value.isEmpty()) {
             return true;
         }
-        throw new Problem(400, "'%s' is true or false, not '%s'.".formatted(name, value));
+        throw new Problem(400, "'%s' must be true or false, not '%s'.".formatted(name, value));
     }
 
     /**
-     * One that is a whole number.
+     * A query parameter that is a whole number from 0 to {@code most}.
      *
-     * @param usual if it is not there
+     * @param absent the result if the parameter is absent
      */
-    int number(String name, int usual, int most) throws Problem {
+    int number(String name, int absent, int most) throws Problem {
         String value = query(name);
         if (value == null) {
-            return usual;
+            return absent;
         }
         if (!value.matches("[0-9]{1,9}") || Integer.parseInt(value) > most) {
             throw new Problem(
-                    400, "'%s' is a number from 0 to %d, not '%s'.".formatted(name, most, value));
+                    400,
+                    "'%s' must be a number from 0 to %d, not '%s'.".formatted(name, most, value));
         }
         return Integer.parseInt(value);
     }
 
     /** The JSON object that was sent; empty if nothing was. */
-    Map<String, @Nullable Object> body() throws Problem, IOException {
+    Body body() throws Problem, IOException {
         Map<String, @Nullable Object> members = bodyOrNull();
-        return members == null ? new LinkedHashMap<>() : members;
+        return new Body(members == null ? new LinkedHashMap<>() : members);
     }
 
     /** The JSON object that must have been sent. */
-    Map<String, @Nullable Object> requiredBody() throws Problem, IOException {
+    Body requiredBody() throws Problem, IOException {
         Map<String, @Nullable Object> members = bodyOrNull();
         if (members == null) {
             throw new Problem(400, "the body is empty; send a JSON object, {} for all defaults.");
         }
-        return members;
+        return new Body(members);
     }
 
     private @Nullable Map<String, @Nullable Object> bodyOrNull() throws Problem, IOException {
@@ -114,7 +127,7 @@ final class Exchange {
         }
         String type = request.getHeaders().get(HttpHeader.CONTENT_TYPE);
         if (type == null || !type.matches("application/([a-z.-]+\\+)?json(;.*)?")) {
-            // A form of a web page could send anything else without being asked.
+            // A form on another site can send other types without a CORS preflight.
             throw new Problem(415, "the body must be application/json.");
         }
         Map<String, @Nullable Object> members = JsonBody.read(in, request.getLength(), endPoint());
@@ -133,23 +146,23 @@ final class Exchange {
         return endPoint().isOpen();
     }
 
-    /** Answers with JSON. */
+    /** Responds with JSON. */
     void json(int status, @Nullable Object value) throws IOException {
-        answer(
+        respond(
                 status,
                 "application/json",
                 (Json.write(value) + "\n").getBytes(StandardCharsets.UTF_8));
     }
 
-    /** Answers that it is done. */
-    void nothing() throws IOException {
+    /** Responds with status 204. */
+    void noContent() throws IOException {
         response.setStatus(204);
         Content.Sink.write(response, true, ByteBuffer.allocate(0));
         callback.succeeded();
     }
 
-    /** Answers with anything. */
-    void answer(int status, String type, byte[] bytes) throws IOException {
+    /** Responds with a body of any type. */
+    void respond(int status, String type, byte[] bytes) throws IOException {
         response.setStatus(status);
         response.getHeaders().put(HttpHeader.CONTENT_TYPE, type);
         response.getHeaders().put(HttpHeader.CONTENT_LENGTH, bytes.length);
@@ -157,26 +170,26 @@ final class Exchange {
         callback.succeeded();
     }
 
-    /** Answers with a stream; closing it ends the answer. Its headers are sent at once. */
+    /** Responds with a stream; closing it ends the response. Its headers are sent at once. */
     OutputStream stream(String type) throws IOException {
         response.setStatus(200);
         response.getHeaders().put(HttpHeader.CONTENT_TYPE, type);
         response.getHeaders().put(HttpHeader.CACHE_CONTROL, "no-store");
-        // It may stand still for as long as a guest does.
+        // The stream is idle for as long as the guest is silent.
         request.addIdleTimeoutListener(e -> false);
         Content.Sink.write(response, false, ByteBuffer.allocate(0));
         return Content.Sink.asOutputStream(response);
     }
 
     /**
-     * Whether there is still somebody to answer: a stream on which nothing is written does not
-     * tell. Who speaks before the answer is complete is not listened to either.
+     * Whether the client is still waiting. An idle stream cannot detect a disconnect by writing, so
+     * this reads. A client that sends data before the response is complete counts as gone.
      */
-    boolean awaited() throws IOException {
+    boolean clientWaits() throws IOException {
         return endPoint().fill(BufferUtil.allocate(1)) == 0;
     }
 
-    /** Adds a header to the answer. */
+    /** Adds a response header. */
     void header(String name, String value) {
         response.getHeaders().put(name, value);
     }

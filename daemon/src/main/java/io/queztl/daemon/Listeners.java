@@ -17,7 +17,7 @@ import org.eclipse.jetty.server.ServerConnector;
 import org.eclipse.jetty.util.ssl.SslContextFactory;
 import org.jspecify.annotations.Nullable;
 
-/** Where the daemon listens beside its private socket: nowhere, until somebody asks for it. */
+/** The daemon's TCP listener, opened only for {@code --listen} or {@code queztl web}. */
 final class Listeners {
     private final Server server;
     private final HttpConfiguration http;
@@ -31,9 +31,9 @@ final class Listeners {
     }
 
     /**
-     * What was asked for at the start.
+     * The address of {@code --listen}; null without that option.
      *
-     * @throws CommandException if it is no address, or one where the token could be read
+     * @throws CommandException if it is invalid, or would expose the token on the network
      */
     static @Nullable InetSocketAddress address(DaemonService.Options options) {
         String text = options.address();
@@ -50,21 +50,21 @@ final class Listeners {
             InetAddress host = InetAddress.getByName(name);
             if (!host.isLoopbackAddress() && options.certificate() == null) {
                 throw usage(
-                        "--listen %s: others could read the token on its way; name a certificate with"
+                        "cannot listen on %s without TLS: the token would be sent in clear text; add"
                                         .formatted(text)
                                 + " --tls-cert and --tls-key, or listen on 127.0.0.1.");
             }
             return new InetSocketAddress(host, Integer.parseInt(port));
         } catch (UnknownHostException e) {
-            throw usage("--listen: there is no host '%s'.".formatted(name));
+            throw usage("--listen: unknown host '%s'.".formatted(name));
         }
     }
 
-    private static CommandException usage(String sentence) {
-        return new CommandException(ErrorCode.INVALID_ARGUMENT, sentence);
+    private static CommandException usage(String message) {
+        return new CommandException(ErrorCode.INVALID_ARGUMENT, message);
     }
 
-    /** Listens there, with TLS if there is a certificate. */
+    /** Listens on an address, with TLS if there is a certificate. */
     synchronized void listen(InetSocketAddress address) throws IOException {
         Path certificate = options.certificate();
         HttpConnectionFactory plain = new HttpConnectionFactory(http);
@@ -101,17 +101,17 @@ final class Listeners {
         return e.getCause() == null ? String.valueOf(e.getMessage()) : reason(e.getCause());
     }
 
-    /** The address of the web console, which listens on this host from now on if nobody did. */
+    /** The URL of the web console. Opens a loopback listener if there is no listener yet. */
     synchronized String url() throws IOException {
         if (tcp == null) {
             listen(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0));
         }
         ServerConnector connector = tcp;
         if (connector == null) {
-            throw new IOException("nobody listens");
+            throw new IOException("the listener did not start");
         }
         InetAddress address = InetAddress.getByName(connector.getHost());
-        // Of all addresses of the host, this one leads there from here.
+        // A wildcard listener is reachable from this host as localhost.
         String host = address.isAnyLocalAddress() ? "localhost" : address.getHostAddress();
         return "%s://%s:%d/"
                 .formatted(

@@ -16,11 +16,11 @@ import java.util.Map;
 import java.util.Set;
 import java.util.stream.Stream;
 
-/** All that {@code /metrics} has: names are a promise to whoever watches VMs. */
+/** The metric families of {@code /metrics}. Dashboards depend on their names. */
 final class MetricFamilies {
     private static final double NANOS = 1e9;
 
-    /** What is no counter in the section {@code jvm}. */
+    /** The values of the section {@code jvm} that are gauges, not counters. */
     private static final Set<String> JVM_LEVELS =
             Set.of(
                     "metaspaceBytes",
@@ -33,27 +33,29 @@ final class MetricFamilies {
     private final CounterSnapshot.Builder cpu =
             counter("queztl_vm_cpu_seconds", "CPU time of the VM's process");
     private final GaugeSnapshot.Builder resident =
-            gauge("queztl_vm_resident_bytes", "Memory of the host that the VM's process has");
+            gauge("queztl_vm_resident_bytes", "Resident memory of the VM's process");
     private final GaugeSnapshot.Builder uptime =
-            gauge("queztl_vm_uptime_seconds", "Time since the VM's start");
+            gauge("queztl_vm_uptime_seconds", "Time since the VM started");
     private final CounterSnapshot.Builder statistics =
-            counter("queztl_vm_stats", "The values of 'queztl stats' that only grow");
+            counter("queztl_vm_stats", "The counters of 'queztl stats'");
     private final GaugeSnapshot.Builder levels =
-            gauge("queztl_vm_stats_current", "The values of 'queztl stats' that also fall");
+            gauge("queztl_vm_stats_current", "The gauges of 'queztl stats'");
     private final GaugeSnapshot.Builder deprecated =
             gauge(
                     "queztl_vm_counter",
-                    "Deprecated: queztl_vm_stats_total and queztl_vm_stats_current in one");
+                    "Deprecated: use queztl_vm_stats_total and queztl_vm_stats_current");
     private final CounterSnapshot.Builder diskBytes =
-            counter("queztl_vm_disk_bytes", "Read and written, by disk");
+            counter("queztl_vm_disk_bytes", "Bytes read and written, by disk");
     private final HistogramSnapshot.Builder diskSeconds =
-            histogram("queztl_vm_disk_seconds", "How long requests of a disk took");
+            histogram("queztl_vm_disk_seconds", "Latency of disk requests");
     private final CounterSnapshot.Builder netBytes =
-            counter("queztl_vm_network_bytes", "Sent and received by the guest, by network");
+            counter(
+                    "queztl_vm_network_bytes",
+                    "Bytes sent and received by the guest, by interface");
     private final HistogramSnapshot.Builder netSeconds =
             histogram(
                     "queztl_vm_network_seconds",
-                    "How long packets waited for limits, or for the guest to take them");
+                    "Time that packets waited for a rate limit or for the guest's buffers");
 
     private static GaugeSnapshot.Builder gauge(String name, String help) {
         return GaugeSnapshot.builder().name(name).help(help);

@@ -3,45 +3,44 @@ package io.queztl.daemon;
 import io.prometheus.metrics.config.EscapingScheme;
 import io.prometheus.metrics.expositionformats.PrometheusTextFormatWriter;
 import io.prometheus.metrics.model.snapshots.Labels;
-import io.queztl.api.control.ControlClient;
+import io.queztl.api.Node;
+import io.queztl.api.VmInfo;
 import io.queztl.api.control.Operation;
-import io.queztl.api.control.Operations;
 import io.queztl.base.CommandException;
-import io.queztl.base.files.Home;
 import io.queztl.base.json.RecordJson;
 import io.queztl.node.HostUsage;
-import io.queztl.node.Vms;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.util.Map;
 import java.util.Objects;
 import java.util.TreeMap;
 
-/** {@code /metrics} for Prometheus, and what one VM takes of the host. */
+/** {@code /metrics} for Prometheus, and the host resources that one VM uses. */
 final class Metrics {
-    private final Vms vms = Vms.of(Home.current());
+    private final Node node;
 
-    private Metrics() {}
+    private Metrics(Node node) {
+        this.node = node;
+    }
 
-    static void addTo(Router router) {
-        Metrics all = new Metrics();
-        router.add("GET", "/metrics", all::answer);
+    static void addTo(Router router, Node node) {
+        Metrics all = new Metrics(node);
+        router.add("GET", "/metrics", all::scrape);
         router.add("GET", "/v1/vms/{vm}/usage", all::usage);
     }
 
-    private void usage(Exchange exchange, Map<String, String> path) throws Problem, IOException {
-        String vm = path.getOrDefault("vm", "");
-        Vms.Line line = vms.line(vm);
-        if (line == null || line.pid() == null) {
-            throw new Problem(409, "the VM '%s' does not run.".formatted(vm));
+    private void usage(Exchange exchange) throws Problem, IOException {
+        VmInfo vm = node.find(exchange.path("vm"));
+        if (vm == null || vm.pid() == null) {
+            throw new Problem(409, "VM '%s' is not running.".formatted(exchange.path("vm")));
         }
-        exchange.json(200, RecordJson.PLAIN.write(HostUsage.of(line.pid())));
+        exchange.json(200, RecordJson.PLAIN.write(HostUsage.of(vm.pid())));
     }
 
-    private void answer(Exchange exchange, Map<String, String> path) throws IOException {
+    private void scrape(Exchange exchange) throws IOException {
         MetricFamilies all = new MetricFamilies();
         Map<String, Integer> states = new TreeMap<>();
-        for (Vms.Line vm : vms.list(true)) {
+        for (VmInfo vm : node.list(true)) {
             states.merge(vm.state(), 1, Integer::sum);
             if (vm.pid() != null) {
                 add(vm, vm.pid(), all);
@@ -50,20 +49,18 @@ final class Metrics {
         all.states(states);
         ByteArrayOutputStream text = new ByteArrayOutputStream();
         PrometheusTextFormatWriter.create().write(text, all.snapshots(), EscapingScheme.DEFAULT);
-        exchange.answer(200, PrometheusTextFormatWriter.CONTENT_TYPE, text.toByteArray());
+        exchange.respond(200, PrometheusTextFormatWriter.CONTENT_TYPE, text.toByteArray());
     }
 
-    private void add(Vms.Line vm, long pid, MetricFamilies all) {
+    private void add(VmInfo vm, long pid, MetricFamilies all) {
         Labels labels = Labels.of("vm", vm.name(), "id", Objects.requireNonNullElse(vm.id(), ""));
         try {
             all.usage(
                     labels, HostUsage.of(pid), Objects.requireNonNullElse(vm.uptimeSeconds(), 0L));
-            try (ControlClient client = vms.connect(vm.name())) {
-                all.counters(labels, Operations.ask(client, new Operation.Statistics()));
-                all.traffic(labels, Operations.ask(client, new Operation.Traffic()));
-            }
+            all.counters(labels, node.call(vm.name(), new Operation.Statistics()));
+            all.traffic(labels, node.call(vm.name(), new Operation.Traffic()));
         } catch (IOException | CommandException e) {
-            // It has just ended, or was started by an earlier Queztl.
+            // The VM has just ended, or an older Queztl started it and lacks an operation.
         }
     }
 }

@@ -19,7 +19,7 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
-/** A certificate and its key from the files that other servers have, too. */
+/** Loads a TLS certificate and its private key from PEM files. */
 final class PemKeys {
     private static final Pattern KEY =
             Pattern.compile("-----BEGIN PRIVATE KEY-----([^-]+)-----END PRIVATE KEY-----");
@@ -27,7 +27,7 @@ final class PemKeys {
     private PemKeys() {}
 
     /**
-     * Reads them.
+     * Reads both into a key store.
      *
      * @param key null if it is in the certificate's file
      */
@@ -39,14 +39,14 @@ final class PemKeys {
                             .generateCertificates(in)
                             .toArray(Certificate[]::new);
             if (chain.length == 0) {
-                throw wrong(certificate, "it has no certificate", null);
+                throw unusable(certificate, "it has no certificate", null);
             }
             KeyStore store = KeyStore.getInstance("PKCS12");
             store.load(null, null);
             store.setKeyEntry("queztl", key(file, chain[0]), new char[0], chain);
             return store;
         } catch (IOException | GeneralSecurityException e) {
-            throw wrong(certificate, String.valueOf(e.getMessage()), e);
+            throw unusable(certificate, String.valueOf(e.getMessage()), e);
         }
     }
 
@@ -54,17 +54,17 @@ final class PemKeys {
             throws IOException, GeneralSecurityException {
         Matcher key = KEY.matcher(Files.readString(file, StandardCharsets.ISO_8859_1));
         if (!key.find()) {
-            throw wrong(file, "it has no private key in PKCS #8, 'BEGIN PRIVATE KEY'", null);
+            throw unusable(file, "it has no private key in PKCS #8, 'BEGIN PRIVATE KEY'", null);
         }
         byte[] bytes = Base64.getMimeDecoder().decode(key.group(1));
         return KeyFactory.getInstance(certificate.getPublicKey().getAlgorithm())
                 .generatePrivate(new PKCS8EncodedKeySpec(bytes));
     }
 
-    private static CommandException wrong(Path file, String why, @Nullable Exception cause) {
-        String sentence = "%s cannot be used for TLS: %s.".formatted(file, why);
+    private static CommandException unusable(Path file, String why, @Nullable Exception cause) {
+        String message = "cannot use %s for TLS: %s.".formatted(file, why);
         return cause == null
-                ? new CommandException(ErrorCode.INVALID_ARGUMENT, sentence)
-                : new CommandException(ErrorCode.INVALID_ARGUMENT, sentence, cause);
+                ? new CommandException(ErrorCode.INVALID_ARGUMENT, message)
+                : new CommandException(ErrorCode.INVALID_ARGUMENT, message, cause);
     }
 }

@@ -1,6 +1,7 @@
 package io.queztl.daemon;
 
 import io.queztl.base.CommandException;
+import io.queztl.base.ErrorCode;
 import io.queztl.docker.request.Failures;
 import io.queztl.vmm.config.VmException;
 import java.util.LinkedHashMap;
@@ -8,48 +9,63 @@ import java.util.Map;
 import org.eclipse.jetty.http.HttpStatus;
 import org.jspecify.annotations.Nullable;
 
-/** Why a request is not done: a sentence, and a status of HTTP (RFC 9457). */
+/** The failure of a request or a task: an HTTP status and a message (RFC 9457). */
 final class Problem extends Exception {
     private static final long serialVersionUID = 1L;
 
     private final int status;
 
-    Problem(int status, @Nullable String sentence) {
-        super(Failures.shortened(sentence));
+    Problem(int status, @Nullable String message) {
+        super(Failures.shortened(message));
         this.status = status;
     }
 
-    /** What a command would end with, as HTTP has it. */
-    static Problem of(CommandException e) {
-        return new Problem(
-                switch (e.code()) {
-                    case INVALID_ARGUMENT -> 400;
-                    case NOT_FOUND -> 404;
-                    case CONFLICT -> 409;
-                    case BAD_IMAGE, BAD_KERNEL -> 422;
-                    case HOST_FAILURE -> 503;
-                    default -> 500;
-                },
-                e.getMessage());
+    /** The problem for any failure; one that Queztl does not expect has status 500. */
+    static Problem of(Throwable e) {
+        return switch (e) {
+            case Problem problem -> problem;
+            case CommandException known -> new Problem(status(known.code()), e.getMessage());
+            case VmException vm -> new Problem(status(code(vm.code())), e.getMessage());
+            default -> {
+                Problem bug = new Problem(500, Failures.bug(e));
+                bug.initCause(e);
+                yield bug;
+            }
+        };
     }
 
-    static Problem of(VmException e) {
-        return new Problem(
-                switch (e.code()) {
-                    case CONFIGURATION -> 400;
-                    case HOST -> 503;
-                },
-                e.getMessage());
+    /** The only mapping from error codes to REST's statuses. */
+    private static int status(ErrorCode code) {
+        return switch (code) {
+            case INVALID_ARGUMENT -> 400;
+            case NOT_FOUND -> 404;
+            case CONFLICT -> 409;
+            case BAD_IMAGE,
+                    BAD_KERNEL,
+                    COMMAND_NOT_EXECUTABLE,
+                    COMMAND_NOT_FOUND,
+                    GUEST_CRASHED,
+                    GUEST_PANICKED,
+                    GUEST_RESET,
+                    NO_EXIT_STATUS ->
+                    422;
+            case INTERNAL -> 500;
+            case HOST_FAILURE -> 503;
+        };
     }
 
-    /** Status 500, for an exception that Queztl does not expect. */
-    static Problem bug(Throwable e) {
-        Problem problem = new Problem(500, Failures.bug(e));
-        problem.initCause(e);
-        return problem;
+    private static ErrorCode code(VmException.Code code) {
+        return switch (code) {
+            case CONFIGURATION -> ErrorCode.INVALID_ARGUMENT;
+            case HOST -> ErrorCode.HOST_FAILURE;
+        };
     }
 
-    /** Logs it if its status is 500, as the failure of a request or a task. */
+    /**
+     * Logs the problem if its status is 500.
+     *
+     * @param what the request or task that failed
+     */
     void log(String what) {
         if (status == 500) {
             Failures.log(what, getMessage(), getCause());

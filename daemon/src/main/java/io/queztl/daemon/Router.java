@@ -28,7 +28,7 @@ import org.eclipse.jetty.server.handler.ErrorHandler;
 import org.eclipse.jetty.util.Callback;
 import org.jspecify.annotations.Nullable;
 
-/** Finds who answers a request, and answers for whoever cannot. */
+/** Dispatches each request to its route, and turns failures into error responses. */
 final class Router extends Handler.Abstract {
     private static final String PROBLEM = "application/problem+json";
     private static final Pattern PARAMETER = Pattern.compile("\\{([a-z]+)(\\*?)}");
@@ -37,20 +37,15 @@ final class Router extends Handler.Abstract {
     private final List<Route> routes = new ArrayList<>();
     private volatile long lastNanos = System.nanoTime();
 
-    /** Answers one kind of request. */
+    /** Handles the requests of one route. */
     @FunctionalInterface
-    interface Answer {
-        /**
-         * Does it.
-         *
-         * @param path what stands for the names in braces
-         */
-        void to(Exchange exchange, Map<String, String> path)
-                throws Problem, IOException, InterruptedException;
+    interface Action {
+        /** Sends the response. */
+        void run(Exchange exchange) throws Problem, IOException, InterruptedException;
     }
 
     private record Route(
-            String method, String path, Pattern pattern, boolean open, Answer answer) {}
+            String method, String path, Pattern pattern, boolean open, Action action) {}
 
     Router(Access access) {
         this.access = access;
@@ -61,16 +56,16 @@ final class Router extends Handler.Abstract {
      *
      * @param path such as {@code /v1/vms/{vm}}; {@code {name*}} may have slashes
      */
-    void add(String method, String path, Answer answer) {
-        add(method, path, false, answer);
+    void add(String method, String path, Action action) {
+        add(method, path, false, action);
     }
 
-    /** Adds one for everybody, who need not say who he is. */
-    void addOpen(String path, Answer answer) {
-        add("GET", path, true, answer);
+    /** Adds a GET route that needs no token. */
+    void addOpen(String path, Action action) {
+        add("GET", path, true, action);
     }
 
-    private void add(String method, String path, boolean open, Answer answer) {
+    private void add(String method, String path, boolean open, Action action) {
         String pattern =
                 PARAMETER
                         .matcher(path)
@@ -79,17 +74,15 @@ final class Router extends Handler.Abstract {
                                         .formatted(
                                                 name.group(1),
                                                 name.group(2).isEmpty() ? "[^/]+" : ".+"));
-        routes.add(new Route(method, path, Pattern.compile(pattern), open, answer));
+        routes.add(new Route(method, path, Pattern.compile(pattern), open, action));
     }
 
-    /**
-     * All routes, as {@code METHOD PATH}, for whoever compares them with what is written of them.
-     */
+    /** All routes, as {@code METHOD PATH}, for comparison with openapi.json. */
     List<String> all() {
         return routes.stream().map(route -> route.method() + " " + route.path()).toList();
     }
 
-    /** When the last request came, by {@link System#nanoTime}. */
+    /** When the last request arrived, by {@link System#nanoTime}. */
     long lastNanos() {
         return lastNanos;
     }
@@ -103,38 +96,36 @@ final class Router extends Handler.Abstract {
             boolean authorized = access.authorizes(request);
             ConnectionGate.admit(exchange, authorized);
             Limit.checkQuery(Objects.requireNonNullElse(request.getHttpURI().getQuery(), ""));
-            answer(exchange, authorized, request.getMethod(), Request.getPathInContext(request));
+            dispatch(exchange, authorized, request.getMethod(), Request.getPathInContext(request));
         } catch (RequestException e) {
             // The rest of the body, if there is one, is not read.
             exchange.header("Connection", "close");
-            say(exchange, new Problem(e.status(), e.getMessage()));
-        } catch (Problem e) {
-            say(exchange, e);
-        } catch (CommandException e) {
-            say(exchange, Problem.of(e));
-        } catch (VmException e) {
-            say(exchange, Problem.of(e));
+            sendProblem(exchange, new Problem(e.status(), e.getMessage()));
+        } catch (Problem | CommandException | VmException e) {
+            sendProblem(exchange, Problem.of(e));
         } catch (EofException e) {
-            callback.failed(e); // nobody is there to hear it
+            callback.failed(e); // the client has disconnected
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
             callback.failed(e);
         } catch (IOException | RuntimeException | StackOverflowError | OutOfMemoryError e) {
             if (e instanceof HttpException malformed) {
-                say(exchange, malformed(malformed.getCode(), malformed.getReason()));
+                sendProblem(exchange, malformed(malformed.getCode(), malformed.getReason()));
             } else if (e instanceof IOException
                     && (response.isCommitted() || !exchange.connected())) {
                 callback.failed(e); // the client has left, or has stopped reading
             } else if (e.getCause() instanceof TimeoutException) {
-                say(exchange, new Problem(408, "the rest of the request did not arrive in time."));
+                sendProblem(
+                        exchange,
+                        new Problem(408, "the rest of the request did not arrive in time."));
             } else {
-                say(exchange, Problem.bug(e));
+                sendProblem(exchange, Problem.of(e));
             }
         }
         return true;
     }
 
-    private void answer(Exchange exchange, boolean authorized, String method, String path)
+    private void dispatch(Exchange exchange, boolean authorized, String method, String path)
             throws Problem, IOException, InterruptedException {
         TreeSet<String> others = new TreeSet<>();
         for (Route route : routes) {
@@ -150,18 +141,19 @@ final class Router extends Handler.Abstract {
                 exchange.header("WWW-Authenticate", "Bearer");
                 throw new Problem(
                         401,
-                        "this needs the token: 'Authorization: Bearer TOKEN'; 'queztl web' has it.");
+                        "missing or wrong token; send 'Authorization: Bearer TOKEN' with the token that 'queztl web' prints.");
             }
             Map<String, String> names = new LinkedHashMap<>();
             for (String name : found.namedGroups().keySet()) {
                 names.put(name, Objects.requireNonNull(found.group(name)));
             }
-            route.answer().to(exchange, names);
+            exchange.pathParameters(names);
+            route.action().run(exchange);
             return;
         }
         if (others.isEmpty()) {
             throw new Problem(
-                    404, "there is no '%s'; /openapi.json lists what there is.".formatted(path));
+                    404, "unknown path '%s'; /openapi.json lists the routes.".formatted(path));
         }
         exchange.header("Allow", String.join(", ", others));
         throw new Problem(
@@ -169,14 +161,14 @@ final class Router extends Handler.Abstract {
                 "'%s' takes %s, not %s.".formatted(path, String.join(" and ", others), method));
     }
 
-    /** Answers what the web server refuses before anybody here sees it. */
+    /** Sends the error response for a request that Jetty rejects before it is routed. */
     static boolean refuse(Request request, Response response, Callback callback) {
-        Object said = request.getAttribute(ErrorHandler.ERROR_MESSAGE);
+        Object reason = request.getAttribute(ErrorHandler.ERROR_MESSAGE);
         int status = response.getStatus();
-        Problem problem = malformed(status, said);
+        Problem problem = malformed(status, reason);
         if (status == 500
                 && request.getAttribute(ErrorHandler.ERROR_EXCEPTION) instanceof Throwable e) {
-            problem = Problem.bug(e);
+            problem = Problem.of(e);
         }
         problem.log(describe(request));
         byte[] bytes = (Json.write(problem.members()) + "\n").getBytes(StandardCharsets.UTF_8);
@@ -194,7 +186,7 @@ final class Router extends Handler.Abstract {
         }
         return new Problem(
                 status,
-                "the request makes no sense: %s."
+                "malformed request: %s."
                         .formatted(reason == null ? HttpStatus.getMessage(status) : reason));
     }
 
@@ -202,15 +194,15 @@ final class Router extends Handler.Abstract {
         return request.getMethod() + " " + request.getHttpURI().getPath();
     }
 
-    private static void say(Exchange exchange, Problem problem) {
+    private static void sendProblem(Exchange exchange, Problem problem) {
         problem.log(describe(exchange.request()));
         if (exchange.response().isCommitted()) {
-            // Half an answer must not look like a whole one.
+            // A truncated response must not look complete.
             exchange.callback().failed(problem);
             return;
         }
         try {
-            exchange.answer(
+            exchange.respond(
                     problem.status(),
                     PROBLEM,
                     (Json.write(problem.members()) + "\n").getBytes(StandardCharsets.UTF_8));

@@ -1,10 +1,11 @@
 package io.queztl.daemon;
 
+import io.queztl.api.Node;
 import io.queztl.base.json.Json;
+import io.queztl.base.json.RecordJson;
 import io.queztl.base.process.ServiceLoop;
 import io.queztl.docker.request.Failures;
 import io.queztl.store.vm.StoredVm;
-import io.queztl.store.vm.VmJournal;
 import java.io.PrintStream;
 import java.time.Instant;
 import java.util.ArrayList;
@@ -12,7 +13,6 @@ import java.util.Arrays;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.concurrent.TimeUnit;
 import java.util.logging.ConsoleHandler;
 import java.util.logging.Handler;
 import java.util.logging.Level;
@@ -21,28 +21,28 @@ import java.util.logging.Logger;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What the daemon says: sentences for people; or JSON objects, one a line, for what collects logs,
- * which then have what happens to VMs, too.
+ * The daemon's log: plain messages, or one JSON object per line for log collectors. The JSON form
+ * also has the events of VMs.
  */
 final class ServiceLog {
-    private static final int POLL_MILLIS = 200;
+
     private static final int FRAMES = 20;
 
-    /** Held here, since a logger that nobody refers to loses its level. */
+    /** Held here, since an unreferenced logger loses its level. */
     private static final Logger JETTY = Logger.getLogger("org.eclipse.jetty");
 
     private final PrintStream out;
     private final boolean json;
 
     /**
-     * @param json whether as JSON
+     * @param json write JSON instead of plain messages
      */
     ServiceLog(PrintStream out, boolean json) {
         this.out = out;
         this.json = json;
     }
 
-    /** Writes what loggers report, and what ends a thread, to this log and in its format. */
+    /** Redirects {@code java.util.logging} and uncaught exceptions to this log. */
     void captureLoggers() {
         JETTY.setLevel(Level.WARNING);
         Logger root = Logger.getLogger("");
@@ -58,8 +58,8 @@ final class ServiceLog {
                         report(getFormatter().formatMessage(entry), entry.getThrown());
                     }
                 });
-        Thread.setDefaultUncaughtExceptionHandler(
-                (thread, e) -> report("the thread '%s' has died.".formatted(thread.getName()), e));
+        Thread.setDefaultUncaughtExceptionHandler((thread, e) ->
+                report("uncaught exception in thread '%s'.".formatted(thread.getName()), e));
     }
 
     /** Logs a message, which may quote a client, and the top of a stack trace. */
@@ -72,18 +72,18 @@ final class ServiceLog {
                     .forEach(frame -> lines.add("    at " + frame));
         }
         lines.replaceAll(line -> line.replaceAll("\\p{Cc}", " "));
-        say(String.join("\n", lines));
+        log(String.join("\n", lines));
     }
 
-    /** Says something of the daemon. */
-    void say(String sentence) {
-        say(null, sentence);
+    /** Logs a message about the daemon. */
+    void log(String message) {
+        log(null, message);
     }
 
-    /** Says something of a VM, which the sentence names. */
-    void say(@Nullable StoredVm vm, String sentence) {
+    /** Logs a message about a VM, which the message itself must name. */
+    void log(@Nullable StoredVm vm, String message) {
         if (!json) {
-            out.println("queztl: " + sentence);
+            out.println("queztl: " + message);
             return;
         }
         Map<String, Object> members = new LinkedHashMap<>();
@@ -93,26 +93,23 @@ final class ServiceLog {
             members.put("id", vm.id());
             members.put("name", vm.title());
         }
-        members.put("message", sentence);
+        members.put("message", message);
         out.println(Json.write(members));
     }
 
-    /** Passes on what happens to VMs, if it is wanted, until the thread is interrupted. */
-    void follow(VmJournal journal) {
+    /** In JSON mode, logs the events of VMs until the thread is interrupted. */
+    void follow(Node node) {
         if (!json) {
             return;
         }
         ServiceLoop.run(
                 "logging the events of VMs",
-                this::say,
+                this::log,
                 () -> {
-                    journal.follow(
+                    node.watch(
                             Instant.now(),
-                            out::println,
-                            () -> {
-                                TimeUnit.MILLISECONDS.sleep(POLL_MILLIS);
-                                return true;
-                            });
+                            event -> out.println(Json.write(RecordJson.PLAIN.write(event))),
+                            () -> true);
                     return true;
                 });
     }

@@ -1,7 +1,5 @@
 package io.queztl.daemon;
 
-import io.queztl.base.CommandException;
-import io.queztl.vmm.config.VmException;
 import java.io.IOException;
 import java.time.Instant;
 import java.util.ArrayList;
@@ -13,12 +11,12 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
-/** What takes longer than a request: each has a number, and says how far it is. */
+/** Operations that may outlast their request. Each task has an id and reports its progress. */
 final class Tasks {
-    /** The latest are remembered, done or not. */
+    /** How many recent tasks are listed. A running task is never dropped. */
     private static final int REMEMBERED = 1000;
 
-    /** How long a request may wait for one, in seconds. */
+    /** How long a request may wait for a task, in seconds. */
     static final int MOST_SECONDS = 600;
 
     private final Map<Long, Task> all = new LinkedHashMap<>(); // guarded by this
@@ -28,16 +26,16 @@ final class Tasks {
     @FunctionalInterface
     interface Work {
         /**
-         * Does it.
+         * Runs the task.
          *
-         * @param progress told how far it is, a line each
-         * @return what there is to say of it, or null
+         * @param progress receives progress lines
+         * @return the result as JSON members, or null
          */
         @Nullable Object run(Consumer<String> progress)
                 throws Problem, IOException, InterruptedException;
     }
 
-    /** One of them. */
+    /** One task. */
     static final class Task {
         private final long id;
         private final String kind;
@@ -56,28 +54,23 @@ final class Tasks {
         }
 
         private void run(Work work) {
-            Object made = null;
+            Object value = null;
             Problem failed = null;
             try {
-                made = work.run(this::progress);
-            } catch (Problem e) {
-                failed = e;
-            } catch (CommandException e) {
-                failed = Problem.of(e);
-            } catch (VmException e) {
-                failed = Problem.of(e);
-            } catch (IOException
+                value = work.run(this::progress);
+            } catch (Problem
+                    | IOException
                     | InterruptedException
                     | RuntimeException
                     | StackOverflowError
                     | OutOfMemoryError e) {
-                failed = Problem.bug(e);
+                failed = Problem.of(e);
             }
             if (failed != null) {
                 failed.log("task %d (%s)".formatted(id, kind));
             }
             synchronized (this) {
-                result = made;
+                result = value;
                 problem = failed;
             }
             done.countDown();
@@ -105,9 +98,9 @@ final class Tasks {
             return members;
         }
 
-        /** Waits for it; null if it takes longer, or has failed. */
+        /** Waits until the task is done, or the time is up. */
         private void await(int seconds) throws InterruptedException {
-            boolean _ = done.await(seconds, TimeUnit.SECONDS);
+            done.await(seconds, TimeUnit.SECONDS);
         }
 
         private synchronized @Nullable Problem problem() {
@@ -116,10 +109,10 @@ final class Tasks {
     }
 
     /**
-     * Begins one, and answers with it: as soon as it is done, or after as many seconds as the
-     * request has in {@code wait}.
+     * Starts a task, and responds with it when it is done or after the {@code wait} seconds of the
+     * request.
      */
-    void answer(Exchange exchange, String kind, @Nullable String vm, Work work)
+    void start(Exchange exchange, String kind, @Nullable String vm, Work work)
             throws Problem, IOException, InterruptedException {
         int seconds = exchange.number("wait", 0, MOST_SECONDS);
         Task task = begin(kind, vm, work);
@@ -137,7 +130,7 @@ final class Tasks {
         Task task = new Task(++last, kind, vm);
         all.put(task.id, task);
         if (all.size() > REMEMBERED) {
-            // The oldest that is done; all of them may be at work.
+            // Drop the oldest finished task, if there is one.
             all.values().stream()
                     .filter(Task::isDone)
                     .findFirst()
@@ -147,24 +140,24 @@ final class Tasks {
         return task;
     }
 
-    /** Whether any is at work. */
+    /** Whether any task is running. */
     synchronized boolean busy() {
         return all.values().stream().anyMatch(task -> !task.isDone());
     }
 
-    /** All that are remembered, the latest last. */
+    /** The recent tasks, oldest first. */
     synchronized List<Map<String, @Nullable Object>> list() {
         return new ArrayList<>(all.values().stream().map(Task::members).toList());
     }
 
-    /** One of them, after as many seconds as the request has in {@code wait} at most. */
-    void answer(Exchange exchange, String id) throws Problem, IOException, InterruptedException {
+    /** Responds with a task, when it is done or after the {@code wait} seconds of the request. */
+    void show(Exchange exchange, String id) throws Problem, IOException, InterruptedException {
         Task task;
         synchronized (this) {
             task = id.matches("[0-9]{1,18}") ? all.get(Long.valueOf(id)) : null;
         }
         if (task == null) {
-            throw new Problem(404, "there is no task '%s', or it is forgotten.".formatted(id));
+            throw new Problem(404, "task '%s' does not exist, or has expired.".formatted(id));
         }
         exchange.request().addIdleTimeoutListener(e -> false);
         task.await(exchange.number("wait", 0, MOST_SECONDS));

@@ -6,7 +6,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 
-/** The web console: files that everybody may read, and that can do nothing without the token. */
+/** The web console: static files that need no token, and can do nothing without one. */
 final class WebFiles {
     private static final Map<String, String> TYPES =
             Map.of(
@@ -37,9 +37,9 @@ final class WebFiles {
     private WebFiles() {}
 
     static void addTo(Router router) {
-        router.addOpen("/", (exchange, path) -> answer(exchange, "index.html"));
+        router.addOpen("/", exchange -> serve(exchange, "index.html"));
         for (String file : FILES) {
-            router.addOpen("/" + file, (exchange, path) -> answer(exchange, file));
+            router.addOpen("/" + file, exchange -> serve(exchange, file));
         }
     }
 
@@ -58,16 +58,15 @@ final class WebFiles {
         return bytes;
     }
 
-    private static void answer(Exchange exchange, String file) throws IOException {
-        // Nothing comes from elsewhere, and no other page shows this one. The terminal makes
-        // styles of its own.
+    private static void serve(Exchange exchange, String file) throws IOException {
+        // No resources from other origins, and no framing. The terminal needs inline styles.
         exchange.header(
                 "Content-Security-Policy",
                 "default-src 'self'; style-src 'self' 'unsafe-inline'; img-src 'self' data:;"
                         + " frame-ancestors 'none'; base-uri 'none'; form-action 'none'");
         exchange.header("Referrer-Policy", "no-referrer");
         exchange.header("Cache-Control", "no-cache");
-        exchange.answer(
+        exchange.respond(
                 200,
                 TYPES.getOrDefault(file.substring(file.lastIndexOf('.') + 1), ""),
                 resource("web/" + file));

@@ -2,7 +2,9 @@ package io.queztl.daemon;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.queztl.base.files.Home;
 import io.queztl.base.json.Json;
+import io.queztl.node.LocalNode;
 import java.io.InputStream;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
@@ -19,12 +21,12 @@ class ContractTest {
     @TempDir Path folder = Path.of("");
 
     @Test
-    void everyRoute_isWrittenDown() throws Exception {
+    void everyRoute_isInOpenApi() throws Exception {
         Router router =
                 Daemon.router(
                         Access.of(folder.resolve("token")),
+                        new LocalNode(new Home(Map.of("XDG_DATA_HOME", folder.toString()))),
                         new Tasks(),
-                        new StartQueue(0, 1),
                         new Server());
         List<String> written = new ArrayList<>();
         try (InputStream in = Daemon.class.getResourceAsStream("openapi.json")) {
@@ -41,7 +43,7 @@ class ContractTest {
                 }
             });
         }
-        // They need the listeners of a daemon that runs.
+        // They need the listeners of a running daemon.
         written.removeAll(List.of("POST /v1/web", "POST /v1/docker"));
         assertThat(router.all().stream().map(route -> route.replace("*}", "}")))
                 .containsExactlyInAnyOrderElementsOf(written);

@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.queztl.base.files.Home;
 import io.queztl.base.json.Json;
-import io.queztl.store.vm.VmStore;
+import io.queztl.node.LocalNode;
 import java.io.ByteArrayOutputStream;
 import java.io.PrintStream;
 import java.nio.charset.StandardCharsets;
@@ -34,18 +34,18 @@ class ServiceLogTest {
     }
 
     @Test
-    void people_getSentences() {
-        log(false).say("all is well.");
+    void textMode_writesPlainMessages() {
+        log(false).log("all is well.");
         assertThat(lines()).containsExactly("queztl: all is well.");
     }
 
     @Test
-    void programs_getAnObjectALineWithWhatHappensToVms() throws Exception {
+    void jsonMode_writesOneObjectPerLineWithVmEvents() throws Exception {
         Path journal = Files.createDirectories(folder.resolve("queztl/vms")).resolve("events");
         String before = EVENT.formatted(Instant.now().minusSeconds(60));
         Files.writeString(journal, before + "\n");
         ServiceLog log = log(true);
-        log.say("a \"quoted\"\nsentence.");
+        log.log("a \"quoted\"\nsentence.");
         assertThat(lines()).hasSize(1);
         assertThat(Json.parse(lines().getFirst()))
                 .isInstanceOfSatisfying(
@@ -56,8 +56,8 @@ class ServiceLogTest {
                             assertThat(said.get("time")).isNotNull();
                         });
 
-        VmStore store = VmStore.of(new Home(Map.of("XDG_DATA_HOME", folder.toString())));
-        Thread follower = Thread.ofVirtual().start(() -> log.follow(store.journal()));
+        LocalNode node = new LocalNode(new Home(Map.of("XDG_DATA_HOME", folder.toString())));
+        Thread follower = Thread.ofVirtual().start(() -> log.follow(node));
         String event = EVENT.formatted(Instant.now().plusSeconds(60));
         Files.writeString(journal, before + "\n" + event + "\n");
         while (lines().size() < 2) {

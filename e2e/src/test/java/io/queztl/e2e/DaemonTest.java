@@ -33,7 +33,7 @@ class DaemonTest extends OwnFoldersFixture {
             400 | POST   | /v1/vms              | {"cpus":"1"}            | whole number
             400 | POST   | /v1/vms?wait=600     | {"cpus":9999}           | CPUs
             400 | POST   | /v1/vms              | {"memory":"lots"}       | lots
-            400 | POST   | /v1/vms              | {"ports":["x"]}         | x
+            400 | POST   | /v1/vms              | {"ports":["x"]}         | 'ports':
             400 | POST   | /v1/vms              | {"name":"../x"}         | ../x
             400 | POST   | /v1/vms              | {"restart":"maybe"}     | unless-stopped
             400 | POST   | /v1/vms              | {"spec":{"version":1,"x":1}} | 'x'

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.queztl.api.resource.VolumeInfo;
+import io.queztl.api.resource.VolumeService;
 import io.queztl.api.spec.Restart;
 import io.queztl.base.files.Home;
 import io.queztl.base.files.LockFile;
@@ -90,7 +91,7 @@ class StoreDamageTest {
         assertThat(store.list())
                 .extracting(each -> each.damage() == null)
                 .containsExactly(false, true);
-        VolumeUse.of(new Home(environment())).remove(store.get("bad"));
+        new LocalNode(new Home(environment())).volumes().remove("bad");
         assertThat(store.list()).hasSize(1);
     }
 
@@ -133,14 +134,14 @@ class StoreDamageTest {
     @Test
     void lockedVolume_isNotDeletedUntilItsLastUserLetsGo() {
         VolumeInfo volume = VolumeStore.of(new Home(environment())).create("v", Map.of());
-        VolumeUse use = VolumeUse.of(new Home(environment()));
+        VolumeService use = new LocalNode(new Home(environment())).volumes();
         try (LockFile _ = VolumeStore.use(volume.folder())) {
             try (LockFile _ = VolumeStore.use(volume.folder().resolve("below"))) {
-                assertThat(use.by(volume)).isNotEmpty();
+                assertThat(use.users(volume.name())).isNotEmpty();
             }
-            assertThatThrownBy(() -> use.remove(volume)).hasMessageContaining("in use");
+            assertThatThrownBy(() -> use.remove(volume.name())).hasMessageContaining("in use");
         }
-        use.remove(volume);
+        use.remove(volume.name());
         assertThatThrownBy(() -> VolumeStore.use(volume.folder()))
                 .hasMessageContaining("does not exist");
     }
@@ -151,6 +152,7 @@ class StoreDamageTest {
         create(
                 "a",
                 "{\"version\":1,\"devices\":[{\"kind\":\"share\",\"folder\":\"/old/queztl/volumes/v/_data\",\"tag\":\"t\",\"writable\":true}]}");
-        assertThat(VolumeUse.of(new Home(environment())).by(volume)).containsExactly("a");
+        assertThat(new LocalNode(new Home(environment())).volumes().users(volume.name()))
+                .containsExactly("a");
     }
 }

@@ -1,5 +1,5 @@
-// The daemon's API. The token comes behind the # of the address, which no server sees, and stays
-// in the open tabs of this origin.
+// The daemon's API. The token arrives in the URL fragment, which is never sent to a server, and is
+// shared between the open tabs of this origin.
 const TOKEN = 'queztl.token';
 const OTHER_TABS_MILLIS = 500;
 const tabs = new BroadcastChannel(TOKEN);
@@ -37,12 +37,12 @@ async function failure(response) {
   try {
     return new Error((await response.json()).detail);
   } catch {
-    return new Error(`the daemon says ${response.status}`);
+    return new Error(`the daemon responded with status ${response.status}`);
   }
 }
 
-/** Asks for something; the error of a refusal has the daemon's sentence. */
-export async function ask(method, path, body) {
+/** Sends a request; throws the daemon's error message if it fails. */
+export async function send(method, path, body) {
   const options = {method, headers: headers()};
   if (body !== undefined) {
     options.headers['Content-Type'] = 'application/json';
@@ -55,12 +55,12 @@ export async function ask(method, path, body) {
   return response.status === 204 ? null : response.json();
 }
 
-/** Has a task done; told each time that it says how far it is. */
+/** Runs a task to its end, and passes each progress line to the callback. */
 export async function task(path, body, progress) {
-  let now = await ask('POST', `${path}${path.includes('?') ? '&' : '?'}wait=1`, body);
+  let now = await send('POST', `${path}${path.includes('?') ? '&' : '?'}wait=1`, body);
   while (now.state === 'running') {
     progress(now.progress);
-    now = await ask('GET', `/v1/tasks/${now.id}?wait=2`);
+    now = await send('GET', `/v1/tasks/${now.id}?wait=2`);
   }
   if (now.state === 'failed') {
     throw new Error(now.problem.detail);
@@ -68,7 +68,7 @@ export async function task(path, body, progress) {
   return now.result;
 }
 
-/** Passes on the pieces of an answer that does not end, until the signal says so. */
+/** Streams a response to the callback, chunk by chunk, until the signal aborts it. */
 export async function follow(path, piece, signal) {
   const response = await fetch(path, {headers: headers(), signal});
   if (!response.ok) {
@@ -80,7 +80,7 @@ export async function follow(path, piece, signal) {
   }
 }
 
-/** A WebSocket, whose headers a page cannot choose: the token is one of its protocols. */
+/** Opens a WebSocket. A page cannot set its headers, so the token is sent as a subprotocol. */
 export function socket(path) {
   const url = new URL(path, location.href);
   url.protocol = url.protocol.replace('http', 'ws');

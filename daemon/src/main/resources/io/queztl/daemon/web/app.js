@@ -1,6 +1,6 @@
-// Finds the page for an address, and keeps it fresh.
-import {ask, findToken, follow, known} from './api.js';
-import {h, say} from './page.js';
+// Routes the URL fragment to a page, and keeps the page up to date.
+import {send, findToken, follow, known} from './api.js';
+import {h, notify} from './page.js';
 import {images, snapshots} from './stores.js';
 import {machine} from './machine.js';
 import {machines} from './machines.js';
@@ -19,7 +19,7 @@ let listening = false;
 async function show() {
   await findToken();
   leave();
-  // A page hears by this that it has been left.
+  // Aborted when the user leaves the page.
   const gone = new AbortController();
   leave = () => gone.abort();
   for (const link of document.querySelectorAll('header nav a')) {
@@ -33,9 +33,9 @@ async function show() {
   }
   if (!listening) {
     listening = true;
-    ask('GET', '/v1/version').then(listen, (error) => {
+    send('GET', '/v1/version').then(listen, (error) => {
       listening = false;
-      say(error.message, true);
+      notify(error.message, true);
     });
   }
   const [pattern, page] = PAGES.find(([each]) => each.test(location.hash));
@@ -46,11 +46,11 @@ async function show() {
       document.title = `${main.querySelector('h1')?.textContent ?? ''} · Queztl`;
     }
   } catch (error) {
-    main.replaceChildren(h('div', {class: 'card empty'}, h('h1', {}, 'Not here'), h('p', {}, error.message)));
+    main.replaceChildren(h('div', {class: 'card empty'}, h('h1', {}, 'Cannot show this page'), h('p', {}, error.message)));
   }
 }
 
-/** Pages that show VMs are told of each event. */
+/** Dispatches a 'vms' event to the current page for each VM event. */
 async function listen() {
   for (;;) {
     try {

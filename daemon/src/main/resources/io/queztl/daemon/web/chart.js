@@ -1,4 +1,4 @@
-// A line of the last two minutes.
+// A line chart of the last two minutes.
 import {h} from './page.js';
 
 const POINTS = 60;
@@ -10,7 +10,7 @@ const part = (tag, attributes) => {
   return element;
 };
 
-/** A chart with a title; add(value, text) moves it on. */
+/** A chart with a title; add(value, text) appends a point. */
 export function chart(title) {
   const values = [];
   const area = part('path', {class: 'area'});

@@ -1,8 +1,8 @@
-// One VM: its terminal, what it prints, and what can be done with it.
+// One VM: its terminal, output and actions.
 import {Terminal} from './xterm/xterm.mjs';
 import {FitAddon} from './xterm/addon-fit.mjs';
-import {ask, follow, socket, task} from './api.js';
-import {button, bytes, h, say, span, sure} from './page.js';
+import {send, follow, socket, task} from './api.js';
+import {button, bytes, h, notify, span, confirmed} from './page.js';
 import {chart} from './chart.js';
 
 const EVERY = 2000;
@@ -22,9 +22,9 @@ function terminal(path, gone) {
   wire.onopen = size;
   wire.onmessage = (event) => screen.write(new Uint8Array(event.data));
   wire.onclose = (event) => screen.write(`\r\n\x1b[2m${event.reason || 'not connected'}\x1b[0m\r\n`);
-  const send = (data) => wire.readyState === WebSocket.OPEN && wire.send(data);
-  screen.onData((text) => send(new TextEncoder().encode(text)));
-  screen.onBinary((text) => send(Uint8Array.from(text, (each) => each.charCodeAt(0))));
+  const write = (data) => wire.readyState === WebSocket.OPEN && wire.send(data);
+  screen.onData((text) => write(new TextEncoder().encode(text)));
+  screen.onBinary((text) => write(Uint8Array.from(text, (each) => each.charCodeAt(0))));
   new ResizeObserver(size).observe(place);
   gone.addEventListener('abort', () => { wire.close(); screen.dispose(); });
   requestAnimationFrame(() => { screen.open(place); size(); });
@@ -35,7 +35,7 @@ function output(path, gone) {
   const text = h('pre', {tabindex: 0});
   follow(`${path}/logs?follow=true&tail=2000`, (piece) => {
     const end = text.scrollHeight - text.scrollTop - text.clientHeight < 40;
-    // Colours and the like are for terminals.
+    // Strip escape sequences, which only a terminal can show.
     text.append(piece.replace(/\x1b\[[0-9;?]*[A-Za-z]|\r/g, ''));
     if (end) {
       text.scrollTop = text.scrollHeight;
@@ -44,22 +44,22 @@ function output(path, gone) {
   return text;
 }
 
-/** What can be done with a VM in its state. */
+/** The buttons that apply to the VM's state. */
 function actions(vm, path, refresh) {
   const run = (what) => async () => {
     await task(`${path}/${what}`, undefined, () => {});
     await refresh();
   };
   const plain = (what) => async () => {
-    await ask('POST', `${path}/${what}`);
+    await send('POST', `${path}/${what}`);
     await refresh();
   };
   if (!vm.pid) {
     return [
       button('Start', run('start'), 'main'),
       button('Delete', async () => {
-        if (await sure(`Delete ${vm.name} with its disk?`, 'Delete')) {
-          await ask('DELETE', path);
+        if (await confirmed(`Delete ${vm.name} with its disk?`, 'Delete')) {
+          await send('DELETE', path);
           location.hash = '#/';
         }
       }, 'bad'),
@@ -71,9 +71,9 @@ function actions(vm, path, refresh) {
     vm.state === 'paused' ? button('Resume', plain('resume'), 'main') : button('Pause', plain('pause')),
     button('Snapshot', async () => {
       const made = await task(`${path}/snapshot`, {}, () => {});
-      say(`The snapshot ${made.name} is taken; the VM stood for ${Math.round(made.stoodMicros / 1000)} ms.`);
+      notify(`Created snapshot ${made.name}; the VM was paused for ${Math.round(made.stoodMicros / 1000)} ms.`);
     }),
-    button('Copy', async () => {
+    button('Fork', async () => {
       const made = await task(`${path}/fork`, {copies: 1}, () => {});
       location.hash = `#/vm/${encodeURIComponent(made.vms[0])}`;
     }),
@@ -83,12 +83,12 @@ function actions(vm, path, refresh) {
 /** The page. */
 export async function machine(name, gone) {
   const path = `/v1/vms/${encodeURIComponent(name)}`;
-  let vm = await ask('GET', path);
+  let vm = await send('GET', path);
   const state = h('span');
   const ports = h('span');
   const bar = h('div', {class: 'bar'});
   const cpu = chart('CPU');
-  const memory = chart('Memory of the host');
+  const memory = chart('Host memory');
   const charts = h('div', {class: 'charts'}, cpu.element, memory.element);
   const facts = h('pre', {tabindex: 0});
   const panel = h('div', {class: 'card', role: 'tabpanel'});
@@ -126,7 +126,7 @@ export async function machine(name, gone) {
   };
   const refresh = async () => {
     const before = vm.pid;
-    vm = await ask('GET', path);
+    vm = await send('GET', path);
     draw();
     if (vm.pid && vm.pid !== before) {
       open('Terminal');
@@ -137,7 +137,7 @@ export async function machine(name, gone) {
     if (!vm.pid) {
       return;
     }
-    const now = {...await ask('GET', `${path}/usage`), time: performance.now()};
+    const now = {...await send('GET', `${path}/usage`), time: performance.now()};
     if (last && now.cpuSeconds >= last.cpuSeconds) {
       const load = (now.cpuSeconds - last.cpuSeconds) / ((now.time - last.time) / 1000);
       cpu.add(load, `${Math.round(load * 100)} %`);

@@ -1,8 +1,8 @@
-// All VMs, and the form for another one.
-import {ask, task} from './api.js';
-import {button, bytes, h, say, span} from './page.js';
+// The list of VMs, and the form that creates one.
+import {send, task} from './api.js';
+import {button, bytes, h, notify, span} from './page.js';
 
-const word = (text) => text.split(/\s+/).filter(Boolean);
+const split = (text) => text.split(/\s+/).filter(Boolean);
 const lines = (text) => text.split('\n').map((line) => line.trim()).filter(Boolean);
 
 const remark = (vm) => vm.reason
@@ -31,11 +31,11 @@ export async function machines(gone) {
   const table = h('table', {},
     h('thead', {}, h('tr', {}, HEADS.map(([text, kind]) => h('th', {class: kind, scope: 'col'}, text)))), body);
   const empty = h('div', {class: 'empty'},
-    h('p', {}, 'There is no VM yet.'), button('Create one', create, 'main'));
+    h('p', {}, 'No VMs yet.'), button('Create one', create, 'main'));
   const card = h('div', {class: 'card'});
   const refresh = async () => {
-    const all = await ask('GET', '/v1/vms?all=true');
-    // What has the focus keeps it: only a table that says something else is made anew.
+    const all = await send('GET', '/v1/vms?all=true');
+    // Rebuild the table only if it has changed, so that the focus is preserved.
     const text = JSON.stringify(all.map((vm) => ({...vm, uptimeSeconds: 0})));
     if (card.dataset.text !== text) {
       card.dataset.text = text;
@@ -57,7 +57,7 @@ function create() {
   const input = (name, attributes) => h('input', {name, autocomplete: 'off', ...attributes});
   const status = h('p', {class: 'wide', role: 'alert'});
   const submit = h('button', {class: 'main'}, 'Create');
-  const tell = (text, bad) => {
+  const showStatus = (text, bad) => {
     status.textContent = text;
     status.classList.toggle('bad', bad);
     status.scrollIntoView({block: 'nearest'});
@@ -67,28 +67,28 @@ function create() {
     event.preventDefault();
     submit.disabled = true;
     try {
-      tell('Creating the VM …', false);
+      showStatus('Creating the VM …', false);
       const vm = await task('/v1/vms', request(new FormData(form)),
-        (progress) => tell(progress ?? 'Creating the VM …', false));
+        (progress) => showStatus(progress ?? 'Creating the VM …', false));
       dialog.close();
       location.hash = `#/vm/${encodeURIComponent(vm.name)}`;
     } catch (error) {
-      (dialog.open ? tell : say)(error.message, true);
+      (dialog.open ? showStatus : notify)(error.message, true);
     } finally {
       submit.disabled = false;
     }
   }},
     h('h1', {class: 'wide'}, 'Create VM'),
-    field('Image', input('image', {placeholder: 'alpine:3.20, debian; empty for a plain Linux', autofocus: true}), true),
-    field('Name', input('name', {placeholder: 'any', pattern: '[A-Za-z0-9][A-Za-z0-9_.\\-]{0,62}'})),
-    field('Command', input('command', {placeholder: "the image's own"})),
+    field('Image', input('image', {placeholder: 'alpine:3.20, debian; empty for the stock guest', autofocus: true}), true),
+    field('Name', input('name', {placeholder: 'generated', pattern: '[A-Za-z0-9][A-Za-z0-9_.\\-]{0,62}'})),
+    field('Command', input('command', {placeholder: "the image's default"})),
     field('CPUs', input('cpus', {type: 'number', min: 1, max: 64, value: 1})),
     field('Memory', input('memory', {value: '512M', required: true})),
-    field('Ports, as in 8080:80', input('ports', {placeholder: '8080:80 2222:22'})),
-    field('Start again', h('select', {name: 'restart'},
+    field('Published ports, such as 8080:80', input('ports', {placeholder: '8080:80 2222:22'})),
+    field('Restart policy', h('select', {name: 'restart'},
       ['no', 'on-failure', 'always', 'unless-stopped'].map((each) => h('option', {}, each)))),
-    field('Folders, as in /home/me/site:/srv:ro, one a line', h('textarea', {name: 'volumes', rows: 2}), true),
-    field('Variables, as in NAME=value, one a line', h('textarea', {name: 'environment', rows: 2}), true),
+    field('Volumes, such as /home/me/site:/srv:ro, one per line', h('textarea', {name: 'volumes', rows: 2}), true),
+    field('Environment variables, such as NAME=value, one per line', h('textarea', {name: 'environment', rows: 2}), true),
     status,
     h('div', {class: 'wide bar'},
       submit,
@@ -102,7 +102,7 @@ function request(data) {
   const text = (name) => data.get(name).trim();
   const body = {
     cpus: Number(text('cpus')), memory: text('memory'), restart: text('restart'), tty: true,
-    ports: word(text('ports')), volumes: lines(text('volumes')),
+    ports: split(text('ports')), volumes: lines(text('volumes')),
   };
   for (const name of ['image', 'name']) {
     if (text(name)) {
@@ -110,7 +110,7 @@ function request(data) {
     }
   }
   if (text('command')) {
-    // A line for a shell, as it was typed.
+    // The command is a shell line, passed on as typed.
     body.command = body.image ? ['/bin/sh', '-c', text('command')] : [text('command')];
   }
   const variables = lines(text('environment')).map((line) => line.match(/^([^=]+)=(.*)$/)).filter(Boolean);

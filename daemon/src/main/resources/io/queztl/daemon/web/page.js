@@ -1,6 +1,6 @@
-// Small things that all pages use. What comes from VMs is text, never markup.
+// Helpers for all pages. Data from VMs is inserted as text, never as markup.
 
-/** An element: attributes, functions for events, and children or texts. */
+/** Creates an element from attributes, event handlers, and child elements or strings. */
 export function h(tag, attributes = {}, ...children) {
   const element = document.createElement(tag);
   for (const [name, value] of Object.entries(attributes)) {
@@ -14,15 +14,15 @@ export function h(tag, attributes = {}, ...children) {
   return element;
 }
 
-/** Says something for a while, in a corner. */
-export function say(text, bad = false) {
+/** Shows a notification for a few seconds. */
+export function notify(text, bad = false) {
   const line = h('div', {class: bad ? 'bad' : ''}, text);
   document.getElementById('messages').append(line);
   setTimeout(() => line.remove(), bad ? 15000 : 5000);
   return line;
 }
 
-/** A button that cannot be pressed again until what it does is done; errors are shown. */
+/** A button that is disabled while its action runs, and shows the action's error. */
 export function button(text, action, kind = '') {
   return h('button', {
     type: 'button',
@@ -33,7 +33,7 @@ export function button(text, action, kind = '') {
       try {
         await action();
       } catch (error) {
-        say(error.message, true);
+        notify(error.message, true);
       } finally {
         self.disabled = false;
       }
@@ -41,8 +41,8 @@ export function button(text, action, kind = '') {
   }, text);
 }
 
-/** Asks before something is lost. */
-export function sure(question, yes) {
+/** Asks for confirmation before data is deleted. */
+export function confirmed(question, yes) {
   return new Promise((resolve) => {
     const dialog = h('dialog', {close: () => { dialog.remove(); resolve(dialog.returnValue === 'yes'); }},
       h('form', {method: 'dialog'},

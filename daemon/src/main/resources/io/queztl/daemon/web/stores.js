@@ -1,6 +1,6 @@
-// Images and snapshots: what VMs begin with.
-import {ask, task} from './api.js';
-import {button, bytes, h, say, sure} from './page.js';
+// The pages for images and snapshots.
+import {send, task} from './api.js';
+import {button, bytes, h, notify, confirmed} from './page.js';
 
 /** A column's title, or its title and class. */
 function head(column) {
@@ -16,45 +16,45 @@ function list(heads, rows, none) {
 
 const again = () => window.dispatchEvent(new Event('hashchange'));
 
-/** Images that are here. */
+/** The list of local images. */
 export async function images() {
-  const rows = (await ask('GET', '/v1/images')).map((each) => h('tr', {},
+  const rows = (await send('GET', '/v1/images')).map((each) => h('tr', {},
     h('td', {}, each.image), h('td', {class: 'optional'}, each.digest.slice(0, 19)),
     h('td', {class: 'size'}, bytes(each.bytes)),
     h('td', {class: 'number'}, button('Delete', async () => {
-      if (await sure(`Delete the image ${each.image}? VMs that were made of it keep their disks.`, 'Delete')) {
-        await ask('DELETE', `/v1/images/${each.image}`);
+      if (await confirmed(`Delete the image ${each.image}? VMs created from it keep their disks.`, 'Delete')) {
+        await send('DELETE', `/v1/images/${each.image}`);
         again();
       }
     }, 'bad'))));
   const name = h('input', {'aria-label': 'Image', placeholder: 'alpine:3.20', name: 'image',
     keydown: (event) => event.key === 'Enter' && pull.click()});
   const pull = button('Pull', async () => {
-    const told = say(`Pulling ${name.value} …`);
-    await task('/v1/images', {image: name.value.trim()}, (progress) => { told.textContent = progress ?? told.textContent; });
+    const notice = notify(`Pulling ${name.value} …`);
+    await task('/v1/images', {image: name.value.trim()}, (progress) => { notice.textContent = progress ?? notice.textContent; });
     again();
   }, 'main');
   return [h('div', {class: 'bar'}, h('h1', {}, 'Images'), h('div', {}, name), pull),
-    list(['Name', ['Digest', 'optional'], 'Size', ''], rows, 'No image has been pulled yet.')];
+    list(['Name', ['Digest', 'optional'], 'Size', ''], rows, 'No images yet.')];
 }
 
-/** Saved VMs. */
+/** The list of snapshots. */
 export async function snapshots() {
-  const rows = (await ask('GET', '/v1/snapshots')).map((each) => h('tr', {},
+  const rows = (await send('GET', '/v1/snapshots')).map((each) => h('tr', {},
     h('td', {}, each.name), h('td', {}, each.vm), h('td', {class: 'optional'}, new Date(each.taken).toLocaleString()),
     h('td', {class: 'optional'}, bytes(each.bytes)),
     h('td', {class: 'number'},
-      button('Run', async () => {
+      button('Restore', async () => {
         const made = await task(`/v1/snapshots/${each.name}/restore`, {}, () => {});
         location.hash = `#/vm/${encodeURIComponent(made.vm)}`;
       }, 'main'), ' ',
       button('Delete', async () => {
-        if (await sure(`Delete the snapshot ${each.name}?`, 'Delete')) {
-          await ask('DELETE', `/v1/snapshots/${each.name}`);
+        if (await confirmed(`Delete the snapshot ${each.name}?`, 'Delete')) {
+          await send('DELETE', `/v1/snapshots/${each.name}`);
           again();
         }
       }, 'bad'))));
   return [h('div', {class: 'bar'}, h('h1', {}, 'Snapshots')),
-    list(['Name', 'Of the VM', ['Taken', 'optional'], ['Size', 'optional'], ''], rows,
-      'No VM has been saved yet; its page has a button for that.')];
+    list(['Name', 'VM', ['Taken', 'optional'], ['Size', 'optional'], ''], rows,
+      'No snapshots yet. Take one on the page of a running VM.')];
 }

@@ -68,13 +68,6 @@ public final class VolumeStore {
     }
 
     /**
-     * The name of the volume that a path is in, whatever its data folder; null if it is in none.
-     */
-    public static @Nullable String nameAround(Path path) {
-        return VolumePaths.nameAround(path);
-    }
-
-    /**
      * Protects the volume that contains a path from deletion, until the lock is closed.
      *
      * @return null if the path is in no volume, or the volume cannot be locked

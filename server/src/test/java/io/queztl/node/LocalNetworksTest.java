@@ -3,6 +3,8 @@ package io.queztl.node;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.queztl.api.resource.NetworkRequest;
+import io.queztl.api.resource.NetworkService;
 import io.queztl.api.spec.Restart;
 import io.queztl.api.spec.VmSpecJson;
 import io.queztl.base.files.Home;
@@ -19,7 +21,7 @@ import java.util.Map;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-class NetworkUseTest {
+class LocalNetworksTest {
     private static final String SPEC = "{\"version\":1,\"devices\":[{\"kind\":\"agent\"}]}";
 
     @TempDir Path home = Path.of("");
@@ -29,22 +31,27 @@ class NetworkUseTest {
     }
 
     @Test
-    void vmThatDoesNotRun_isInItsNetworksAtTheNextStart() throws IOException {
+    void stoppedVm_isInItsNetworksAtTheNextStart() throws IOException {
         Map<String, String> environment =
                 Map.of("XDG_DATA_HOME", home.toString(), "XDG_RUNTIME_DIR", home.toString());
         StoredVm vm = VmStore.of(new Home(environment)).create(VmMetadata.now(Restart.NO), SPEC);
-        NetworkUse connections = NetworkUse.of(new Home(environment));
-        assertThat(connections.connect(vm.id(), in("a"))).isNull();
-        assertThat(connections.connect(vm.id(), in("b"))).isNull();
-        assertThatThrownBy(() -> connections.connect(vm.id(), in("b")))
-                .hasMessage("the VM is in the network 'b' already.");
-        assertThat(VmSpecJson.read(vm.description()).devices())
+        NetworkService networks = new LocalNode(new Home(environment)).networks();
+        for (String name : List.of("a", "b", "c")) {
+            networks.create(NetworkRequest.named(name));
+        }
+        assertThat(networks.connect(vm.id(), in("a"))).isNull();
+        assertThat(networks.connect(vm.id(), in("b"))).isNull();
+        assertThatThrownBy(() -> networks.connect(vm.id(), in("b")))
+                .hasMessageContainingAll("'b'", "already");
+        assertThat(VmSpecJson.read(vm.description(), new Home(environment)).devices())
                 .containsExactly(
                         new AgentConfig(), NetConfig.named("a").in(List.of(in("a"), in("b"))));
-        assertThat(connections.named()).containsExactlyInAnyOrder("a", "b");
-        connections.disconnect(vm.id(), "a");
-        assertThat(connections.named()).containsExactly("b");
-        assertThatThrownBy(() -> connections.disconnect(vm.id(), "a"))
-                .hasMessage("the VM is not in the network 'a'.");
+        assertThat(networks.referenced()).containsExactlyInAnyOrder("a", "b");
+        assertThat(networks.unused()).containsExactly(networks.get("c"));
+        assertThat(networks.remove(networks.get("a").id())).isEqualTo("a");
+        networks.disconnect(vm.id(), "a");
+        assertThat(networks.referenced()).containsExactly("b");
+        assertThatThrownBy(() -> networks.disconnect(vm.id(), "a"))
+                .hasMessageContainingAll("not", "'a'");
     }
 }

@@ -1,5 +1,6 @@
-package io.queztl.node;
+package io.queztl.daemon;
 
+import io.queztl.api.resource.ImageService;
 import io.queztl.api.spec.ContainerSetup;
 import io.queztl.api.spec.FirstBoot;
 import io.queztl.api.spec.Guest;
@@ -12,7 +13,7 @@ import io.queztl.base.ErrorCode;
 import io.queztl.base.files.Home;
 import io.queztl.base.json.RecordJson;
 import io.queztl.base.process.ShellText;
-import io.queztl.guests.debian.DebianImage;
+import io.queztl.node.SpecResolver;
 import io.queztl.vmm.config.DiskConfig;
 import io.queztl.vmm.config.Limits;
 import io.queztl.vmm.config.MemorySize;
@@ -26,28 +27,27 @@ import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A VM as programs ask for one that know the everyday words only: what {@code queztl run} has as
- * options. All else has to be said as a {@link VmSpec}.
+ * The common options of {@code queztl run} as members of {@code POST /v1/vms}. Everything else
+ * needs the member {@code spec}.
  *
  * @param image an OCI image, {@code debian}, or null for the stock guest
- * @param command of the image, or a line for the stock guest's shell; empty for their own
- * @param cpus number of vCPUs
+ * @param command for the image, or a line for the stock guest's shell; empty for the default
+ * @param cpus the number of vCPUs
  * @param memory such as {@code 512M}
- * @param ports as those of {@code -p}
- * @param environment variables of an image's command
- * @param volumes as those of {@code -v}
- * @param disks as those of {@code --disk}
- * @param nets as those of {@code --net}; none for a network in user mode
- * @param allow as those of {@code --allow}; none for all places that are not forbidden
- * @param persist keep the disk under this name
- * @param hostName the guest's name
+ * @param ports in the syntax of {@code -p}
+ * @param environment the variables of an image's command
+ * @param volumes in the syntax of {@code -v}
+ * @param disks in the syntax of {@code --disk}
+ * @param nets in the syntax of {@code --net}; empty for one user-mode interface
+ * @param allow in the syntax of {@code --allow}; empty for all destinations that are not forbidden
+ * @param persist the name of a disk that outlives the VM
  * @param sshKeys public keys that may log in, for Debian
- * @param user whom an image's command runs as
- * @param workingFolder where it starts
+ * @param user the user of an image's command
+ * @param workingFolder its working directory
  * @param tty give it a terminal
- * @param limits as those of {@code --limit}; null for none
- * @param maxCpus as {@code --max-cpus}; null for those it begins with
- * @param maxMemory as {@code --max-memory}; null for what it begins with
+ * @param limits in the syntax of {@code --limit}; null for none
+ * @param maxCpus the limit for adding vCPUs; null for {@code cpus}
+ * @param maxMemory the limit for adding memory; null for {@code memory}
  */
 public record VmRequest(
         @Nullable String image,
@@ -80,12 +80,12 @@ public record VmRequest(
                     true);
 
     /**
-     * Reads one.
+     * Reads the members of a request.
      *
      * @param members of a JSON object
-     * @throws CommandException if it makes no sense
+     * @throws CommandException if one is unknown or has the wrong type
      */
-    public static VmRequest read(Map<?, ?> members) {
+    static VmRequest read(Map<?, ?> members) {
         try {
             return JSON.read(VmRequest.class, members);
         } catch (RecordJson.ShapeException e) {
@@ -94,48 +94,52 @@ public record VmRequest(
     }
 
     /**
-     * All that is wanted.
+     * Builds the spec.
      *
-     * @throws CommandException if something makes no sense
-     * @throws VmException the same
+     * @param home resolves the names of networks and volumes
+     * @throws CommandException if a member is invalid, as does {@link VmException}
      */
-    public VmSpec spec(Home home) {
-        return spec(home, null);
-    }
-
-    /**
-     * The same.
-     *
-     * @param kernelOptions added to the kernel's command line, or null
-     */
-    public VmSpec spec(Home home, @Nullable String kernelOptions) {
+    VmSpec spec(Home home) {
         SpecResolver resolver = new SpecResolver(home);
-        VmSpecBuilder spec =
-                VmSpec.builder(guest(new Guest.Linux(kernelOptions, false, false, false)));
-        disks.forEach(disk -> spec.device(DiskConfig.parse(disk)));
+        Guest guest = MemberErrors.combine(() -> guest(new Guest.Linux(null, false, false, false)));
+        VmSpecBuilder spec = VmSpec.builder(guest);
+        for (String disk : disks) {
+            spec.device(MemberErrors.parse("disks", () -> DiskConfig.parse(disk)));
+        }
         for (String net : nets.isEmpty() ? List.of("user") : nets) {
-            NetConfig config = resolver.network(net);
+            NetConfig config =
+                    MemberErrors.parse("nets", () -> Optional.ofNullable(resolver.network(net)))
+                            .orElse(null);
             if (config != null) {
-                spec.device(allow.isEmpty() ? config : config.reaching(allow));
+                spec.device(
+                        allow.isEmpty()
+                                ? config
+                                : MemberErrors.parse("allow", () -> config.reaching(allow)));
             }
         }
-        return spec.publish(PublishedPorts.parse(ports))
-                .volumes(resolver.volumes(volumes))
-                .agent()
+        MemberErrors.parse("ports", () -> spec.publish(PublishedPorts.parse(ports)));
+        MemberErrors.parse("volumes", () -> spec.volumes(resolver.volumes(volumes)));
+        String rates = limits;
+        if (rates != null) {
+            spec.limits(MemberErrors.parse("limits", () -> Limits.NONE.parse(rates)));
+        }
+        spec.agent()
                 .cpus(cpus)
-                .memoryBytes(MemorySize.parse(memory))
+                .memoryBytes(bytes("memory", memory))
                 .tty(tty)
                 .interactive(tty)
-                .limits(limits == null ? Limits.NONE : Limits.NONE.parse(limits))
                 .maximum(
                         new VmSpec.Maximum(
-                                maxCpus == null ? 0 : maxCpus,
-                                maxMemory == null ? 0 : MemorySize.parse(maxMemory)))
-                .build();
+                                maxCpus == null ? 0 : maxCpus, bytes("maxMemory", maxMemory)));
+        return MemberErrors.combine(spec::build);
+    }
+
+    private static long bytes(String member, @Nullable String size) {
+        return size == null ? 0 : MemberErrors.parse(member, () -> MemorySize.parse(size));
     }
 
     private Guest guest(Guest.Linux linux) {
-        boolean debian = DebianImage.NAME.equals(image);
+        boolean debian = ImageService.DEBIAN.equals(image);
         if (image == null || debian) {
             boolean others =
                     !environment.isEmpty()
@@ -146,14 +150,14 @@ public record VmRequest(
             if (others) {
                 throw new CommandException(
                         ErrorCode.INVALID_ARGUMENT,
-                        "'environment', 'user', 'workingFolder' and the like are for the command of"
-                                + " an 'image'; leave them out.");
+                        "'environment', 'user' and 'workingFolder' need an OCI 'image', 'persist' and 'hostName' need"
+                                + " any 'image', and 'debian' takes no 'command'; leave them out.");
             }
         }
         if (!debian && !sshKeys.isEmpty()) {
             throw new CommandException(
                     ErrorCode.INVALID_ARGUMENT,
-                    "'sshKeys' are for the image 'debian'; leave them out.");
+                    "'sshKeys' applies only to the image 'debian'; leave it out.");
         }
         if (debian) {
             return new Guest.Debian(new FirstBoot(sshKeys, hostName), persist, linux);

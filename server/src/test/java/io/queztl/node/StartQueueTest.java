@@ -1,7 +1,6 @@
-package io.queztl.daemon;
+package io.queztl.node;
 
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import java.util.ArrayList;
 import java.util.List;
@@ -18,7 +17,7 @@ class StartQueueTest {
     private static final int REQUESTS = 20;
 
     @Test
-    void manyStarts_areDoneSomeAtATime() throws Exception {
+    void manyStarts_runAFewAtATime() throws Exception {
         StartQueue starts = new StartQueue(AT_ONCE, REQUESTS);
         Semaphore begun = new Semaphore(0);
         Semaphore end = new Semaphore(0);
@@ -30,16 +29,16 @@ class StartQueueTest {
                     Thread.ofVirtual()
                             .start(() -> {
                                 try {
-                                    int _ =
-                                            starts.inTurn(
-                                                    line -> {},
-                                                    () -> {
-                                                        int n = now.incrementAndGet();
-                                                        int _ = most.accumulateAndGet(n, Math::max);
-                                                        begun.release();
-                                                        end.acquire();
-                                                        return now.decrementAndGet();
-                                                    });
+
+                                    starts.inTurn(
+                                            line -> {},
+                                            () -> {
+                                                int n = now.incrementAndGet();
+                                                most.accumulateAndGet(n, Math::max);
+                                                begun.release();
+                                                end.acquire();
+                                                return now.decrementAndGet();
+                                            });
                                 } catch (Exception e) {
                                     throw new IllegalStateException(e);
                                 }
@@ -55,9 +54,9 @@ class StartQueueTest {
     }
 
     @Test
-    void tooManyThatWait_areRefused() throws Exception {
+    void tooManyWaitingStarts_fillTheQueue() throws Exception {
         StartQueue starts = new StartQueue(1, 1);
-        starts.admit();
+        assertThat(starts.isFull()).isFalse();
         CountDownLatch begun = new CountDownLatch(1);
         CountDownLatch waits = new CountDownLatch(1);
         CountDownLatch end = new CountDownLatch(1);
@@ -69,17 +68,14 @@ class StartQueueTest {
                 };
         Thread first = start(starts, line -> {}, work);
         begun.await();
-        starts.admit();
+        assertThat(starts.isFull()).isFalse();
         Thread second = start(starts, line -> waits.countDown(), work);
         waits.await();
-        assertThatThrownBy(starts::admit)
-                .isInstanceOfSatisfying(
-                        Problem.class, problem -> assertThat(problem.status()).isEqualTo(503))
-                .hasMessageStartingWith("1 starts wait for their turn");
+        assertThat(starts.isFull()).isTrue();
         end.countDown();
         first.join();
         second.join();
-        starts.admit();
+        assertThat(starts.isFull()).isFalse();
     }
 
     private static Thread start(
@@ -87,7 +83,7 @@ class StartQueueTest {
         return Thread.ofVirtual()
                 .start(() -> {
                     try {
-                        boolean _ = starts.inTurn(progress, work);
+                        starts.inTurn(progress, work);
                     } catch (Exception e) {
                         throw new IllegalStateException(e);
                     }

@@ -1,0 +1,120 @@
+package io.queztl.daemon;
+
+import io.queztl.api.ForkOptions;
+import io.queztl.api.Node;
+import io.queztl.api.RestoreOptions;
+import io.queztl.api.SnapshotInfo;
+import io.queztl.api.control.Operation;
+import io.queztl.api.spec.PublishedPorts;
+import io.queztl.store.snapshot.SnapshotStore;
+import java.io.IOException;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+
+/** {@code /v1/snapshots}, and the routes that snapshot, fork and roll back a VM. */
+final class SnapshotRoutes {
+    private static final int MAX_COPIES = 100;
+
+    private final Node node;
+    private final Tasks tasks;
+
+    private SnapshotRoutes(Node node, Tasks tasks) {
+        this.node = node;
+        this.tasks = tasks;
+    }
+
+    static void addTo(Router router, Node node, Tasks tasks) {
+        SnapshotRoutes all = new SnapshotRoutes(node, tasks);
+        router.add("GET", "/v1/snapshots", all::list);
+        router.add("DELETE", "/v1/snapshots/{snapshot}", all::remove);
+        router.add("POST", "/v1/snapshots/{snapshot}/restore", all::restore);
+        router.add("POST", "/v1/vms/{vm}/snapshot", all::take);
+        router.add("POST", "/v1/vms/{vm}/fork", all::fork);
+        router.add("POST", "/v1/vms/{vm}/rollback", all::rollback);
+    }
+
+    private static Map<String, Object> json(SnapshotInfo snapshot) {
+        Map<String, Object> members = new LinkedHashMap<>();
+        members.put("name", snapshot.name());
+        members.put("vm", snapshot.vm());
+        members.put("taken", snapshot.taken().toString());
+        if (snapshot.damaged() != null) {
+            members.put("damaged", snapshot.damaged());
+        }
+        members.put("bytes", snapshot.bytes());
+        return members;
+    }
+
+    private void list(Exchange exchange) throws IOException {
+        exchange.json(200, node.snapshots().list().stream().map(SnapshotRoutes::json).toList());
+    }
+
+    private void remove(Exchange exchange) throws IOException {
+        node.snapshots().remove(exchange.path("snapshot"));
+        exchange.noContent();
+    }
+
+    private void take(Exchange exchange) throws Problem, IOException, InterruptedException {
+        String vm = exchange.path("vm");
+        String name = exchange.body().text("name");
+        if (name != null) {
+            SnapshotStore.checkName(name); // before the task, so that the request itself fails
+        }
+        tasks.start(
+                exchange,
+                "snapshot",
+                vm,
+                progress -> {
+                    Operation.Taken taken = node.snapshots().take(vm, name, false);
+                    return Map.of("name", taken.name(), "stoodMicros", taken.stoodMicros());
+                });
+    }
+
+    /** Fails the request itself, not its task, if the snapshot is missing or unreadable. */
+    private String existing(String snapshot) {
+        return node.snapshots().inspect(snapshot).name();
+    }
+
+    private void restore(Exchange exchange) throws Problem, IOException, InterruptedException {
+        Body body = exchange.body();
+        List<String> ports = body.texts("ports");
+        RestoreOptions options =
+                RestoreOptions.named(body.text("name"))
+                        .withPorts(MemberErrors.parse("ports", () -> PublishedPorts.parse(ports)));
+        String snapshot = existing(exchange.path("snapshot"));
+        tasks.start(
+                exchange,
+                "restore",
+                null,
+                progress -> Map.of("vm", node.snapshots().restore(snapshot, options, progress)));
+    }
+
+    private void fork(Exchange exchange) throws Problem, IOException, InterruptedException {
+        String vm = exchange.path("vm");
+        long copies = Objects.requireNonNullElse(exchange.body().number("copies"), 1L);
+        if (copies < 1 || copies > MAX_COPIES) {
+            throw new Problem(400, "'copies' must be a number from 1 to %d.".formatted(MAX_COPIES));
+        }
+        ForkOptions options = ForkOptions.of((int) copies);
+        tasks.start(
+                exchange,
+                "fork",
+                vm,
+                progress -> Map.of("vms", node.snapshots().fork(vm, options, progress)));
+    }
+
+    private void rollback(Exchange exchange) throws Problem, IOException, InterruptedException {
+        String vm = node.resolve(exchange.path("vm")).key();
+        Body body = exchange.body();
+        String name = body.requiredText("snapshot");
+        body.finish();
+        String snapshot = existing(name);
+        tasks.start(
+                exchange,
+                "rollback",
+                vm,
+                progress -> Map.of("vm", node.snapshots().rollback(snapshot, vm, progress)));
+    }
+}

@@ -1,0 +1,90 @@
+package io.queztl.daemon;
+
+import io.queztl.api.VmDefinition;
+import io.queztl.api.VmDefinitionJson;
+import io.queztl.api.VmUpdate;
+import io.queztl.api.control.Operation;
+import io.queztl.base.files.Home;
+import io.queztl.vmm.config.Limits;
+import io.queztl.vmm.config.MemorySize;
+import java.nio.file.Path;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+
+/** Translates the bodies of {@link VmRoutes} into the arguments of a node. */
+final class VmJson {
+    private VmJson() {}
+
+    /**
+     * Reads the body of {@code POST /v1/vms}. The members {@code restart}, {@code health} and
+     * {@code labels} take precedence over those inside {@code spec}.
+     *
+     * @param home resolves the names of networks and volumes
+     */
+    static VmDefinition definition(Body body, Home home) throws Problem {
+        String name = body.text("name");
+        Object restart = body.take("restart");
+        Object health = body.take("health");
+        Map<String, String> labels = body.labels();
+        VmDefinition vm = machine(body, home);
+        if (restart != null) {
+            vm = vm.withRestart(VmDefinitionJson.readRestart(restart));
+        }
+        if (health != null) {
+            vm = vm.withHealth(VmDefinitionJson.readHealth(health));
+        }
+        Map<String, String> allLabels = new LinkedHashMap<>(vm.labels());
+        allLabels.putAll(labels);
+        // The daemon's working directory means nothing to its clients.
+        return vm.named(name)
+                .withLabels(allLabels)
+                .withFolder(Path.of(System.getProperty("user.home")));
+    }
+
+    private static VmDefinition machine(Body body, Home home) throws Problem {
+        if (!body.unread().containsKey("spec")) {
+            return VmDefinition.of(VmRequest.read(body.unread()).spec(home));
+        }
+        if (!(body.take("spec") instanceof Map<?, ?> description)) {
+            throw new Problem(400, "'spec' must be an object.");
+        }
+        body.finish();
+        return VmDefinitionJson.readDescription(description, "'spec'", home);
+    }
+
+    /** Reads the body of {@code PATCH /v1/vms/NAME}. */
+    static VmUpdate update(Body body) throws Problem {
+        String name = body.text("name");
+        Object restart = body.take("restart");
+        String limits = body.text("limits");
+        Long cpus = body.number("cpus");
+        String memory = body.text("memory");
+        body.finish();
+        if (limits != null) {
+            MemberErrors.parse("limits", () -> Limits.NONE.parse(limits));
+        }
+        return new VmUpdate(
+                name,
+                restart == null ? null : VmDefinitionJson.readRestart(restart),
+                cpus,
+                memory == null
+                        ? null
+                        : MemberErrors.parse("memory", () -> MemorySize.parse(memory)),
+                limits);
+    }
+
+    /** Reads the body of {@code POST /v1/vms/NAME/exec}, after its {@code input}. */
+    static Operation.Exec program(Body body) throws Problem {
+        List<String> command = body.texts("command");
+        List<String> environment = body.texts("environment");
+        String folder = body.text("workingFolder");
+        String user = body.text("user");
+        body.finish();
+        if (command.isEmpty()) {
+            throw new Problem(400, "'command' must be an array of at least one string.");
+        }
+        return new Operation.Exec(
+                command, null, environment, folder, user, null, null, false, false, false);
+    }
+}
