@@ -91,23 +91,6 @@ public final class QueztlProgram {
         return HostProgram.builder(command, home);
     }
 
-    /** Stopgap for the daemon's restore and fork. */
-    public static String run(Home home, List<String> arguments)
-            throws java.io.IOException, InterruptedException {
-        ProcessBuilder builder = builder(home, MAIN, MAIN);
-        builder.command().addAll(arguments);
-        Process process = builder.start();
-        process.getOutputStream().close();
-        String out = String.join("\n", process.inputReader().lines().toList());
-        String err = String.join("\n", process.errorReader().lines().toList());
-        if (process.waitFor() != 0) {
-            throw new io.queztl.base.CommandException(
-                    io.queztl.base.ErrorCode.ofExitStatus(process.exitValue()),
-                    err.replaceFirst("(?s).*queztl: ", ""));
-        }
-        return out;
-    }
-
     /**
      * Returns this process's command up to and including its main module; null if the host does not
      * report it.

@@ -6,6 +6,7 @@ import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
 import io.queztl.base.files.Home;
 import io.queztl.base.process.HostIo;
+import io.queztl.cli.common.Confirmation;
 import io.queztl.runner.ExitStatus;
 import java.io.IOException;
 import java.io.PrintStream;
@@ -41,7 +42,7 @@ public final class PruneCommand extends NodeCommand {
         String question =
                 "This deletes %s with the data on their disks."
                         .formatted(String.join(", ", ended.stream().map(VmInfo::name).toList()));
-        if (!force && !isSure(io, question)) {
+        if (!force && !Confirmation.ask(io, question)) {
             return ExitStatus.REFUSED;
         }
         PrintStream out = io.lines();
@@ -61,18 +62,5 @@ public final class PruneCommand extends NodeCommand {
 
     private static boolean isPrunable(VmInfo vm) {
         return !vm.active() && vm.ended() != null && Restart.NO.toString().equals(vm.restart());
-    }
-
-    /** Asks whoever is there. */
-    public static boolean isSure(HostIo io, String what) throws IOException {
-        if (!io.onTerminal()) {
-            throw new CommandException(
-                    ErrorCode.INVALID_ARGUMENT,
-                    "prune deletes data: say -f where nobody can be asked.");
-        }
-        io.err().print(what + " Go on? [y/N] ");
-        io.err().flush();
-        int answer = io.in().read();
-        return answer == 'y' || answer == 'Y';
     }
 }
