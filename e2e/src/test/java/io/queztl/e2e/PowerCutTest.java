@@ -113,7 +113,9 @@ class PowerCutTest extends OwnFoldersFixture {
                 }
             }
             Thread.sleep(random.nextInt(1 << 2 + random.nextInt(9)));
-            signal("-STOP");
+            for (long pid : signal("-STOP")) {
+                awaitStopped(pid);
+            }
             try {
                 expected = workload.acknowledged();
                 if (random.nextBoolean()) {
@@ -132,7 +134,7 @@ class PowerCutTest extends OwnFoldersFixture {
                     assertThat(found).as(when).contains("CONTAINER " + StoreWorkload.RUNNING);
                     expected.forEach((key, exists) ->
                             assertThat(found.contains(key))
-                                    .as("%s exists after %s", key, when)
+                                    .as("%s exists after %s; found %s", key, when, found)
                                     .isEqualTo(exists));
                 }
                 Files.delete(folder.resolve("cut"));
@@ -214,8 +216,21 @@ class PowerCutTest extends OwnFoldersFixture {
         return builder.start();
     }
 
-    /** Signals the processes that have this test's runtime folder. */
-    private void signal(String signal) throws IOException, InterruptedException {
+    /** A signal is delivered later; until then, a daemon could still begin the next change. */
+    private static void awaitStopped(long pid) throws InterruptedException {
+        Path stat = Path.of("/proc/" + pid, "stat");
+        try {
+            while (!Files.readString(stat).matches("(?s).*\\) [TZ] .*")) {
+                Thread.sleep(1);
+            }
+        } catch (IOException e) {
+            // The process has ended.
+        }
+    }
+
+    /** Signals the processes that have this test's runtime folder, and returns their pids. */
+    private List<Long> signal(String signal) throws IOException, InterruptedException {
+        List<Long> pids = new ArrayList<>();
         List<String> words =
                 new ArrayList<>(List.of("sh", "-c", "kill \"$@\"; true", "sh", signal));
         for (ProcessHandle process : ProcessHandle.allProcesses().toList()) {
@@ -224,11 +239,13 @@ class PowerCutTest extends OwnFoldersFixture {
                 if (Files.readString(file, StandardCharsets.ISO_8859_1)
                         .contains("XDG_RUNTIME_DIR=" + folder + "\0")) {
                     words.add(String.valueOf(process.pid()));
+                    pids.add(process.pid());
                 }
             } catch (IOException e) {
                 // It has ended, or is a thread of the kernel.
             }
         }
         LoopDisk.run(words.toArray(String[]::new));
+        return pids;
     }
 }
