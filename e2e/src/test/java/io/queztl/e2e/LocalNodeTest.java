@@ -53,7 +53,7 @@ class LocalNodeTest extends NodeContract {
         LocalNode node = nodes.getFirst();
         OwnFolders cli = new OwnFolders(folder.resolve("a"));
         VmDefinition failing =
-                tiny(TinyKernel.DEBUG_EXIT, "a").withRestart(Restart.parse("on-failure"));
+                tiny(TinyKernel.TRIPLE_FAULT, "a").withRestart(Restart.parse("on-failure"));
         String id = node.create(failing).key();
         assertThat(cli.done("update", "a", "-m", "48M"))
                 .isEqualTo("cpus  1 of 1\nmem   48M of 48M\n");
@@ -62,7 +62,7 @@ class LocalNodeTest extends NodeContract {
         Supervisor supervisor = new Supervisor(node, (vm, error) -> errors.add(error));
         Thread thread = Thread.ofVirtual().start(() -> supervisor.run(false));
         try {
-            assertThat(node.awaitRun(node.store().get(id), 1).status()).isEqualTo(43);
+            assertThat(node.awaitRun(node.store().get(id), 1).status()).isEqualTo(5);
         } finally {
             // The restart that is under way, if any, is the last one.
             thread.interrupt();

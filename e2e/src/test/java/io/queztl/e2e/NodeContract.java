@@ -181,9 +181,9 @@ abstract class NodeContract {
         node().update("a", VmUpdate.NONE.withSize(null, 48 * MIB));
         assertThat(otherNode().list(true)).isEmpty();
         node().start("a", QUIET);
-        assertThat(otherNode().run(tiny(TinyKernel.DEBUG_EXIT, "a"), QUIET)).isEqualTo("a");
+        assertThat(otherNode().run(tiny(TinyKernel.TRIPLE_FAULT, "a"), QUIET)).isEqualTo("a");
 
-        assertThat(otherNode().await("a")).isEqualTo(new VmExit(43, "debug exit", false));
+        assertThat(otherNode().await("a")).isEqualTo(new VmExit(5, "crashed", false));
         assertThat(otherNode().get("a").state()).isEqualTo(VmInfo.ENDED);
         VmInfo running = node().get("a");
         assertThat(running.state()).isEqualTo("running");
@@ -224,7 +224,7 @@ abstract class NodeContract {
                 .allMatch(event -> event.id().equals(id))
                 .extracting(VmEvent::event)
                 .containsExactly("create", "start", "rename", "end", "remove");
-        assertThat(otherNode().list(true)).extracting(VmInfo::status).containsExactly(43);
+        assertThat(otherNode().list(true)).extracting(VmInfo::status).containsExactly(5);
     }
 
     @Test
