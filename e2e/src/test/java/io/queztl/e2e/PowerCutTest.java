@@ -14,11 +14,11 @@ import io.queztl.images.disk.ImageOptions;
 import io.queztl.images.disk.Images;
 import io.queztl.images.ext4.Ext4Reader;
 import io.queztl.images.partition.DiskSlice;
+import io.queztl.node.VmDamage;
 import io.queztl.store.network.NetworkStore;
 import io.queztl.store.snapshot.SnapshotManifest;
 import io.queztl.store.snapshot.SnapshotStore;
 import io.queztl.store.vm.StoredVm;
-import io.queztl.store.vm.VmDamage;
 import io.queztl.store.vm.VmStore;
 import io.queztl.store.volume.VolumeStore;
 import io.queztl.testkit.LongTest;
@@ -151,7 +151,7 @@ class PowerCutTest extends OwnFoldersFixture {
     private static Set<String> contents(Map<String, String> environment) throws IOException {
         Set<String> found = new TreeSet<>();
         for (StoredVm vm : VmStore.of(new Home(environment)).list()) {
-            assertThat(VmDamage.of(vm)).as(vm.title()).isNull();
+            assertThat(VmDamage.of(vm, new Home(environment))).as(vm.title()).isNull();
             found.add("CONTAINER " + vm.title());
             if (vm.title().matches("n\\d+")) {
                 assertThat(vm.folder().resolve(VmDamage.CONTAINER)).exists();

@@ -87,7 +87,7 @@ final class Forker {
         return other == null
                 || !options.autoRemove()
                         && !other.running()
-                        && other.facts().labels().containsKey(LABEL);
+                        && other.metadata().labels().containsKey(LABEL);
     }
 
     /** Returns the definition of the running VM; null if it is transient. */

@@ -4,7 +4,6 @@ import io.queztl.api.Node;
 import io.queztl.api.control.Operation;
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
-import io.queztl.base.files.Home;
 import io.queztl.base.files.RuntimeFolder;
 import io.queztl.base.process.InputSource;
 import io.queztl.base.process.ShellText;
@@ -39,11 +38,6 @@ public final class GuestFiles {
     public GuestFiles(Node node, PrintStream err) {
         this.node = node;
         this.err = err;
-    }
-
-    /** Stopgap until every caller has a Node. */
-    public GuestFiles(PrintStream err) {
-        this(new LocalNode(Home.current()), err);
     }
 
     /** A path in a VM. */

@@ -16,7 +16,6 @@ import io.queztl.store.vm.PendingFiles;
 import io.queztl.store.vm.StoredDefinition;
 import io.queztl.store.vm.StoredVm;
 import io.queztl.store.vm.TransientLogs;
-import io.queztl.store.vm.VmDamage;
 import io.queztl.store.vm.VmLock;
 import java.io.IOException;
 import java.io.InputStream;
@@ -85,14 +84,14 @@ public final class Launcher {
      */
     public String startAs(StoredVm vm, @Nullable String name, Consumer<String> progress)
             throws IOException, InterruptedException {
-        VmDamage.requireStartable(vm);
+        VmDamage.requireStartable(vm, home);
         // Two starts would share the log, so the second one waits, and is then refused.
         try (LockFile _ = LockFile.exclusive(vm.folder().resolve(STARTING))) {
             if (vm.running()) {
                 VmLock.take(vm).close(); // a copy or a rename holds it only for a moment
             }
             VmDefinition definition = StoredDefinition.read(vm, home).named(name);
-            Path folder = vm.facts().folder();
+            Path folder = vm.metadata().folder();
             // A VM that needs nothing from its folder still starts when that is gone.
             definition = definition.withFolder(Files.isDirectory(folder) ? folder : vm.folder());
             return launch(definition, vm.id(), vm.log(), isPristine(vm), progress);

@@ -1,6 +1,5 @@
 package io.queztl.node;
 
-import io.queztl.api.HealthCheckJson;
 import io.queztl.api.Node;
 import io.queztl.api.SnapshotService;
 import io.queztl.api.StopOptions;
@@ -21,12 +20,10 @@ import io.queztl.api.resource.ImageService;
 import io.queztl.api.resource.NetworkService;
 import io.queztl.api.resource.VolumeService;
 import io.queztl.api.spec.Restart;
-import io.queztl.api.spec.VmSpecJson;
 import io.queztl.base.CommandException;
 import io.queztl.base.DebugLog;
 import io.queztl.base.ErrorCode;
 import io.queztl.base.files.Home;
-import io.queztl.base.json.RecordJson;
 import io.queztl.store.vm.Restarts;
 import io.queztl.store.vm.StoredDefinition;
 import io.queztl.store.vm.StoredVm;
@@ -35,7 +32,6 @@ import io.queztl.store.vm.VmStore;
 import java.io.IOException;
 import java.time.Instant;
 import java.util.List;
-import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
@@ -139,7 +135,7 @@ public final class LocalNode implements Node {
         StoredVm vm = createUnnamed(definition, id, filling);
         try {
             return name == null
-                    ? store().nameAnyhow(vm, running::contains)
+                    ? store().nameAutomatically(vm, running::contains)
                     : store().name(vm, name);
         } catch (CommandException e) {
             store().remove(vm);
@@ -223,7 +219,7 @@ public final class LocalNode implements Node {
                             ? ""
                             : launcher.start(current, progress);
                 });
-        supervise(stored.facts().restart());
+        supervise(stored.metadata().restart());
     }
 
     private void supervise(Restart restart) throws IOException, InterruptedException {
@@ -345,22 +341,6 @@ public final class LocalNode implements Node {
         return new VmDetails(info, StoredDefinition.read(stored, home), stored.log().toString());
     }
 
-    /** Returns the JSON object of {@code queztl inspect} and {@code GET /v1/vms/NAME}. */
-    public Map<String, @Nullable Object> members(VmDetails vm) {
-        Map<String, @Nullable Object> members = RecordJson.PLAIN.write(vm.info());
-        VmDefinition definition = vm.definition();
-        if (definition != null) {
-            members.put("folder", String.valueOf(definition.folder()));
-            members.put("labels", definition.labels());
-            members.put("log", vm.log());
-            members.put("spec", VmSpecJson.members(definition.spec(), home));
-            if (definition.health() != null) {
-                members.put("healthCheck", HealthCheckJson.members(definition.health()));
-            }
-        }
-        return members;
-    }
-
     @Override
     public List<VmInfo> list(boolean all) throws IOException {
         return catalog.list(all);
@@ -374,7 +354,7 @@ public final class LocalNode implements Node {
     /** Returns the newest persistent VM that has a label, or null. */
     public @Nullable VmRef withLabel(String key, String value) {
         for (StoredVm vm : store().list()) {
-            if (value.equals(vm.facts().labels().get(key))) {
+            if (value.equals(vm.metadata().labels().get(key))) {
                 return new VmRef(vm.id(), vm.title());
             }
         }

@@ -39,10 +39,10 @@ final class LogStream implements VmStream {
         LogStream stream = new LogStream(log, request.follow(), null);
         if (request.tailLines() != null) {
             log.tail(request.tailLines());
-        } else if (log.gone() > 0) {
+        } else if (log.discarded() > 0) {
             stream.notice =
                     "queztl: the first %d MiB of this output have been discarded.\n"
-                            .formatted(log.gone() >> 20);
+                            .formatted(log.discarded() >> 20);
         }
         return stream;
     }

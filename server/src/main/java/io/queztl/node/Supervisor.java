@@ -96,7 +96,7 @@ public final class Supervisor {
                 stillDormant.put(vm.id(), revision);
             } else if (restartIfDue(vm)) {
                 any = true;
-            } else if (vm.factsDamage() == null && vm.runDamage() == null) {
+            } else if (vm.metadataDamage() == null && vm.runDamage() == null) {
                 // Damaged VMs are not dormant: a read that failed may succeed next time.
                 stillDormant.put(vm.id(), revision);
             }
@@ -108,7 +108,7 @@ public final class Supervisor {
 
     /** Returns whether the VM needs another look even if its metadata does not change. */
     private boolean restartIfDue(StoredVm vm) {
-        VmMetadata metadata = vm.facts();
+        VmMetadata metadata = vm.metadata();
         if (metadata.restart().equals(Restart.NO)) {
             return false;
         }

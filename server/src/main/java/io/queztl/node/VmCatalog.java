@@ -11,7 +11,6 @@ import io.queztl.base.files.Home;
 import io.queztl.base.files.RuntimeFolder;
 import io.queztl.store.vm.Health;
 import io.queztl.store.vm.StoredVm;
-import io.queztl.store.vm.VmDamage;
 import io.queztl.store.vm.VmLock;
 import io.queztl.store.vm.VmMetadata;
 import io.queztl.store.vm.VmRun;
@@ -137,7 +136,7 @@ final class VmCatalog {
     }
 
     private static VmInfo info(Operation.Summary vm, @Nullable StoredVm stored) {
-        VmMetadata metadata = stored == null ? null : stored.facts();
+        VmMetadata metadata = stored == null ? null : stored.metadata();
         VmRun run = stored == null ? null : stored.run();
         boolean runs = vm.pid() != null || vm.state().equals(VmInfo.SILENT);
         VmRun over = runs ? null : run;
@@ -171,7 +170,7 @@ final class VmCatalog {
         String state;
         String reason = null;
         if (!vm.running()) {
-            reason = VmDamage.of(vm);
+            reason = VmDamage.of(vm, home);
             state =
                     reason != null
                             ? VmInfo.DAMAGED

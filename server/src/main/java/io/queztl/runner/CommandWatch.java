@@ -49,7 +49,7 @@ final class CommandWatch {
                 if (port.failure() == null) {
                     watch.started();
                 } else if (lock != null) {
-                    lock.unwanted(); // as in Docker, no policy restarts what cannot start
+                    lock.suppressRestart(); // as in Docker, no policy restarts what cannot start
                 }
             });
         }

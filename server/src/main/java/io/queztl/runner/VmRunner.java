@@ -166,7 +166,7 @@ public final class VmRunner {
     private @Nullable HealthCheck resolveHealthCheck() {
         HealthCheckSpec options = health;
         if (options == null) {
-            return lock == null ? null : lock.vm().facts().health();
+            return lock == null ? null : lock.vm().metadata().health();
         }
         if (requested.guest() instanceof Guest.Image image) {
             ImageStore.Image stored =

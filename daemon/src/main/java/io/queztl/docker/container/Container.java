@@ -11,9 +11,9 @@ import io.queztl.base.json.Json;
 import io.queztl.docker.http.DockerException;
 import io.queztl.docker.http.Fields;
 import io.queztl.linux.DurableFiles;
+import io.queztl.node.VmDamage;
 import io.queztl.store.vm.Restarts;
 import io.queztl.store.vm.StoredVm;
-import io.queztl.store.vm.VmDamage;
 import io.queztl.store.vm.VmRun;
 import io.queztl.vmm.config.DeviceConfig;
 import io.queztl.vmm.config.Membership;
@@ -80,7 +80,7 @@ public record Container(StoredVm vm, Fields about, Home home) {
     /** Its {@code HostConfig}, with the changes that any front end has made to the VM since. */
     Map<String, @Nullable Object> currentHost() throws DockerException {
         Map<String, @Nullable Object> members = new LinkedHashMap<>(host().members());
-        Restart restart = vm.facts().restart();
+        Restart restart = vm.metadata().restart();
         if (!restart.equals(ContainerRequest.restart(host().object("RestartPolicy")))) {
             members.put(
                     "RestartPolicy",

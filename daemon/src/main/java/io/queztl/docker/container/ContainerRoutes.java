@@ -109,14 +109,14 @@ public final class ContainerRoutes {
         String name = container.vm().title();
         String image = container.image();
         String imageId = StoredImages.idOf(container.vm().folder());
-        Instant created = container.vm().facts().created();
+        Instant created = container.vm().metadata().created();
         for (String other : filters.values("before")) {
-            if (!created.isBefore(containers.get(other).vm().facts().created())) {
+            if (!created.isBefore(containers.get(other).vm().metadata().created())) {
                 return false;
             }
         }
         for (String other : filters.values("since")) {
-            if (!created.isAfter(containers.get(other).vm().facts().created())) {
+            if (!created.isAfter(containers.get(other).vm().metadata().created())) {
                 return false;
             }
         }
@@ -367,7 +367,7 @@ public final class ContainerRoutes {
         long reclaimed = 0;
         for (Container each : containers.list()) {
             if (!each.active()
-                    && each.vm().facts().created().isBefore(until)
+                    && each.vm().metadata().created().isBefore(until)
                     && filters.labels(each.labels())) {
                 try {
                     long bytes = DiskUsage.written(each);

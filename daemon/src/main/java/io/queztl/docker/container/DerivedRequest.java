@@ -25,7 +25,7 @@ final class DerivedRequest {
 
     /** What a Docker client would have sent to create this VM. */
     static Fields of(StoredVm vm, VmSpec spec, Guest.Image image, Home home) {
-        VmMetadata metadata = vm.facts();
+        VmMetadata metadata = vm.metadata();
         Map<String, @Nullable Object> about = new LinkedHashMap<>();
         about.put("Image", image.image());
         about.put("Config", config(vm, spec, image, metadata.labels()));

@@ -116,7 +116,7 @@ public final class Views {
         members.put("Image", container.image());
         members.put("ImageID", StoredImages.idOf(container.vm().folder()));
         members.put("Command", String.join(" ", container.arguments()));
-        members.put("Created", container.vm().facts().created().getEpochSecond());
+        members.put("Created", container.vm().metadata().created().getEpochSecond());
         List<Map<String, Object>> ports = new ArrayList<>();
         for (Port port : ports(line)) {
             Map<String, Object> each = new LinkedHashMap<>();
@@ -245,7 +245,7 @@ public final class Views {
         List<String> arguments = container.arguments();
         Map<String, @Nullable Object> members = new LinkedHashMap<>();
         members.put("Id", container.id());
-        members.put("Created", container.vm().facts().created().toString());
+        members.put("Created", container.vm().metadata().created().toString());
         members.put("Path", arguments.isEmpty() ? "" : arguments.getFirst());
         members.put(
                 "Args", arguments.isEmpty() ? List.of() : arguments.subList(1, arguments.size()));

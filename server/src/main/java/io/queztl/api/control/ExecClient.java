@@ -22,11 +22,6 @@ public final class ExecClient implements InputPump.Reader {
     private long consumed;
     private boolean over;
 
-    /** Drives a connection on which {@link Operation.Exec} was accepted. */
-    public ExecClient(ControlConnection connection) {
-        this(ExecFrames.over(connection));
-    }
-
     /** Drives a stream on which {@link Operation.Exec} was accepted; the caller closes it. */
     public ExecClient(VmStream stream) {
         this.stream = stream;

@@ -180,7 +180,7 @@ public final class RunningVm {
     /** Records that the user requested the stop, so that no restart policy undoes it. */
     private void suppressRestart() {
         if (lock != null) {
-            lock.unwanted();
+            lock.suppressRestart();
         }
     }
 

@@ -3,14 +3,13 @@ package io.queztl.store.vm;
 import io.queztl.base.files.Home;
 import io.queztl.base.files.RuntimeFolder;
 import java.io.IOException;
-import java.io.OutputStream;
 import java.io.RandomAccessFile;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/** Reads what a VM in the background prints, from some place on. */
+/** Reads the log of a background VM. */
 public final class LogReader implements AutoCloseable {
     private static final int BUFFER = 1 << 16;
 
@@ -22,13 +21,6 @@ public final class LogReader implements AutoCloseable {
         boolean now() throws IOException;
     }
 
-    /** Who follows a VM, and may have enough. */
-    @FunctionalInterface
-    public interface Follower {
-        /** Whether there is still somebody who reads. */
-        boolean reads() throws IOException;
-    }
-
     private LogReader(Path log, Running running) throws IOException {
         this.running = running;
         first = CappedLog.start(log);
@@ -37,17 +29,17 @@ public final class LogReader implements AutoCloseable {
     }
 
     /**
-     * That of a VM that runs or has ended.
+     * Opens the log of a VM, running or not.
      *
-     * @param vm its name, or the id of one that is kept
-     * @return null if there is none
+     * @param vm its name, or the id of a persistent VM
+     * @return null if it has no log
      */
     public static @Nullable LogReader of(String vm, Home home) throws IOException {
-        StoredVm kept = VmStore.of(home).find(vm);
+        StoredVm stored = VmStore.of(home).find(vm);
         List<String> names = RuntimeFolder.of(home).names();
-        // One that ends with its process may have the name of one that does not run.
-        if (kept != null && (kept.running() || !names.contains(vm))) {
-            return Files.exists(kept.log()) ? new LogReader(kept.log(), kept::running) : null;
+        // A transient VM may have the name of a stopped one.
+        if (stored != null && (stored.running() || !names.contains(vm))) {
+            return Files.exists(stored.log()) ? new LogReader(stored.log(), stored::running) : null;
         }
         Path log = RuntimeFolder.NAME.matcher(vm).matches() ? TransientLogs.file(home, vm) : null;
         return log == null || !Files.exists(log)
@@ -55,17 +47,17 @@ public final class LogReader implements AutoCloseable {
                 : new LogReader(log, () -> RuntimeFolder.of(home).names().contains(vm));
     }
 
-    /** How much of the beginning is no longer kept, in bytes. */
-    public long gone() {
+    /** Returns how many bytes at the start have been discarded. */
+    public long discarded() {
         return first;
     }
 
-    /** Whether more may come. */
+    /** Returns whether the VM may still write more. */
     public boolean running() throws IOException {
         return running.now();
     }
 
-    /** Leaves out all but so many lines at the end. */
+    /** Skips all but the last lines. */
     public void tail(long lines) throws IOException {
         long length = file.length();
         long left = lines;
@@ -76,7 +68,7 @@ public final class LogReader implements AutoCloseable {
             file.seek(at);
             file.readFully(buffer, 0, n);
             for (int i = n - 1; i >= 0; i--) {
-                // One at the very end ends the last line, and begins none.
+                // A final newline ends the last line, and starts no new one.
                 if (buffer[i] == '\n' && at + i + 1 < length && --left == 0) {
                     file.seek(at + i + 1);
                     return;
@@ -86,47 +78,14 @@ public final class LogReader implements AutoCloseable {
         file.seek(left == 0 ? length : first);
     }
 
-    /** Leaves out all but so many bytes at the end. */
+    /** Skips all but the last bytes. */
     public void tailBytes(long bytes) throws IOException {
         file.seek(Math.max(first, file.length() - bytes));
     }
 
-    /** Reads what there is; -1 if there is nothing more yet. */
+    /** Reads the available bytes; -1 if there are none yet. */
     public int read(byte[] buffer) throws IOException {
         return file.read(buffer);
-    }
-
-    /** Copies all that there is by now. */
-    public void copy(OutputStream out) throws IOException {
-        byte[] buffer = new byte[BUFFER];
-        int n;
-        while ((n = file.read(buffer)) > 0) {
-            out.write(buffer, 0, n);
-        }
-        out.flush();
-    }
-
-    /**
-     * Copies all that there is, and then what comes until the VM has ended.
-     *
-     * @param pollMillis how often to look
-     * @param follower asked before each wait
-     * @return false if that one has left before
-     */
-    public boolean follow(OutputStream out, int pollMillis, Follower follower)
-            throws IOException, InterruptedException {
-        while (true) {
-            // Asked before the file is read: a VM's last words come before its end.
-            boolean running = running();
-            copy(out);
-            if (!running) {
-                return true;
-            }
-            if (!follower.reads()) {
-                return false;
-            }
-            Thread.sleep(pollMillis);
-        }
     }
 
     @Override

@@ -17,12 +17,12 @@ public record Restarts(long run, int count) {
     /** Whether a VM has ended and its restart policy is about to start it again. */
     public static boolean pending(StoredVm vm) {
         try {
-            VmMetadata facts = vm.facts();
-            VmRun last = facts.restart().equals(Restart.NO) || vm.running() ? null : vm.run();
+            VmMetadata metadata = vm.metadata();
+            VmRun last = metadata.restart().equals(Restart.NO) || vm.running() ? null : vm.run();
             Integer status = last == null ? null : last.status();
             return last != null
                     && status != null
-                    && facts.restart().applies(status, !facts.wanted(), last.failures());
+                    && metadata.restart().applies(status, !metadata.wanted(), last.failures());
         } catch (CommandException e) {
             return false; // it is damaged, or being deleted
         }

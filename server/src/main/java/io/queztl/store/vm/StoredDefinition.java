@@ -64,7 +64,7 @@ public final class StoredDefinition {
      * @throws CommandException if its description cannot be read
      */
     public static VmDefinition read(StoredVm vm, Home home) {
-        VmMetadata metadata = vm.facts();
+        VmMetadata metadata = vm.metadata();
         VmDefinition definition =
                 new VmDefinition(
                         VmSpecJson.read(vm.description(), home),

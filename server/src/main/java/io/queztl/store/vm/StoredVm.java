@@ -22,7 +22,7 @@ import org.jspecify.annotations.Nullable;
  * @param folder holds all its files
  */
 public record StoredVm(String id, @Nullable String name, Path folder) {
-    static final String FACTS = "vm.json";
+    static final String METADATA = "vm.json";
     static final String DESCRIPTION = "spec.json";
     private static final String RUN = "run.json";
     private static final String HEALTH = "health.json";
@@ -47,11 +47,12 @@ public record StoredVm(String id, @Nullable String name, Path folder) {
 
     /**
      * Reads its metadata. A VM that is damaged or has just been deleted gets defaults without
-     * labels and restart policy, so that lists do not fail; {@link #factsDamage} gives the reason.
+     * labels and restart policy, so that lists do not fail; {@link #metadataDamage} gives the
+     * reason.
      */
-    public VmMetadata facts() {
+    public VmMetadata metadata() {
         try {
-            return VmFile.read(folder.resolve(FACTS), VmMetadata.class);
+            return VmFile.read(folder.resolve(METADATA), VmMetadata.class);
         } catch (IOException e) {
             return new VmMetadata(Instant.EPOCH, folder, Restart.NO, false, Map.of());
         }
@@ -59,16 +60,16 @@ public record StoredVm(String id, @Nullable String name, Path folder) {
 
     /** Returns false if it has been deleted. A folder with only a disk is a draft, not yet a VM. */
     public boolean exists() {
-        return has(FACTS) || has(DESCRIPTION) || has(RUN);
+        return has(METADATA) || has(DESCRIPTION) || has(RUN);
     }
 
     private boolean has(String file) {
         return Files.exists(folder.resolve(file), LinkOption.NOFOLLOW_LINKS);
     }
 
-    /** Returns why {@link #facts} cannot be read; null if nothing is wrong. */
-    public @Nullable String factsDamage() {
-        return damage(FACTS, VmMetadata.class);
+    /** Returns why {@link #metadata} cannot be read; null if nothing is wrong. */
+    public @Nullable String metadataDamage() {
+        return damage(METADATA, VmMetadata.class);
     }
 
     /** Why its last run cannot be read; null if it can, or there was none. */
@@ -94,7 +95,7 @@ public record StoredVm(String id, @Nullable String name, Path folder) {
     public Object revision() {
         try {
             BasicFileAttributes file =
-                    Files.readAttributes(folder.resolve(FACTS), BasicFileAttributes.class);
+                    Files.readAttributes(folder.resolve(METADATA), BasicFileAttributes.class);
             return List.of(
                     Objects.requireNonNullElse(file.fileKey(), ""),
                     file.lastModifiedTime(),
@@ -105,13 +106,13 @@ public record StoredVm(String id, @Nullable String name, Path folder) {
     }
 
     /** Replaces the metadata; the caller excludes concurrent writers. */
-    void facts(VmMetadata facts) throws IOException {
-        String damage = factsDamage();
+    void metadata(VmMetadata metadata) throws IOException {
+        String damage = metadataDamage();
         if (damage != null) {
             // The file may be of a newer version, or worth repairing.
             throw new FileSystemException(folder.toString(), null, damage);
         }
-        VmFile.write(folder.resolve(FACTS), facts);
+        VmFile.write(folder.resolve(METADATA), metadata);
     }
 
     /** Returns whether a process holds its {@link VmLock}. */
@@ -168,10 +169,5 @@ public record StoredVm(String id, @Nullable String name, Path folder) {
                 : e.getClass() == IOException.class
                         ? String.valueOf(e.getMessage())
                         : e.getClass().getSimpleName();
-    }
-
-    /** Returns a record as the members of a JSON object, in the form that the files use. */
-    public static Map<String, @Nullable Object> members(Record record) {
-        return VmFile.members(record);
     }
 }

@@ -16,6 +16,8 @@ import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 import java.nio.file.StandardOpenOption;
 import java.time.Instant;
+import java.time.format.DateTimeParseException;
+import java.time.temporal.ChronoUnit;
 import java.util.LinkedHashMap;
 import java.util.Map;
 import java.util.Objects;
@@ -51,7 +53,7 @@ public final class VmJournal {
     static Map<String, Object> attributes(StoredVm vm) {
         Map<String, Object> attributes = new LinkedHashMap<>();
         try {
-            attributes.put("labels", vm.facts().labels());
+            attributes.put("labels", vm.metadata().labels());
             // A container records its image's name as the client wrote it.
             Path container = vm.folder().resolve("container.json");
             Object image =
@@ -103,77 +105,49 @@ public final class VmJournal {
         }
     }
 
-    /**
-     * Passes on all recorded events, and then new ones.
-     *
-     * @param line receives each event as a line of JSON
-     * @param more consulted between two polls
-     */
-    public void follow(Consumer<String> line, More more) throws IOException, InterruptedException {
-        copy(root.resolve(EARLIER), 0, line);
-        long at = 0;
-        Object key = null;
-        do {
-            Path file = root.resolve(FILE);
-            Object now = Files.exists(file) ? key(file) : null;
-            if (key != null && !Objects.equals(now, key)) {
-                copy(root.resolve(EARLIER), at, line);
-                at = 0;
-            }
-            key = now;
-            at = copy(file, at, line);
-        } while (more.goOn());
-    }
-
-    /** Passes on the events from a time on, as lines of JSON. */
-    public void follow(Instant from, Consumer<String> line, More more)
-            throws IOException, InterruptedException {
-        // Each line starts with its time.
-        String first = "{\"time\":\"" + from;
-        follow(
-                each -> {
-                    if (each.compareTo(first) >= 0) {
-                        line.accept(each);
-                    }
-                },
-                more);
-    }
-
     /** Passes the events from a time on to a listener, for as long as the follower wants more. */
     public void watch(Instant from, Consumer<VmEvent> listener, Follower follower)
             throws IOException, InterruptedException {
-        follow(
-                from,
+        // Each line starts with its time, so most old lines need not be parsed.
+        String second =
+                "{\"time\":\"" + from.truncatedTo(ChronoUnit.SECONDS).toString().replace("Z", "");
+        Consumer<String> lines =
                 line -> {
-                    VmEvent event = parse(line);
+                    VmEvent event = line.compareTo(second) < 0 ? null : parse(line, from);
                     if (event != null) {
                         listener.accept(event);
                     }
-                },
-                () -> {
-                    boolean more = follower.wantsMore();
-                    if (more) {
-                        TimeUnit.MILLISECONDS.sleep(POLL_MILLIS);
-                    }
-                    return more;
-                });
-    }
-
-    private static @Nullable VmEvent parse(String line) {
-        try {
-            return Json.parse(line) instanceof Map<?, ?> members
-                    ? RecordJson.PLAIN.read(VmEvent.class, members)
-                    : null;
-        } catch (Json.SyntaxException | RecordJson.ShapeException e) {
-            return null; // a partial line from a process that was killed
+                };
+        copy(root.resolve(EARLIER), 0, lines);
+        Path file = root.resolve(FILE);
+        long at = 0;
+        Object key = null;
+        while (true) {
+            Object now = key(file);
+            if (key != null && !Objects.equals(now, key)) {
+                copy(root.resolve(EARLIER), at, lines); // the file has been rotated
+                at = 0;
+            }
+            key = now;
+            at = copy(file, at, lines);
+            if (!follower.wantsMore()) {
+                return;
+            }
+            TimeUnit.MILLISECONDS.sleep(POLL_MILLIS);
         }
     }
 
-    /** Decides whether to poll for more events. */
-    @FunctionalInterface
-    public interface More {
-        /** Waits a moment; returns false to stop. */
-        boolean goOn() throws IOException, InterruptedException;
+    /** Returns the event of a line; null if it is invalid or earlier than {@code from}. */
+    private static @Nullable VmEvent parse(String line, Instant from) {
+        try {
+            if (!(Json.parse(line) instanceof Map<?, ?> members)) {
+                return null;
+            }
+            VmEvent event = RecordJson.PLAIN.read(VmEvent.class, members);
+            return Instant.parse(event.time()).isBefore(from) ? null : event;
+        } catch (Json.SyntaxException | RecordJson.ShapeException | DateTimeParseException e) {
+            return null; // a partial line from a process that was killed
+        }
     }
 
     private static @Nullable Object key(Path file) {

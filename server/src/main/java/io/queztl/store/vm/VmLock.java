@@ -183,8 +183,8 @@ public final class VmLock implements AutoCloseable {
     public void started(String name, Consumer<String> notices) throws IOException {
         VmStore store = VmStore.of(vm);
         vm = store.name(vm, name, notices);
-        vm.facts(vm.facts().wanted(true));
-        if (vm.facts().health() != null) {
+        vm.metadata(vm.metadata().wanted(true));
+        if (vm.metadata().health() != null) {
             // Reset the previous run's verdict before other processes see the VM running.
             Health last = vm.health();
             vm.health(last == null ? Health.UNKNOWN : last.again());
@@ -227,9 +227,9 @@ public final class VmLock implements AutoCloseable {
     }
 
     /** Records that a stop was requested, which suspends the restart policy. */
-    public void unwanted() {
+    public void suppressRestart() {
         try {
-            vm.facts(vm.facts().wanted(false));
+            vm.metadata(vm.metadata().wanted(false));
         } catch (IOException e) {
             DebugLog.ended(VmLock.class, "the record of a VM's stop", e);
         }
@@ -238,8 +238,8 @@ public final class VmLock implements AutoCloseable {
     /** Records the VM's health check, completed with that of its image. */
     public void check(HealthCheck check) {
         try {
-            if (!check.equals(vm.facts().health())) {
-                vm.facts(vm.facts().with(check));
+            if (!check.equals(vm.metadata().health())) {
+                vm.metadata(vm.metadata().with(check));
             }
         } catch (IOException e) {
             DebugLog.ended(VmLock.class, "the record of a VM's health check", e);

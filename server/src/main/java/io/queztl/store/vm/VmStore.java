@@ -99,13 +99,13 @@ public final class VmStore {
      *
      * @param description in the format of {@code --spec}
      */
-    public StoredVm create(VmMetadata facts, String description) {
-        return create(newId(), facts, description);
+    public StoredVm create(VmMetadata metadata, String description) {
+        return create(newId(), metadata, description);
     }
 
     /** Creates a stopped VM without a name, under an id from {@link #newId}. */
-    public StoredVm create(String id, VmMetadata facts, String description) {
-        return create(id, facts, description, vm -> {});
+    public StoredVm create(String id, VmMetadata metadata, String description) {
+        return create(id, metadata, description, vm -> {});
     }
 
     /** Adds files to a VM that no other process can see yet. */
@@ -121,8 +121,8 @@ public final class VmStore {
      * @throws CommandException if metadata or description are too large, or cannot be written
      */
     public <E extends Exception> StoredVm create(
-            String id, VmMetadata facts, String description, Filling<E> filling) throws E {
-        VmFile.checkSize(facts, "the labels and the health check of the VM");
+            String id, VmMetadata metadata, String description, Filling<E> filling) throws E {
+        VmFile.checkSize(metadata, "the labels and the health check of the VM");
         if (description.getBytes(StandardCharsets.UTF_8).length >= MAX_DESCRIPTION) {
             throw CommandException.usage(
                     "the description of the VM exceeds 16 MiB; shorten its command or environment.");
@@ -134,7 +134,7 @@ public final class VmStore {
             try {
                 Path part = Files.createDirectory(folder.resolve(id));
                 DurableFiles.write(part.resolve(StoredVm.DESCRIPTION), description + "\n");
-                VmFile.write(part.resolve(StoredVm.FACTS), facts);
+                VmFile.write(part.resolve(StoredVm.METADATA), metadata);
                 filling.fill(new StoredVm(id, null, part));
                 DurableFiles.publish(part, target);
             } finally {
@@ -222,7 +222,7 @@ public final class VmStore {
      *
      * @param running whether a transient VM has a name
      */
-    public StoredVm nameAnyhow(StoredVm vm, Predicate<String> running) {
+    public StoredVm nameAutomatically(StoredVm vm, Predicate<String> running) {
         try {
             for (int i = 1; i < MAX_DEFAULT_NAMES; i++) {
                 String name = "vm" + i;
@@ -313,7 +313,7 @@ public final class VmStore {
         record Dated(StoredVm vm, Instant created) {}
         List<Dated> all = new ArrayList<>();
         for (StoredVm vm : unsorted()) {
-            Instant created = vm.facts().created();
+            Instant created = vm.metadata().created();
             if (vm.exists()) {
                 all.add(new Dated(vm, created));
             }
@@ -426,10 +426,10 @@ public final class VmStore {
     public void change(StoredVm vm, UnaryOperator<VmMetadata> change) {
         synchronized (CHANGES) {
             try {
-                VmMetadata before = vm.facts();
+                VmMetadata before = vm.metadata();
                 VmMetadata after = change.apply(before);
                 if (!after.equals(before)) {
-                    vm.facts(after);
+                    vm.metadata(after);
                 }
             } catch (IOException e) {
                 throw failed("cannot change VM '%s'".formatted(vm.title()), e);

@@ -6,6 +6,8 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import io.queztl.api.spec.HealthCheck;
 import io.queztl.api.spec.Restart;
 import io.queztl.base.files.Home;
+import io.queztl.base.json.Json;
+import io.queztl.base.json.RecordJson;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -49,7 +51,7 @@ class HealthTest {
         VmStore store = VmStore.of(new Home(Map.of("XDG_DATA_HOME", home.toString())));
         VmMetadata facts = new VmMetadata(Instant.now(), home, Restart.NO, false, Map.of(), check);
         StoredVm vm = store.name(store.create(facts, "{}"), "web");
-        assertThat(vm.facts().health()).isEqualTo(check);
+        assertThat(vm.metadata().health()).isEqualTo(check);
         assertThat(vm.health()).isNull();
         Health well = Health.UNKNOWN.after(probe(0), 1, false);
         try (VmLock hold = VmLock.take(vm)) {
@@ -70,7 +72,11 @@ class HealthTest {
 
     private static List<String> events(VmStore store) throws IOException, InterruptedException {
         List<String> lines = new ArrayList<>();
-        store.journal().follow(lines::add, () -> false);
+        store.journal()
+                .watch(
+                        Instant.EPOCH,
+                        event -> lines.add(Json.write(RecordJson.PLAIN.write(event))),
+                        () -> false);
         return lines.stream().map(line -> line.replaceAll(".*\"event\":\"|\".*", "")).toList();
     }
 

@@ -7,10 +7,13 @@ import io.queztl.api.spec.Restart;
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
 import io.queztl.base.files.Home;
+import io.queztl.base.json.Json;
+import io.queztl.base.json.RecordJson;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.FileTime;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -33,7 +36,7 @@ class VmStoreTest {
     private StoredVm create(@Nullable String name) throws IOException {
         StoredVm vm = store().create(VmMetadata.now(Restart.NO), SPEC);
         return name == null
-                ? store().nameAnyhow(vm, "vm2"::equals)
+                ? store().nameAutomatically(vm, "vm2"::equals)
                 : store().name(vm, name, told::add);
     }
 
@@ -49,7 +52,7 @@ class VmStoreTest {
         assertThat(vm.running()).isFalse();
         assertThat(vm.run()).isNull();
         assertThat(Files.readString(vm.description())).isEqualTo(SPEC + "\n");
-        assertThat(vm.facts().restart()).isEqualTo(Restart.NO);
+        assertThat(vm.metadata().restart()).isEqualTo(Restart.NO);
     }
 
     @Test
@@ -94,14 +97,14 @@ class VmStoreTest {
             assertThatThrownBy(() -> store().rename(vm, "other"))
                     .isInstanceOf(CommandException.class);
             assertThat(store().list()).containsExactly(vm);
-            hold.unwanted();
+            hold.suppressRestart();
             hold.ended(3, "powered off", true);
         }
         assertThat(vm.running()).isFalse();
         VmRun run = Objects.requireNonNull(vm.run());
         assertThat(List.of(run.number(), run.failures(), Objects.requireNonNull(run.status())))
                 .containsExactly(1L, 1, 3);
-        assertThat(vm.facts().wanted()).isFalse();
+        assertThat(vm.metadata().wanted()).isFalse();
         store().remove(vm);
         assertThat(store().list()).isEmpty();
         assertThat(store().find("web")).isNull();
@@ -135,7 +138,7 @@ class VmStoreTest {
     @Test
     void newerVersion_isASentence() throws IOException {
         StoredVm vm = create("web");
-        Files.writeString(vm.folder().resolve(StoredVm.FACTS), "{\"version\":2}");
+        Files.writeString(vm.folder().resolve(StoredVm.METADATA), "{\"version\":2}");
         assertThatThrownBy(() -> store().change(vm, facts -> facts.wanted(true)))
                 .isInstanceOf(CommandException.class)
                 .hasMessageContaining("version 2, and this Queztl reads version 1");
@@ -146,7 +149,11 @@ class VmStoreTest {
         StoredVm vm = create("web");
         store().remove(store().rename(vm, "shop"));
         List<String> lines = new ArrayList<>();
-        store().journal().follow(lines::add, () -> false);
+        store().journal()
+                .watch(
+                        Instant.EPOCH,
+                        event -> lines.add(Json.write(RecordJson.PLAIN.write(event))),
+                        () -> false);
         assertThat(lines)
                 .hasSize(2)
                 .allMatch(line -> line.contains(vm.id()))

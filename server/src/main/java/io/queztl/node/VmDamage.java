@@ -1,13 +1,17 @@
-package io.queztl.store.vm;
+package io.queztl.node;
 
 import io.queztl.api.spec.Guest;
 import io.queztl.api.spec.VmSpec;
 import io.queztl.api.spec.VmSpecJson;
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
+import io.queztl.base.files.Home;
 import io.queztl.base.json.Json;
 import io.queztl.guests.oci.ImageStore;
 import io.queztl.guests.oci.RootDisk;
+import io.queztl.store.vm.OutputLog;
+import io.queztl.store.vm.PendingFiles;
+import io.queztl.store.vm.StoredVm;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
@@ -23,8 +27,8 @@ public final class VmDamage {
     private VmDamage() {}
 
     /** What is wrong with a VM, without a final period; null if nothing is. */
-    public static @Nullable String of(StoredVm vm) {
-        String damage = ofStart(vm);
+    public static @Nullable String of(StoredVm vm, Home home) {
+        String damage = ofStart(vm, home);
         if (damage == null) {
             damage = vm.runDamage();
         }
@@ -40,8 +44,8 @@ public final class VmDamage {
      *
      * @throws CommandException if a file that its start needs is damaged
      */
-    public static void requireStartable(StoredVm vm) {
-        String damage = ofStart(vm);
+    static void requireStartable(StoredVm vm, Home home) {
+        String damage = ofStart(vm, home);
         if (damage != null) {
             throw new CommandException(
                     ErrorCode.HOST_FAILURE,
@@ -50,13 +54,13 @@ public final class VmDamage {
         }
     }
 
-    private static @Nullable String ofStart(StoredVm vm) {
-        String damage = vm.factsDamage();
+    private static @Nullable String ofStart(StoredVm vm, Home home) {
+        String damage = vm.metadataDamage();
         if (damage != null) {
             return damage;
         }
         try {
-            VmSpec spec = VmSpecJson.read(vm.description());
+            VmSpec spec = VmSpecJson.read(vm.description(), home);
             PendingFiles.list(vm);
             if (spec.guest() instanceof Guest.Image && RootDisk.hasDisk(vm.folder())) {
                 damage = ImageStore.metadataDamage(vm.folder());
