@@ -38,18 +38,19 @@ import org.jspecify.annotations.Nullable;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
 
-/** The command line: takes arguments and streams, gives an exit status, ends nothing. */
+/** The command line: takes arguments and streams, and returns an exit status without exiting. */
 @Command(
         name = "queztl",
         description = "Runs virtual machines.",
         mixinStandardHelpOptions = true,
         versionProvider = Version.class,
         footer = {
-            "%n'queztl help COMMAND' says more of a command, 'queztl help run' of what a VM can have.",
-            "%nTo start with:",
+            "%n'queztl help COMMAND' describes a command; 'queztl help run' lists"
+                    + " a VM's options.",
+            "%nExamples:",
             "  queztl run                      a shell on a Linux kernel",
             "  queztl run -it alpine:3.20      an OCI image as a VM",
-            "  queztl run debian               Debian 12 as a whole",
+            "  queztl run debian               a full Debian 12",
         },
         synopsisSubcommandLabel = "COMMAND")
 public final class Cli extends CommandGroup {
@@ -76,7 +77,7 @@ public final class Cli extends CommandGroup {
         return quick == null ? execute(home, io, arguments) : Failures.guarded(io, quick);
     }
 
-    /** What needs no library to be understood; null for all else. */
+    /** Returns the command if it can be parsed without picocli; else null. */
     private static @Nullable Callable<Integer> quick(Home home, HostIo io, String... arguments) {
         Callable<Integer> worker = PoolCommand.worker(home);
         if (worker != null) {
@@ -114,15 +115,15 @@ public final class Cli extends CommandGroup {
         line.addSubcommand(PoolCommand.line(home, io));
         line.addSubcommand(new DaemonCommand(io));
         line.addSubcommand(new DoctorCommand(home, io));
-        line.addSubcommand(new WebCommand(io));
-        line.addSubcommand(new DockerCommand(io));
+        line.addSubcommand(new WebCommand(home, io));
+        line.addSubcommand(new DockerCommand(home, io));
         CommandList.install(line);
     }
 
     private static int execute(Home home, HostIo io, String... arguments) {
         CommandLine line = withRun(home, io);
         if (arguments.length == 0 || !arguments[0].equals(RUN)) {
-            // To know the options of all commands takes a quarter of a second.
+            // Loading the options of all commands takes a quarter of a second.
             addOthers(line, home, io);
         }
         line.setOut(new PrintWriter(io.out(), true, StandardCharsets.UTF_8));
@@ -136,46 +137,46 @@ public final class Cli extends CommandGroup {
             String meant = suggestion(e, args);
             return io.fail(
                     ErrorCode.INVALID_ARGUMENT,
-                    "%s%s '%s --help' lists what there is."
+                    "%s%s see '%s --help'."
                             .formatted(
-                                    sentence(e.getMessage()),
+                                    errorText(e.getMessage()),
                                     meant == null ? ";" : "; " + meant,
                                     command));
         });
         line.setExecutionExceptionHandler((e, command, result) -> Failures.report(io, e));
-        // A word of the user's that starts with @ is no file of further words.
+        // An argument that starts with @ is not a file of further arguments.
         line.setExpandAtFiles(false);
-        String[] words = plain(line, DockerAliases.translated(arguments));
-        DockerAliases.addOptions(line, words);
-        return line.execute(arranged(line, words));
+        String[] translated = withHelpOptions(line, DockerAliases.translated(arguments));
+        DockerAliases.addOptions(line, translated);
+        return line.execute(arranged(line, translated));
     }
 
-    /** {@code help} and {@code version} are what people type; the options say the same. */
-    private static String[] plain(CommandLine line, String... typed) {
+    /** Translates the commands {@code help} and {@code version} to their options. */
+    private static String[] withHelpOptions(CommandLine line, String... typed) {
         if (typed.length == 1 && typed[0].equals("version")) {
             return new String[] {"--version"};
         }
         if (typed.length == 0 || !typed[0].equals("help")) {
             return typed;
         }
-        List<String> words = new ArrayList<>();
+        List<String> translated = new ArrayList<>();
         CommandLine command = line;
         for (String word : List.of(typed).subList(1, typed.length)) {
             if (command.getSubcommands().isEmpty()) {
                 break;
             }
-            words.add(word);
+            translated.add(word);
             CommandLine next = command.getSubcommands().get(word);
             if (next == null) {
-                return words.toArray(String[]::new); // which is told what there is
+                return translated.toArray(String[]::new); // picocli reports the unknown command
             }
             command = next;
         }
-        words.add("--help");
-        return words.toArray(String[]::new);
+        translated.add("--help");
+        return translated.toArray(String[]::new);
     }
 
-    /** What may have been meant by a word that there is not, as a part of a sentence. */
+    /** Returns a suggestion for an unknown command or option, as part of a message; or null. */
     private static @Nullable String suggestion(
             CommandLine.ParameterException e, String... arguments) {
         if (!(e instanceof CommandLine.UnmatchedArgumentException unmatched)) {
@@ -184,9 +185,8 @@ public final class Cli extends CommandGroup {
         CommandLine at = e.getCommandLine();
         String word = unmatched.getUnmatched().getFirst();
         boolean option = word.startsWith("-");
-        if (at.getParent() == null && DockerAliases.isOfClient(word)) {
-            return "'docker %s' does it, after 'export DOCKER_HOST=$(queztl docker)';"
-                    .formatted(word);
+        if (at.getParent() == null && DockerAliases.needsDockerClient(word)) {
+            return "use 'docker %s' after 'export DOCKER_HOST=$(queztl docker)';".formatted(word);
         }
         String meant =
                 Suggestion.of(
@@ -199,8 +199,8 @@ public final class Cli extends CommandGroup {
         }
         return option
                         && at.getCommandName().equals(RUN)
-                        && RunArguments.isBehindImage(at.getCommandSpec(), List.of(arguments), word)
-                ? "an option for the image's own program goes behind --;"
+                        && RunArguments.followsImage(at.getCommandSpec(), List.of(arguments), word)
+                ? "put options for the image's command after --;"
                 : null;
     }
 
@@ -209,16 +209,16 @@ public final class Cli extends CommandGroup {
         if (run == null || arguments.length == 0 || !arguments[0].equals(RUN)) {
             return arguments;
         }
-        List<String> words = new ArrayList<>(List.of(RUN));
-        words.addAll(
+        List<String> translated = new ArrayList<>(List.of(RUN));
+        translated.addAll(
                 RunArguments.arrange(
                         run.getCommandSpec(), List.of(arguments).subList(1, arguments.length)));
-        return words.toArray(String[]::new);
+        return translated.toArray(String[]::new);
     }
 
-    /** The library's message as the start of a sentence of ours. */
-    private static String sentence(@Nullable String message) {
-        String m = message == null || message.isEmpty() ? "wrong arguments" : message;
+    /** Turns picocli's message into the start of an error message. */
+    private static String errorText(@Nullable String message) {
+        String m = message == null || message.isEmpty() ? "invalid arguments" : message;
         m = m.lines().findFirst().orElse(m).strip();
         if (m.endsWith(".")) {
             m = m.substring(0, m.length() - 1);

@@ -12,12 +12,12 @@ import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 
-/** {@code queztl daemon}: the HTTP API, and who starts VMs again. */
+/** {@code queztl daemon}: serves the HTTP API, and applies restart policies. */
 @Command(
         name = "daemon",
         description = {
-            "Serves the HTTP API and the web console, and starts VMs again that are to be. VMs run on"
-                    + " without it.",
+            "Serves the HTTP API and the web console, and applies restart"
+                    + " policies. VMs keep running without it.",
             "It listens on the private socket 'queztld' in the folder of the control sockets."
         },
         mixinStandardHelpOptions = true)
@@ -28,8 +28,8 @@ public final class DaemonCommand implements Callable<Integer> {
             names = "--listen",
             paramLabel = "HOST:PORT",
             description =
-                    "also on this address, for who has the token; others than this host's own need"
-                            + " --tls-cert")
+                    "also listen on this address, for clients with the token; an address"
+                            + " other than loopback needs --tls-cert")
     private @Nullable String address;
 
     @Option(
@@ -45,8 +45,8 @@ public final class DaemonCommand implements Callable<Integer> {
             names = "--starts",
             paramLabel = "N",
             description =
-                    "how many VMs the daemon starts at a time, while others wait; as many as the host"
-                            + " has CPUs (2 at least) unless told otherwise")
+                    "how many VMs start at a time; others are queued (default: the number"
+                            + " of CPUs, at least 2)")
     private int starts;
 
     @Option(
@@ -54,15 +54,16 @@ public final class DaemonCommand implements Callable<Integer> {
             paramLabel = "N",
             defaultValue = "1000",
             description =
-                    "how many starts may wait before more are refused (default: ${DEFAULT-VALUE})")
+                    "how many starts may be queued before more are refused (default:"
+                            + " ${DEFAULT-VALUE})")
     private int waiting;
 
     @Option(
             names = "--log",
             paramLabel = "text|json",
             description =
-                    "how it says on standard error what happens; 'json' is an object a line, with"
-                            + " what happens to VMs, too (default: text)")
+                    "the format of the log on standard error; 'json' writes one object per"
+                            + " line, and includes VM events (default: text)")
     private String log = "text";
 
     @Option(names = "--idle", hidden = true)
@@ -76,7 +77,7 @@ public final class DaemonCommand implements Callable<Integer> {
     public Integer call() throws InterruptedException {
         if (starts < 0 || waiting < 0) {
             throw new CommandException(
-                    ErrorCode.INVALID_ARGUMENT, "--starts and --waiting are numbers from 0 on.");
+                    ErrorCode.INVALID_ARGUMENT, "--starts and --waiting must not be negative.");
         }
         if (!log.matches("text|json")) {
             throw new CommandException(
@@ -89,9 +90,9 @@ public final class DaemonCommand implements Callable<Integer> {
                         .orElseThrow(() ->
                                 new CommandException(
                                         ErrorCode.INTERNAL,
-                                        "the daemon's module is missing; install Queztl anew."));
+                                        "the daemon's module is missing; reinstall Queztl."));
         if (idle) {
-            // It is for whoever comes, not for the terminal from which it was started.
+            // It serves all clients, and must outlive the terminal that started it.
             Terminal.leaveSession();
         }
         return daemon.run(

@@ -8,40 +8,40 @@ import picocli.CommandLine;
 import picocli.CommandLine.Model.OptionSpec;
 
 /**
- * Commands of {@code docker} that have another name here, and options of it that a VM has no use
- * for, or that something else does here. Those that say what is so anyway are accepted, the others
- * answered with what there is.
+ * Docker's commands that have another name here, and its options that do not apply to a VM or have
+ * another form. An option is accepted if its value describes what happens anyway; otherwise the
+ * error names the alternative.
  */
 final class DockerAliases {
     /**
-     * The command; names; whether a value follows; which are accepted, {@code .*} for a flag; the
-     * answer to all others.
+     * Columns: the command; the option's names; whether it takes a value; a pattern of accepted
+     * values, {@code .*} for a flag; the error for all others.
      */
     private static final String TABLE =
             """
             run | --platform | value | linux|(linux/)?(amd64|x86_64)(/v[1-3])? | this CPU runs linux/amd64 only.
             run | --gpus | value | none | a guest has no GPU, only CPUs: -c N.
-            run | --device | value | none | devices of the host stay there; --disk FILE brings a disk, --net a network card, --share a folder.
-            run | --mac-address | value | none | '--net user,mac=ADDRESS' says it.
-            run | --ip6 | value | none | networks between VMs have IPv4 only; --ip ADDRESS names one.
+            run | --device | value | none | host devices cannot be passed through; --disk FILE adds a disk, --net a network card, --share a folder.
+            run | --mac-address | value | none | use '--net user,mac=ADDRESS'.
+            run | --ip6 | value | none | networks between VMs have IPv4 only; use --ip ADDRESS.
             run | --link | value | none | VMs of one '--network NAME' find each other by name.
             run | --expose | value | .*
             run | --memory-swap --memory-swappiness --memory-reservation | value | none | a guest has the memory of -m, and no swap.
-            run | --cpu-period --cpu-quota --cpuset-cpus | value | none | -c N gives CPUs, --cpu-shares N their weight; 'taskset' in front of queztl chooses the host's.
+            run | --cpu-period --cpu-quota --cpuset-cpus | value | none | -c N sets the CPUs, and --cpu-shares N their weight; run queztl under 'taskset' to choose host CPUs.
             run | --pids-limit | value | -1|0 | '--sysctl kernel.pid_max=N' limits processes.
-            run | --pid --ipc --uts --userns --cgroupns | value | private | a guest has a kernel of its own and sees nothing of the host's; leave it out.
-            run | --volumes-from | value | none | '-v FOLDER:/PATH' names the folders again.
-            run | --label --label-file --cidfile | value | none | '--name NAME' is what a VM is known by.
-            run | --domainname | value | none | '--hostname NAME.DOMAIN' says both.
-            run | --stop-timeout | value | none | 'queztl stop -t SECONDS' says how long to wait.
+            run | --pid --ipc --uts --userns --cgroupns | value | private | a guest has its own kernel and shares no namespace with the host; leave it out.
+            run | --volumes-from | value | none | name each folder with '-v FOLDER:/PATH'.
+            run | --label --label-file --cidfile | value | none | identify the VM with '--name NAME'.
+            run | --domainname | value | none | use '--hostname NAME.DOMAIN'.
+            run | --stop-timeout | value | none | use 'queztl stop -t SECONDS'.
             run | --attach | value | none | the guest has the streams of this command; -i passes on standard input, too.
             run | --detach-keys | value | none | Ctrl-A x ends the VM; -d starts it in the background.
-            exec | --detach-keys | value | none | every key is the program's; -d leaves it to itself.
+            exec | --detach-keys | value | none | all keys go to the program; -d runs it in the background.
             ps | --no-trunc | flag | .*
-            ps | -f --filter --format | value | none | 'queztl ps -q' prints names only, --json all there is.
+            ps | -f --filter --format | value | none | 'queztl ps -q' prints names only, and --json all details.
             stop | -s --signal | value | (SIG)?TERM|15 | 'queztl exec NAME kill -SIGNAL PID' sends other signals.
             cp | -a --archive | flag | none | 'tar -c FILE | queztl cp - NAME:/PATH' keeps owners, too.
-            cp | -L --follow-link | flag | none | links stay links; name what it leads to.
+            cp | -L --follow-link | flag | none | links are copied as links; name the link's target.
             cp | -q --quiet | flag | .*
             image ls | -a --all --digests | flag | .*
             image ls | -f --filter --format --no-trunc | value | none | -q prints names only, --json whole digests.
@@ -62,7 +62,7 @@ final class DockerAliases {
                     "kill", List.of("stop", "--force"),
                     "unpause", List.of("resume"));
 
-    /** What only Docker's own client has. */
+    /** Commands that only Docker's client has. */
     private static final Set<String> CLIENTS =
             Set.of(
                     "build",
@@ -84,12 +84,12 @@ final class DockerAliases {
 
     private DockerAliases() {}
 
-    /** Whether that client is the one to ask for a command. */
-    static boolean isOfClient(String command) {
+    /** Whether only Docker's client has this command. */
+    static boolean needsDockerClient(String command) {
         return CLIENTS.contains(command);
     }
 
-    /** An answer in place of what was asked for. */
+    /** The rejection of an option, with its alternative. */
     static final class Answer extends CommandLine.ParameterException {
         private static final long serialVersionUID = 1;
 
@@ -98,20 +98,20 @@ final class DockerAliases {
         }
     }
 
-    /** The same with the names that commands have here. */
+    /** Returns the arguments with Docker's command names replaced by Queztl's. */
     static String[] translated(String... typed) {
-        List<String> words = new ArrayList<>(List.of(typed));
-        int at = !words.isEmpty() && words.getFirst().equals("help") ? 1 : 0;
-        List<String> here = at < words.size() ? COMMANDS.get(words.get(at)) : null;
+        List<String> arguments = new ArrayList<>(List.of(typed));
+        int at = !arguments.isEmpty() && arguments.getFirst().equals("help") ? 1 : 0;
+        List<String> here = at < arguments.size() ? COMMANDS.get(arguments.get(at)) : null;
         if (here != null) {
-            words.remove(at);
-            words.addAll(
+            arguments.remove(at);
+            arguments.addAll(
                     at, at == 0 ? here : here.stream().filter(w -> !w.startsWith("-")).toList());
         }
-        return words.toArray(String[]::new);
+        return arguments.toArray(String[]::new);
     }
 
-    /** Makes those options known that were typed; the others cost no time. */
+    /** Registers the options that are on the command line; the others cost no time. */
     static void addOptions(CommandLine line, String... typed) {
         CommandLine command = line;
         List<String> name = new ArrayList<>();
@@ -150,18 +150,18 @@ final class DockerAliases {
     }
 
     private static boolean isOne(String word, String option) {
-        // A short one may be among others: -aq.
+        // A short option may be combined with others: -aq.
         return option.startsWith("--")
                 ? word.equals(option) || word.startsWith(option + "=")
                 : word.matches("-[A-Za-z]*" + option.charAt(1) + ".*");
     }
 
-    /** Looks at what is given to an option. */
+    /** Checks the value of an option. */
     private record Check(CommandLine command, String accepted, String answer)
             implements CommandLine.Model.ISetter {
         @Override
         public <T> T set(T value) {
-            // What there is before the command line is read is neither.
+            // picocli also sets the initial value, which is neither.
             boolean flag = Boolean.TRUE.equals(value);
             boolean values = value instanceof List<?> all && !all.isEmpty();
             String last = values ? String.valueOf(((List<?>) value).getLast()) : "";

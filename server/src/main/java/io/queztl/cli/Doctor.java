@@ -15,16 +15,16 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
 
-/** Looks at what VMs need of this host, and says in plain words what there is. */
+/** Checks what VMs need from this host. */
 public final class Doctor {
     private static final long LITTLE_ROOM = 2L << 30;
 
     private final Home home;
     private final List<Finding> findings = new ArrayList<>();
 
-    /** How it is about something. */
+    /** The result of a check. */
     public enum State {
-        /** As it should be. */
+        /** Nothing is missing. */
         GOOD,
         /** VMs run, but not all of them, or slower. */
         LACKING,
@@ -33,19 +33,19 @@ public final class Doctor {
     }
 
     /**
-     * One thing that was looked at.
+     * One check.
      *
-     * @param what in a word or two
-     * @param words how it is, and what can be done
+     * @param topic what was checked, in a word or two
+     * @param message the result, and the remedy
      */
-    public record Finding(State state, String what, String words) {}
+    public record Finding(State state, String topic, String message) {}
 
     private Doctor(Home home) {
         this.home = home;
     }
 
-    /** Looks at everything. */
-    public static List<Finding> look(Home home) {
+    /** Runs all checks. */
+    public static List<Finding> check(Home home) {
         Doctor doctor = new Doctor(home);
         String problem = HostSupport.problem();
         if (problem != null) {
@@ -59,8 +59,8 @@ public final class Doctor {
         return List.copyOf(doctor.findings);
     }
 
-    private void add(State state, String what, String words) {
-        findings.add(new Finding(state, what, words));
+    private void add(State state, String topic, String message) {
+        findings.add(new Finding(state, topic, message));
     }
 
     private void java() {
@@ -82,14 +82,14 @@ public final class Doctor {
             long free = cache.toFile().getUsableSpace();
             add(
                     free < LITTLE_ROOM ? State.LACKING : State.GOOD,
-                    "room",
+                    "disk space",
                     "%d MiB are free for images in %s".formatted(free >> 20, cache));
             Path data = Files.createDirectories(DataFolder.of(home));
             add(
                     Files.isWritable(data) ? State.GOOD : State.LACKING,
-                    "kept VMs",
-                    (Files.isWritable(data) ? "they are in " : "nobody may write to ") + data);
-            add(State.GOOD, "sockets", "they are in " + RuntimeFolder.of(home).path());
+                    "stored VMs",
+                    (Files.isWritable(data) ? "in " : "cannot write to ") + data);
+            add(State.GOOD, "sockets", "in " + RuntimeFolder.of(home).path());
         } catch (IOException | CommandException e) {
             add(State.BAD, "folders", String.valueOf(e.getMessage()).replaceFirst("[.]$", ""));
         }
@@ -104,29 +104,29 @@ public final class Doctor {
     }
 
     private void apt() {
-        boolean there = isThere("apt-get");
+        boolean there = isInstalled("apt-get");
         add(
                 there ? State.GOOD : State.LACKING,
                 "stock kernel",
                 there
-                        ? "this host's apt has it"
-                        : "there is no apt-get to fetch it with; name a kernel with --kernel");
+                        ? "available through this host's apt"
+                        : "apt-get is missing, so it cannot be downloaded; name a kernel with --kernel");
     }
 
     private void debian() {
-        if (!isThere("apt-get")) {
-            add(State.LACKING, "run debian", "there is no apt-get to build it with");
+        if (!isInstalled("apt-get")) {
+            add(State.LACKING, "run debian", "apt-get is missing, so it cannot be built");
             return;
         }
         boolean root = "root".equals(System.getProperty("user.name"));
-        boolean maps = root || isThere("newuidmap");
+        boolean maps = root || isInstalled("newuidmap");
         add(
                 maps ? State.GOOD : State.LACKING,
                 "run debian",
                 maps ? "it can be built here" : "it needs the package uidmap, or root");
     }
 
-    private boolean isThere(String program) {
+    private boolean isInstalled(String program) {
         return HostProgram.find(program, home) != null;
     }
 }

@@ -8,12 +8,12 @@ import java.util.List;
 import java.util.concurrent.Callable;
 import picocli.CommandLine.Command;
 
-/** {@code queztl doctor}: what this host has for VMs. */
+/** {@code queztl doctor}: prints the findings of {@link Doctor}. */
 @Command(
         name = "doctor",
         description = {
-            "Looks at what VMs need of this host: KVM, folders, packages. The status is 4 if no VM can"
-                    + " run here."
+            "Checks what VMs need from this host: KVM, folders, packages. The exit"
+                    + " status is 4 if no VM can run here."
         },
         mixinStandardHelpOptions = true)
 public final class DoctorCommand implements Callable<Integer> {
@@ -28,7 +28,7 @@ public final class DoctorCommand implements Callable<Integer> {
     @Override
     public Integer call() {
         PrintStream out = io.lines();
-        List<Doctor.Finding> findings = Doctor.look(home);
+        List<Doctor.Finding> findings = Doctor.check(home);
         for (Doctor.Finding each : findings) {
             String sign =
                     switch (each.state()) {
@@ -36,7 +36,7 @@ public final class DoctorCommand implements Callable<Integer> {
                         case LACKING -> "--";
                         case BAD -> "!!";
                     };
-            out.printf("%s  %-13s %s.%n", sign, each.what(), each.words());
+            out.printf("%s  %-13s %s.%n", sign, each.topic(), each.message());
         }
         return findings.stream().anyMatch(each -> each.state() == Doctor.State.BAD)
                 ? ExitStatus.HOST

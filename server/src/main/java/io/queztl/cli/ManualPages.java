@@ -18,14 +18,14 @@ import picocli.CommandLine.Model.OptionSpec;
 import picocli.CommandLine.Model.PositionalParamSpec;
 
 /**
- * Writes manual pages and the shell's completion, for packages: of the options as they are, so that
- * nobody has to keep them up to date.
+ * Generates manual pages and shell completion for packages from the options, so that they cannot
+ * become outdated.
  */
 public final class ManualPages {
     private ManualPages() {}
 
     /**
-     * Writes them.
+     * Generates the files.
      *
      * @param arguments a folder such as {@code /usr/share}
      */
@@ -54,14 +54,14 @@ public final class ManualPages {
         text.append(
                 ".TH \"%s\" 1 \"\" \"Queztl %s\"\n"
                         .formatted(name.toUpperCase(Locale.ROOT), QueztlVersion.TEXT));
-        List<String> said = lines(spec.usageMessage().description());
-        String first = said.isEmpty() ? "a command of Queztl" : said.getFirst();
+        List<String> description = lines(spec.usageMessage().description());
+        String first = description.isEmpty() ? "a command of Queztl" : description.getFirst();
         text.append(".SH NAME\n%s \\- %s\n".formatted(plain(name), plain(first)));
         text.append(
                 ".SH SYNOPSIS\n.nf\n%s\n.fi\n"
                         .formatted(plain(spec.commandLine().getHelp().synopsis(0).strip())));
         text.append(".SH DESCRIPTION\n");
-        said.forEach(each -> text.append(plain(each)).append("\n.br\n"));
+        description.forEach(each -> text.append(plain(each)).append("\n.br\n"));
         List<ArgSpec> arguments = new ArrayList<>(spec.positionalParameters());
         spec.options().stream().filter(each -> !each.hidden()).forEach(arguments::add);
         if (!arguments.isEmpty()) {
@@ -69,7 +69,7 @@ public final class ManualPages {
         }
         for (ArgSpec each : arguments) {
             text.append(".TP\n.B %s\n".formatted(plain(head(each))));
-            lines(each.description()).forEach(words -> text.append(plain(words)).append('\n'));
+            lines(each.description()).forEach(row -> text.append(plain(row)).append('\n'));
         }
         Map<String, String> statuses = spec.usageMessage().exitCodeList();
         if (!statuses.isEmpty()) {
@@ -104,7 +104,7 @@ public final class ManualPages {
         return lines;
     }
 
-    /** A text that troff takes as it is (groff(7)). */
+    /** Escapes text for troff (groff(7)). */
     private static String plain(String text) {
         String escaped = text.replace("\\", "\\e").replace("-", "\\-");
         return escaped.startsWith(".") || escaped.startsWith("'") ? "\\&" + escaped : escaped;

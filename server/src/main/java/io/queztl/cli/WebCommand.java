@@ -1,30 +1,35 @@
 package io.queztl.cli;
 
+import io.queztl.base.files.Home;
 import io.queztl.base.process.HostIo;
 import io.queztl.node.DaemonClient;
 import java.io.IOException;
 import java.util.concurrent.Callable;
 import picocli.CommandLine.Command;
 
-/** {@code queztl web}: where the web console is. */
+/** {@code queztl web}: prints the address of the web console. */
 @Command(
         name = "web",
         description = {
-            "Prints the address of the web console, for a browser on this host. It starts the daemon if"
-                    + " need be; whoever has the address can do all that you can with VMs."
+            "Prints the address of the web console, for a browser on this host,"
+                    + " and starts the daemon if needed. The address is a secret: it gives"
+                    + " full control of your VMs."
         },
         mixinStandardHelpOptions = true)
 public final class WebCommand implements Callable<Integer> {
+    private final Home home;
     private final HostIo io;
 
-    public WebCommand(HostIo io) {
+    WebCommand(Home home, HostIo io) {
+        this.home = home;
         this.io = io;
     }
 
     @Override
     public Integer call() throws IOException, InterruptedException {
-        DaemonClient.ensure();
-        io.lines().println(DaemonClient.post("/v1/web").get("url"));
+        DaemonClient daemon = new DaemonClient(home);
+        daemon.ensureRunning();
+        io.lines().println(daemon.request("/v1/web").get("url"));
         return 0;
     }
 }

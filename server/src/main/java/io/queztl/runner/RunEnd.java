@@ -4,11 +4,11 @@ import io.queztl.base.ErrorCode;
 import io.queztl.base.process.HostIo;
 import io.queztl.vmm.builder.Outcome;
 
-/** The exit status of {@code queztl run}, and what is said of an end that is not the usual one. */
+/** Maps the end of a VM to the exit status of {@code queztl run}. */
 public final class RunEnd {
     private RunEnd() {}
 
-    /** The status; a sentence goes to standard error where that alone would say too little. */
+    /** Returns the status, and prints an error message if the end was abnormal. */
     public static int status(Ending ending, HostIo io) {
         if (ending.differs()) {
             return io.fail(
@@ -34,15 +34,13 @@ public final class RunEnd {
                             "the guest reset itself: it was rebooted, or its kernel panicked.");
             case Outcome.Panicked p -> io.fail(ExitStatus.PANICKED, "the guest's kernel panicked.");
             case Outcome.WatchdogExpired w ->
-                    io.fail(
-                            ExitStatus.RESET,
-                            "the guest was reset by its watchdog, which it had stopped patting.");
+                    io.fail(ExitStatus.RESET, "the guest was reset because its watchdog expired.");
             case Outcome.Crashed c ->
                     io.fail(ExitStatus.CRASHED, "the guest crashed: " + c.reason() + ".");
             case Outcome.NoRoom n ->
                     io.fail(
                             ErrorCode.HOST_FAILURE,
-                            "the VM has ended because %s; what the guest wrote last is lost."
+                            "the VM has ended because %s; the guest's last writes are lost."
                                     .formatted(n.reason()));
             case Outcome.Failed f ->
                     io.fail(

@@ -10,19 +10,18 @@ final class AgentOptions {
     @Option(
             names = "--agent",
             description =
-                    "ports for Queztl's agent in the guest, which the stock guest then starts: for"
-                            + " 'queztl exec', 'cp' and 'shutdown'")
+                    "add Queztl's guest agent, which 'queztl exec', 'cp' and 'shutdown'" + " need")
     private boolean agent;
 
     /** For picocli. */
     AgentOptions() {}
 
-    /** As if the option was there. */
-    void bring() {
+    /** Adds the agent as if the option was given. */
+    void enable() {
         agent = true;
     }
 
-    /** What the option asks for. */
+    /** Returns the requested devices. */
     List<DeviceConfig> configs() {
         return agent ? List.of(new AgentConfig()) : List.of();
     }

@@ -16,18 +16,16 @@ final class ConsoleOptions {
     @Option(
             names = "--console",
             paramLabel = "serial|virtio",
-            description = {
-                "what of the guest's this terminal is: its first serial port (default), or"
-                        + " /dev/hvc0, which knows the terminal's size"
-            })
+            description =
+                    "the guest's console: its first serial port (default), or /dev/hvc0,"
+                            + " which follows the terminal's size")
     private String console = "serial";
 
     @Option(
             names = "--port",
             paramLabel = "NAME=SOCKET",
             description =
-                    "a VirtIO port of this name, at a Unix socket of the host; may be given several"
-                            + " times")
+                    "a named VirtIO port, connected to a Unix socket on the host;" + " repeatable")
     private List<String> ports = new ArrayList<>();
 
     private boolean virtio() {
@@ -39,7 +37,7 @@ final class ConsoleOptions {
         return console.equals(VIRTIO);
     }
 
-    /** What the options ask for. */
+    /** Returns the requested devices. */
     List<DeviceConfig> configs() {
         List<DeviceConfig> configs = new ArrayList<>();
         if (virtio()) {

@@ -11,85 +11,88 @@ import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 
-/** The options of {@code queztl run IMAGE} that are those of {@code docker run}. */
+/** The options that {@code queztl run IMAGE} shares with {@code docker run}. */
 final class ContainerOptions {
     @Mixin private EnvironmentOptions variables = new EnvironmentOptions();
 
-    @Mixin private ContainerSetupOptions surroundings = new ContainerSetupOptions();
+    @Mixin private ContainerSetupOptions setup = new ContainerSetupOptions();
 
     @Option(
             names = {"-w", "--workdir"},
             paramLabel = "PATH",
-            description = "the folder that the command starts in")
+            description = "the command's working directory")
     private @Nullable String workingFolder;
 
     @Option(
             names = "--entrypoint",
             paramLabel = "PROGRAM",
-            description =
-                    "what runs in place of the image's entry point; the COMMAND is its arguments")
+            description = "replace the image's entry point; COMMAND supplies its arguments")
     private @Nullable String entrypoint;
 
     @Option(
             names = "--rm",
             description =
-                    "with -d, leave nothing of the VM when it has ended; else nothing is left"
-                            + " anyway, unless there is --persist")
+                    "with -d, delete the VM when it ends; a foreground VM is always"
+                            + " deleted, except for a --persist disk")
     private boolean remove;
 
     /** For picocli. */
     ContainerOptions() {}
 
-    /** Whether the VM is to be gone when it has ended. */
+    /** Whether the VM is deleted when it ends. */
     boolean removes() {
         return remove;
     }
 
     /**
-     * Refuses what makes no sense.
+     * Rejects options that need the command of an image, or that conflict.
      *
      * @param container whether a command of an image is run
-     * @param persist whether its disk is kept
+     * @param persist whether its disk is persistent
      * @param exec whether a shell runs in place of the image's own programs
      */
     void check(boolean container, boolean persist, boolean exec) {
-        boolean any = variables.asked() || workingFolder != null || entrypoint != null;
+        boolean any = variables.given() || workingFolder != null || entrypoint != null;
         if (any && !container) {
             throw usage(
                     "--env, --env-file, --workdir and --entrypoint are for the command of an"
                             + " IMAGE; name one.");
         }
-        if (surroundings.asked() && !container) {
+        if (setup.given() && !container) {
             throw usage(
                     "--read-only, --tmpfs, --shm-size, --add-host and --sysctl are for the command of"
                             + " an IMAGE; name one.");
         }
         if (entrypoint != null && exec) {
-            throw usage("--exec runs the image's shell; leave it or --entrypoint out.");
+            throw usage(
+                    "--exec runs the image's shell and conflicts with --entrypoint; leave"
+                            + " one of them out.");
         }
         if (remove && persist) {
-            throw usage("--persist keeps the disk, and --rm would not; leave one of them out.");
+            throw usage(
+                    "--persist keeps the disk and conflicts with --rm; leave one of them"
+                            + " out.");
         }
     }
 
     /**
-     * What they ask for.
+     * Returns the overrides of the image's configuration.
      *
-     * @param user the one of {@code --user}, or null
+     * @param user the value of {@code --user}, or null
      * @param host this host's environment
-     * @throws CommandException if a variable or a file of them is none
+     * @throws CommandException if a variable or a file of variables is invalid
      */
-    ImageOverrides changes(@Nullable String user, Map<String, String> host) {
+    ImageOverrides overrides(@Nullable String user, Map<String, String> host) {
         Map<String, Optional<String>> environment = variables.read(host);
         return new ImageOverrides(environment, workingFolder, user, entrypoint);
     }
 
     /**
-     * What the command finds around it.
+     * Returns the setup of the container.
      *
-     * @throws CommandException if an option is written differently
+     * @throws CommandException if an option is invalid
      */
-    ContainerSetup surroundings() {
-        return surroundings.surroundings();
+    ContainerSetup setup() {
+        return setup.setup();
     }
 }

@@ -9,55 +9,56 @@ import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 
-/** What the command of an image finds around it, as {@code docker run} sets it up. */
+/** The options of {@code docker run} that set up a container's file systems, names and kernel. */
 final class ContainerSetupOptions {
     @Option(
             names = "--read-only",
-            description = "the command cannot write to its disk, but to volumes and --tmpfs")
+            description =
+                    "mount the root file system read-only; volumes and --tmpfs stay" + " writable")
     private boolean readOnly;
 
     @Option(
             names = "--tmpfs",
             paramLabel = "PATH[:OPTIONS]",
-            description = "an empty folder in the guest's memory, such as /tmp:size=64m")
+            description = "mount a tmpfs, such as /tmp:size=64m")
     private List<String> folders = new ArrayList<>();
 
     @Option(
             names = "--shm-size",
             paramLabel = "SIZE",
-            description = "most that /dev/shm holds (default: half of the memory)")
+            description = "size of /dev/shm (default: half of the memory)")
     private @Nullable String shared;
 
     @Option(
             names = "--add-host",
             paramLabel = "NAME:ADDRESS",
             description =
-                    "a line for the guest's /etc/hosts; ADDRESS 'host-gateway' is where it reaches"
-                            + " what listens on this host's 127.0.0.1")
+                    "add a line to the guest's /etc/hosts; the ADDRESS 'host-gateway'"
+                            + " reaches this host's 127.0.0.1")
     private List<String> hosts = new ArrayList<>();
 
     @Option(
             names = "--sysctl",
             paramLabel = "NAME=VALUE",
-            description = "a setting of the guest's kernel, such as net.core.somaxconn=1024")
+            description = "set a kernel parameter in the guest, such as net.core.somaxconn=1024")
     private List<String> settings = new ArrayList<>();
 
     @Option(
             names = "--dns",
             paramLabel = "ADDRESS",
-            description = "a name server in place of this host's")
+            description = "a name server to use instead of the host's")
     private List<String> servers = new ArrayList<>();
 
     @Option(
             names = "--dns-search",
             paramLabel = "DOMAIN",
-            description = "where short names are looked up; '.' for nowhere")
+            description = "a DNS search domain; '.' for none")
     private List<String> search = new ArrayList<>();
 
     @Option(
             names = {"--dns-option", "--dns-opt"},
             paramLabel = "OPTION",
-            description = "for /etc/resolv.conf, such as ndots:2")
+            description = "an option for /etc/resolv.conf, such as ndots:2")
     private List<String> resolver = new ArrayList<>();
 
     @Mixin private ProcessOptions process = new ProcessOptions();
@@ -65,8 +66,8 @@ final class ContainerSetupOptions {
     /** For picocli. */
     ContainerSetupOptions() {}
 
-    /** Whether there are any. */
-    boolean asked() {
+    /** Whether any of these options is given. */
+    boolean given() {
         return readOnly
                 || shared != null
                 || !folders.isEmpty()
@@ -75,11 +76,11 @@ final class ContainerSetupOptions {
     }
 
     /**
-     * What they ask for.
+     * Returns the setup of the container.
      *
-     * @throws CommandException if one is written differently
+     * @throws CommandException if one is invalid
      */
-    ContainerSetup surroundings() {
+    ContainerSetup setup() {
         return new ContainerSetup(readOnly, folders, shared, hosts, settings)
                 .with(process.settings())
                 .with(new DnsSettings(servers, search, resolver));

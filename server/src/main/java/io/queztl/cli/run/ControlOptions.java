@@ -8,15 +8,13 @@ final class ControlOptions {
     @Option(
             names = "--name",
             paramLabel = "NAME",
-            description =
-                    "what 'queztl ps', 'stats', 'stop' and so on call the VM (default: vm1, vm2"
-                            + " and so on)")
+            description = "the VM's name (default: vm1, vm2 and so on)")
     private @Nullable String name;
 
     /** For picocli. */
     ControlOptions() {}
 
-    /** What was given, or null. */
+    /** Returns the requested name, or null. */
     @Nullable String name() {
         return name;
     }

@@ -20,32 +20,32 @@ final class DeviceOptions {
     /** For picocli. */
     DeviceOptions() {}
 
-    /** The guest has the agent, whether that was asked for or not. */
-    void bringAgent() {
-        agent.bring();
+    /** Adds the agent, even without {@code --agent}. */
+    void enableAgent() {
+        agent.enable();
     }
 
-    /** Whether the guest is to have the agent. */
+    /** Whether the guest has the agent. */
     boolean hasAgent() {
         return !agent.configs().isEmpty();
     }
 
-    /** Adds a network in user mode unless the options say something of networks. */
+    /** Adds a user-mode network unless an option configures networks. */
     void connectByDefault() {
         network.connectByDefault();
     }
 
-    /** Whether folders are to be at paths of the guest, which only guests of ours mount. */
+    /** Whether there are volumes, which only Queztl's init mounts. */
     boolean hasVolumes() {
         return shares.hasVolumes();
     }
 
-    /** Whether the ports that IMAGE names are to be published. */
+    /** Whether the ports that the image exposes are published. */
     boolean publishesAll() {
         return network.publishesAll();
     }
 
-    /** What the options ask for. */
+    /** Returns the requested devices. */
     List<DeviceConfig> configs(SpecResolver resolver) {
         List<DeviceConfig> configs = new ArrayList<>(disks.configs());
         configs.addAll(network.configs(resolver));
@@ -56,12 +56,12 @@ final class DeviceOptions {
         return configs;
     }
 
-    /** Where the guest has shared folders, by tag, if the options say it. */
+    /** Returns the mount points of the volumes, by tag. */
     Map<String, String> mounts(SpecResolver resolver) {
         return shares.mounts(resolver);
     }
 
-    /** How many seconds a disk waits for room, or null. */
+    /** Returns how many seconds a write waits for space on the host, or null. */
     @Nullable Long patience() {
         return disks.patience();
     }

@@ -18,7 +18,7 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Option;
 
-/** The options of {@code queztl run} for a disk with a system of its own, such as a cloud image. */
+/** The options of {@code queztl run} for a disk with a full system, such as a cloud image. */
 final class DiskBootOptions {
     private static final int MAX_USER_DATA = 1 << 20;
 
@@ -26,44 +26,42 @@ final class DiskBootOptions {
             names = "--boot",
             paramLabel = "disk",
             description =
-                    "'disk' boots the first disk's own kernel, as its GRUB or its loader entries would:"
-                            + " kernel, initrd and command line come out of its ext4 file system")
+                    "'disk' boots the kernel of the first disk: kernel, initrd and command"
+                            + " line are read from its ext4 file system, as its GRUB or loader"
+                            + " entries name them")
     private @Nullable String boot;
 
     @Option(
             names = {"-u", "--user"},
             paramLabel = "NAME",
             description =
-                    "whom the command of an IMAGE runs as, by name or number, also USER:GROUP; for a"
-                            + " disk: have cloud-init make this user, who may use sudo and is whom"
-                            + " --ssh-key is for")
+                    "the user that runs the command of an IMAGE: a name or number, or"
+                            + " USER:GROUP; for a disk, a user that cloud-init creates, with sudo"
+                            + " and the keys of --ssh-key")
     private @Nullable String user;
 
     @Option(
             names = "--run",
             paramLabel = "COMMAND",
             description =
-                    "have cloud-init in the guest run this at the end of its first boot; may be"
-                            + " given several times")
+                    "a command that cloud-init runs at the end of the first boot;" + " repeatable")
     private List<String> commands = new ArrayList<>();
 
     @Option(
             names = "--user-data",
             paramLabel = "FILE",
-            description =
-                    "give cloud-init in the guest this user data, in place of --user, --ssh-key and"
-                            + " --run")
+            description = "user data for cloud-init, instead of --user, --ssh-key and --run")
     private @Nullable Path userData;
 
     /** For picocli. */
     DiskBootOptions() {}
 
     /** Whether the disk's own kernel is to be booted. */
-    boolean asked() {
+    boolean given() {
         return boot != null;
     }
 
-    /** Who is named, for a disk or an image; null if nobody is. */
+    /** Returns the user for a disk or an image, or null. */
     @Nullable String user() {
         return user;
     }
@@ -71,7 +69,7 @@ final class DiskBootOptions {
     /**
      * Checks the options against the others, before anything is fetched.
      *
-     * @param kernels whether an option is there that only goes with another kernel
+     * @param kernels whether an option for another kernel is given
      * @param firmware whether firmware boots the disk
      * @param image whether an image makes the disk
      */
@@ -106,7 +104,7 @@ final class DiskBootOptions {
     }
 
     /**
-     * What cloud-init on the disk is told.
+     * Returns the configuration for cloud-init.
      *
      * @param firstBoot keys and name
      * @throws CommandException if the file of user data cannot be used
@@ -127,9 +125,9 @@ final class DiskBootOptions {
             }
             if (!CloudSeed.isUserData(bytes)) {
                 throw usage(
-                        "--user-data: %s does not begin as cloud-init wants it, which would ignore all"
+                        "--user-data: %s has no header that cloud-init knows, so it would be ignored;"
                                         .formatted(file)
-                                + " of it; put '#cloud-config' into its first line.");
+                                + " put '#cloud-config' in its first line.");
             }
             return ByteText.of(bytes);
         } catch (IOException e) {

@@ -17,33 +17,32 @@ final class DiskOptions {
             paramLabel =
                     "PATH|URI,format=raw|qcow2|nbd[,ro][,snapshot][,backing][,serial=TEXT][,cache=writeback|writethrough]",
             description =
-                    "a disk; may be given several times: the guest's /dev/vda, /dev/vdb and so on; with"
-                            + " 'snapshot', what is written is gone after the run; with 'backing', a"
-                            + " qcow2 may name another image that it is based on; a comma in PATH is"
-                            + " written ',,'")
+                    "a disk; repeatable (/dev/vda, /dev/vdb and so on); 'snapshot'"
+                            + " discards all writes after the run; 'backing' lets a qcow2 image name"
+                            + " a backing file; write a comma in PATH as ',,'")
     private List<String> disks = new ArrayList<>();
 
     @Option(
             names = "--disk-full",
             paramLabel = "wait|error|SECONDS",
             description =
-                    "when the host has no room for what the guest writes: 'wait' until there is some"
-                            + " (the default on a terminal), give the guest an 'error', or end the VM"
-                            + " after so many seconds (300 without a terminal)")
+                    "when the host's disk is full: 'wait' for space (the default on a"
+                            + " terminal), return an 'error' to the guest, or stop the VM after this"
+                            + " many seconds (300 without a terminal)")
     private @Nullable String full;
 
     /** For picocli. */
     DiskOptions() {}
 
-    /** What the options ask for. */
+    /** Returns the requested devices. */
     List<DiskConfig> configs() {
         return disks.stream().map(DiskConfig::parse).toList();
     }
 
     /**
-     * How many seconds a write waits for room, as {@link VmSpec#patience} says it.
+     * Returns how many seconds a write waits for space, as {@link VmSpec#patience} defines it.
      *
-     * @throws CommandException if the option is written differently
+     * @throws CommandException if the option is invalid
      */
     @Nullable Long patience() {
         String text = full;

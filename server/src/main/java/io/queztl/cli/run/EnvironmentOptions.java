@@ -26,28 +26,29 @@ public final class EnvironmentOptions {
             names = {"-e", "--env"},
             paramLabel = "NAME[=VALUE]",
             description =
-                    "a variable for the command's environment; without a value it is this host's")
+                    "set an environment variable of the command; without a value it is"
+                            + " copied from this host")
     private List<String> variables = new ArrayList<>();
 
     @Option(
             names = "--env-file",
             paramLabel = "FILE",
-            description = "variables for the command's environment, one in each line")
+            description = "read environment variables from a file, one per line")
     private List<String> variableFiles = new ArrayList<>();
 
     /** For picocli. */
     public EnvironmentOptions() {}
 
-    /** Whether there are any. */
-    boolean asked() {
+    /** Whether any of these options is given. */
+    boolean given() {
         return !variables.isEmpty() || !variableFiles.isEmpty();
     }
 
     /**
-     * Values by name; a variable without one is to be taken away.
+     * Returns the values by name; an empty value unsets a variable.
      *
      * @param host this host's environment
-     * @throws CommandException if a variable or a file of them is none
+     * @throws CommandException if a variable or a file of variables is invalid
      */
     public Map<String, Optional<String>> read(Map<String, String> host) {
         Map<String, Optional<String>> environment = new LinkedHashMap<>();
@@ -63,7 +64,7 @@ public final class EnvironmentOptions {
                             "--env-file: %s has a line that is not NAME=VALUE: '%s'."
                                     .formatted(file, variable));
                 }
-                // Only on the command line does a name without a value take a variable away.
+                // Only on the command line does a name without a value unset a variable.
                 if (variable.indexOf('=') >= 0 || host.containsKey(name)) {
                     put(environment, variable, host);
                 }
@@ -95,7 +96,7 @@ public final class EnvironmentOptions {
             String text = bytes.length > MAX_FILE_BYTES ? "" : UserText.decodeKeepingBytes(bytes);
             if (bytes.length > MAX_FILE_BYTES || text.indexOf('\0') >= 0) {
                 throw usage(
-                        "--env-file: %s is no file of variables: it has a NUL character or more"
+                        "--env-file: %s is not a file of variables: it has a NUL character or more"
                                         .formatted(file)
                                 + " than 1 MiB.");
             }
@@ -103,7 +104,7 @@ public final class EnvironmentOptions {
         } catch (UserText.EncodingException e) {
             throw usage("--env-file: %s is %s.".formatted(file, e.getMessage()));
         } catch (InvalidPathException e) {
-            throw usage("--env-file: '%s' is no path.".formatted(file));
+            throw usage("--env-file: '%s' is not a valid path.".formatted(file));
         } catch (IOException e) {
             throw new CommandException(
                     ErrorCode.INVALID_ARGUMENT,

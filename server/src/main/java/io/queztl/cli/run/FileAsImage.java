@@ -10,7 +10,7 @@ import java.nio.file.InvalidPathException;
 import java.nio.file.Path;
 import java.util.regex.Pattern;
 
-/** A file of this host where {@code queztl run} takes the name of an OCI image. */
+/** Detects a host file given where {@code queztl run} expects the name of an OCI image. */
 final class FileAsImage {
     private static final Pattern DISK =
             Pattern.compile(".*\\.(raw|img|qcow2|qcow|iso|vmdk|vdi|vhdx?|bin|dd)");
@@ -20,9 +20,10 @@ final class FileAsImage {
     private FileAsImage() {}
 
     /**
-     * Says what to type instead.
+     * Rejects such a name, and suggests the right options.
      *
-     * @throws CommandException if the name is that of a file, and of a disk or a kernel or a path
+     * @throws CommandException if the file exists, and its name looks like a disk, a kernel or a
+     *     path
      */
     static void refuse(String name) {
         boolean kernel = KERNEL.matcher(name).matches();
@@ -39,13 +40,13 @@ final class FileAsImage {
                     kernel
                             ? "boot it with 'queztl run --kernel %s'".formatted(name)
                             : ("boot it with 'queztl run --boot disk --disk %s,format=%s', or with"
-                                            + " --firmware seabios or ovmf in place of --boot disk")
+                                            + " --firmware seabios or ovmf instead of --boot disk")
                                     .formatted(name, isQcow(file) ? "qcow2" : "raw");
             throw new CommandException(
                     ErrorCode.INVALID_ARGUMENT,
                     "%s is a file, not the name of an OCI image; %s.".formatted(name, advice));
         } catch (IOException | InvalidPathException e) {
-            // Then it is what is said of names of images.
+            // The name is then checked as an image's.
         }
     }
 

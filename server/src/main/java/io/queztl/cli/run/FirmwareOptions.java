@@ -9,22 +9,22 @@ import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Option;
 
-/** The options of {@code queztl run} that boot firmware, and with it what is on a disk. */
+/** The options of {@code queztl run} that boot a disk through firmware. */
 final class FirmwareOptions {
     @Option(
             names = "--firmware",
             paramLabel = "seabios|ovmf|FILE",
             description =
-                    "boot a disk that carries its own boot loader: by Debian's SeaBIOS (BIOS) or"
-                            + " OVMF (UEFI), or a ROM in a file")
+                    "boot a disk that has its own boot loader, with Debian's SeaBIOS"
+                            + " (BIOS), OVMF (UEFI) or a ROM file")
     private @Nullable String firmware;
 
     @Option(
             names = "--firmware-vars",
             paramLabel = "FILE",
             description =
-                    "keep the UEFI variables in this file, made if it does not exist; default:"
-                            + " they are forgotten with the VM")
+                    "store the UEFI variables in this file, which is created if needed"
+                            + " (default: they are discarded with the VM)")
     private @Nullable Path variables;
 
     @Option(
@@ -36,34 +36,34 @@ final class FirmwareOptions {
     FirmwareOptions() {}
 
     /** Whether firmware is to boot the VM. */
-    boolean asked() {
+    boolean given() {
         return firmware != null;
     }
 
     /**
      * Checks the options against the others, before anything is fetched.
      *
-     * @param others whether an option is there that only goes with a kernel
-     * @throws CommandException if they do not go together
+     * @param others whether an option for a kernel is given
+     * @throws CommandException if they conflict
      */
     void check(boolean others) {
         if (firmware == null && (variables != null || debug)) {
             throw new CommandException(
                     ErrorCode.INVALID_ARGUMENT,
-                    "--firmware-vars and --firmware-debug need --firmware, whose they are.");
+                    "--firmware-vars and --firmware-debug need --firmware.");
         }
         if (firmware != null && others) {
             throw new CommandException(
                     ErrorCode.INVALID_ARGUMENT,
-                    "--firmware boots what is on a disk; leave --kernel, --initrd, --append, --exec"
-                            + " and --unpack-initrd out.");
+                    "--firmware boots from a disk; leave --kernel, --initrd, --append,"
+                            + " --exec and --unpack-initrd out.");
         }
     }
 
     /**
-     * What is booted.
+     * Returns the guest.
      *
-     * @param cloudInit what cloud-init on its disk is told
+     * @param cloudInit the configuration for cloud-init on its disk
      */
     Guest guest(CloudInit cloudInit) {
         return new Guest.Firmware(Objects.requireNonNull(firmware), variables, debug, cloudInit);

@@ -13,7 +13,7 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Option;
 
-/** The options of {@code queztl run} for what a guest with a system of its own is set up with. */
+/** The options of {@code queztl run} that configure a full system at its first boot. */
 final class FirstBootOptions {
     private static final int MAX_BYTES = 64 << 10;
 
@@ -21,18 +21,18 @@ final class FirstBootOptions {
             names = "--ssh-key",
             paramLabel = "FILE",
             description =
-                    "a file of public keys, such as ~/.ssh/id_ed25519.pub, that may log in to the"
-                            + " guest by ssh; may be given several times")
+                    "a file of public keys that may log in to the guest, such as"
+                            + " ~/.ssh/id_ed25519.pub; repeatable")
     private List<Path> keys = new ArrayList<>();
 
-    @Option(names = "--hostname", paramLabel = "NAME", description = "the guest's name")
+    @Option(names = "--hostname", paramLabel = "NAME", description = "the guest's host name")
     private @Nullable String hostName;
 
     /** For picocli. */
     FirstBootOptions() {}
 
     /** Whether any of them is given. */
-    boolean asked() {
+    boolean given() {
         return !keys.isEmpty() || hostName != null;
     }
 
@@ -44,7 +44,7 @@ final class FirstBootOptions {
     /**
      * Reads the files.
      *
-     * @throws CommandException if one is no file of public keys, or the name is none
+     * @throws CommandException if a key file or the host name is invalid
      */
     FirstBoot read() {
         List<String> lines = new ArrayList<>();
@@ -62,10 +62,10 @@ final class FirstBootOptions {
             if (bytes.length > MAX_BYTES) {
                 throw new CommandException(
                         ErrorCode.INVALID_ARGUMENT,
-                        "--ssh-key: %s has more than 64 KiB, so it is no file of public keys."
+                        "--ssh-key: %s has more than 64 KiB, too much for a file of public keys."
                                 .formatted(file));
             }
-            // Editors of Windows start files with a byte-order mark.
+            // Windows editors start files with a byte-order mark.
             text = new String(bytes, StandardCharsets.UTF_8).replaceFirst("^\\ufeff", "");
         } catch (IOException e) {
             throw new CommandException(
@@ -87,7 +87,7 @@ final class FirstBootOptions {
         if (keys.isEmpty() || !keys.stream().allMatch(FirstBoot::isKey)) {
             throw new CommandException(
                     ErrorCode.INVALID_ARGUMENT,
-                    "--ssh-key: %s has a line that is no public key of OpenSSH, or no key at all."
+                    "--ssh-key: %s has a line that is not an OpenSSH public key, or no key at all."
                             .formatted(file));
         }
         return keys;

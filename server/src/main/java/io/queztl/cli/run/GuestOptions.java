@@ -21,7 +21,9 @@ import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
-/** What {@code queztl run} boots from a disk of its own making: Debian or an OCI image. */
+/**
+ * The options of {@code queztl run} for guests whose disk Queztl builds: Debian or an OCI image.
+ */
 final class GuestOptions {
     @Parameters(
             index = "0",
@@ -34,7 +36,9 @@ final class GuestOptions {
             index = "1..*",
             arity = "0..*",
             paramLabel = "COMMAND",
-            description = "what to run in it instead of its own command; all that follows is its")
+            description =
+                    "the command to run instead of the image's; all further arguments are"
+                            + " passed to it")
     private List<String> command = new ArrayList<>();
 
     @Option(names = "--init", description = "boot the image's own /sbin/init instead of a command")
@@ -43,32 +47,31 @@ final class GuestOptions {
     @Option(
             names = "--persist",
             paramLabel = "NAME",
-            description = "keep IMAGE's disk under this name, for the next run with it")
+            description =
+                    "keep IMAGE's disk under this name, and reuse it in later runs with"
+                            + " that name")
     private @Nullable String persist;
 
     @Option(
             names = {"-t", "--tty"},
-            description = "give the command a terminal, if standard input is none, too")
+            description = "give the command a terminal, even if standard input is not one")
     private boolean tty;
 
     @Option(
             names = {"-i", "--interactive"},
-            description =
-                    "give the command standard input, if that is no terminal; a terminal it has"
-                            + " anyway")
+            description = "pass standard input to the command; a terminal is passed anyway")
     private boolean interactive;
 
     @Option(
             names = "--pull",
             paramLabel = "WHEN",
             description =
-                    "ask the registry for IMAGE 'always', 'never', or if it is 'missing' here"
-                            + " (default)")
+                    "when to pull IMAGE: 'always', 'never', or if it is 'missing'" + " (default)")
     private Guest.Pull pull = Guest.Pull.MISSING;
 
     @Option(
             names = {"-q", "--quiet"},
-            description = "say nothing of what is fetched")
+            description = "do not report the progress of downloads")
     private boolean quiet;
 
     @Option(
@@ -82,8 +85,8 @@ final class GuestOptions {
             names = "--restart",
             paramLabel = "WHEN",
             description =
-                    "with -d, start the VM again when it has ended: 'no' (default), 'on-failure[:TIMES]',"
-                            + " 'always' or 'unless-stopped'")
+                    "with -d, when to restart the VM after it ends: 'no' (default),"
+                            + " 'on-failure[:TIMES]', 'always' or 'unless-stopped'")
     private String restart = "no";
 
     @Mixin private ContainerOptions container = new ContainerOptions();
@@ -100,25 +103,25 @@ final class GuestOptions {
         return image != null;
     }
 
-    /** Whether the VM is to go on without this command. */
+    /** Whether the VM runs in the background. */
     boolean detached() {
         return detach;
     }
 
-    /** Whether nothing is to be left of the VM when it has ended. */
+    /** Whether the VM is deleted when it ends. */
     boolean removes() {
         return container.removes();
     }
 
-    /** Whether a guest of ours is to have the agent anyway, which {@code --init} forbids. */
+    /** Whether the guest gets the agent without {@code --agent}; {@code --init} rules that out. */
     boolean hasAgentIfDetached() {
         return detach && !init;
     }
 
     /**
-     * When a VM in the background is to be started again.
+     * Returns the restart policy.
      *
-     * @throws CommandException if that is said wrongly, or of another VM
+     * @throws CommandException if it is invalid, or the VM is not persistent
      */
     Restart restart() {
         try {
@@ -126,13 +129,13 @@ final class GuestOptions {
             if (!when.equals(Restart.NO) && (!detach || container.removes())) {
                 throw new CommandException(
                         ErrorCode.INVALID_ARGUMENT,
-                        "--restart is for VMs in the background that stay: say -d, and leave --rm out.");
+                        "--restart needs a persistent VM; add -d, and leave --rm out.");
             }
             return when;
         } catch (IllegalArgumentException e) {
             throw new CommandException(
                     ErrorCode.INVALID_ARGUMENT,
-                    "--restart is wrong: %s.".formatted(e.getMessage()),
+                    "invalid --restart: %s.".formatted(e.getMessage()),
                     e);
         }
     }
@@ -164,25 +167,25 @@ final class GuestOptions {
         return !command.isEmpty();
     }
 
-    /** Whether standard input is asked for. */
+    /** Whether the command receives standard input. */
     boolean interactive() {
         return interactive;
     }
 
-    /** Whether the command gets a terminal wherever this command has its streams. */
+    /** Whether the command gets a terminal, even if this process has none. */
     boolean asksTerminal() {
         return tty;
     }
 
-    /** Whether nothing is to be said of what is fetched. */
+    /** Whether the steps of the start are not reported. */
     boolean quiet() {
         return quiet;
     }
 
     /**
-     * Keys and name for a system of the guest's own.
+     * Returns the SSH keys and the host name of a full system.
      *
-     * @throws CommandException if a file of keys or the name is none
+     * @throws CommandException if a key file or the name is invalid
      */
     FirstBoot firstBoot() {
         return firstBoot.read();
@@ -193,27 +196,27 @@ final class GuestOptions {
     }
 
     /**
-     * Refuses what makes no sense without or with an image.
+     * Rejects options that need an image, or that conflict with one.
      *
      * @param otherBoot whether something else is booted
      * @param ownSystem whether that is a disk with a system of its own
      * @param exec a line for the guest's shell, or null
-     * @param user whom a command is to run as, or null
+     * @param user the user that runs the command, or null
      */
     void check(boolean otherBoot, boolean ownSystem, @Nullable String exec, @Nullable String user) {
         container.check(image != null && !debian() && !init, persist != null, exec != null);
         if (debian() && (init || exec != null || user != null || !command.isEmpty())) {
             throw new CommandException(
                     ErrorCode.INVALID_ARGUMENT,
-                    "Debian is booted as a whole; leave --init, --exec, --user and COMMAND out ('queztl"
-                            + " exec' runs commands in it, with --agent).");
+                    "'debian' boots a full system; leave --init, --exec, --user and"
+                            + " COMMAND out (with --agent, 'queztl exec' runs commands in it).");
         }
         boolean system = ownSystem || debian();
-        if (!system && (firstBoot.hasKeys() || image == null && firstBoot.asked())) {
+        if (!system && (firstBoot.hasKeys() || image == null && firstBoot.given())) {
             throw new CommandException(
                     ErrorCode.INVALID_ARGUMENT,
-                    "--ssh-key and --hostname are for a guest that is a whole system: 'queztl run"
-                            + " debian', or a disk with --boot disk or --firmware.");
+                    "--ssh-key and --hostname need a full system: 'queztl run debian', or"
+                            + " a disk with --boot disk or --firmware.");
         }
         if (image == null && (init || persist != null)) {
             throw new CommandException(
@@ -222,23 +225,23 @@ final class GuestOptions {
         if (image != null && otherBoot) {
             throw new CommandException(
                     ErrorCode.INVALID_ARGUMENT,
-                    "an IMAGE is booted with a kernel of 'queztl kernel ls', of which --kernel may"
-                            + " name one; leave files, --initrd and --firmware out.");
+                    "an IMAGE needs a kernel from 'queztl kernel ls', which --kernel may"
+                            + " name; leave kernel files, --initrd and --firmware out.");
         }
         if (init && (user != null || !command.isEmpty())) {
             throw new CommandException(
                     ErrorCode.INVALID_ARGUMENT,
-                    "--init boots all of the image; leave its COMMAND and --user out.");
+                    "--init boots the image's own init; leave COMMAND and --user out.");
         }
     }
 
     /**
-     * What is booted, if an image is named.
+     * Returns the guest of the named image.
      *
      * @param exec a line for the image's shell, or null
-     * @param user whom the command runs as, or null for the image's own user
-     * @param publishAll whether the ports that the image names are to be published
-     * @throws CommandException if an option is wrong or its file cannot be read
+     * @param user the user that runs the command, or null for the image's own user
+     * @param publishAll whether the ports that the image exposes are published
+     * @throws CommandException if an option is invalid or its file cannot be read
      */
     Guest guest(
             @Nullable String exec,
@@ -252,7 +255,7 @@ final class GuestOptions {
             return new Guest.Debian(first, persist, linux);
         }
         FileAsImage.refuse(name);
-        ImageOverrides changes = container.changes(user, ProcessText.environment(home));
+        ImageOverrides changes = container.overrides(user, ProcessText.environment(home));
         return new Guest.Image(
                 name,
                 pull,
@@ -260,7 +263,7 @@ final class GuestOptions {
                 init,
                 exec == null ? command : List.of("/bin/sh", "-c", exec),
                 exec == null ? changes : changes.withoutEntrypoint(),
-                init ? ContainerSetup.NONE : container.surroundings(),
+                init ? ContainerSetup.NONE : container.setup(),
                 first.hostName(),
                 publishAll,
                 linux);

@@ -12,7 +12,7 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Option;
 
-/** How a guest is asked whether it is well, as {@code docker run} has it. */
+/** The health check options of {@code docker run}. */
 final class HealthOptions {
     private static final long LEAST_NANOS = 1_000_000;
 
@@ -20,41 +20,42 @@ final class HealthOptions {
             names = "--health-cmd",
             paramLabel = "COMMAND",
             description =
-                    "with -d or --agent, ask the guest's shell by this now and then whether all is"
-                            + " well, which 'queztl ps' shows (default: as IMAGE says)")
+                    "with -d or --agent, a shell command that periodically checks the"
+                            + " guest's health; 'queztl ps' shows the result (default: the image's"
+                            + " HEALTHCHECK)")
     private @Nullable String command;
 
     @Option(
             names = "--health-interval",
             paramLabel = "TIME",
-            description = "between two of them, such as 1m30s (default: 30s)")
+            description = "time between checks, such as 1m30s (default: 30s)")
     private @Nullable String interval;
 
     @Option(
             names = "--health-timeout",
             paramLabel = "TIME",
-            description = "how long one may take (default: 30s)")
+            description = "time limit of a check (default: 30s)")
     private @Nullable String timeout;
 
     @Option(
             names = "--health-retries",
             paramLabel = "N",
-            description = "how many have to fail in a row (default: 3)")
+            description = "consecutive failures that make the VM unhealthy (default: 3)")
     private @Nullable Integer retries;
 
     @Option(
             names = "--health-start-period",
             paramLabel = "TIME",
-            description = "how long the guest has to start, while failures do not count")
+            description = "time after the start during which failures do not count")
     private @Nullable String startPeriod;
 
     @Option(
             names = "--health-start-interval",
             paramLabel = "TIME",
-            description = "between two of them while it starts (default: 5s)")
+            description = "time between checks during the start period (default: 5s)")
     private @Nullable String startInterval;
 
-    @Option(names = "--no-healthcheck", description = "do not ask, whatever IMAGE says")
+    @Option(names = "--no-healthcheck", description = "disable the image's health check")
     private boolean none;
 
     /** For picocli. */
@@ -72,16 +73,16 @@ final class HealthOptions {
      */
     @Nullable HealthCheckSpec read(
             boolean agent, boolean ours, boolean image, @Nullable HealthCheckSpec base) {
-        boolean asked =
+        boolean given =
                 Stream.of(command, interval, timeout, retries, startPeriod, startInterval)
                         .anyMatch(Objects::nonNull);
-        if (none && asked) {
+        if (none && given) {
             throw usage("--no-healthcheck cannot be combined with the --health options.");
         }
         if (none) {
             return image ? HealthCheckSpec.DISABLED : null;
         }
-        if (!asked) {
+        if (!given) {
             return base;
         }
         HealthCheckSpec defaults = base == null || base.disabled() ? HealthCheckSpec.NONE : base;
@@ -111,7 +112,7 @@ final class HealthOptions {
                 .or(defaults);
     }
 
-    /** 0 if nothing is said. */
+    /** Returns 0 if the option is absent. */
     private static long nanos(String name, @Nullable String text) {
         Duration time = text == null ? Duration.ZERO : Durations.parse(text);
         if (time == null || text != null && time.toNanos() < LEAST_NANOS) {

@@ -16,8 +16,8 @@ final class InstrumentationOptions {
             paramLabel = "FORMAT",
             fallbackValue = "table",
             description =
-                    "at the end print what was executed, translated and handled to standard error:"
-                            + " 'table' (if nothing is given) or 'json'")
+                    "on exit, print execution and translation statistics to standard"
+                            + " error: 'table' (default) or 'json'")
     private @Nullable String stats;
 
     @Option(
@@ -26,24 +26,24 @@ final class InstrumentationOptions {
             paramLabel = "FILE",
             fallbackValue = STANDARD_ERROR,
             description =
-                    "sample the guest's RIP and at the end print its hottest functions (to"
-                            + " standard error if no file is given)")
+                    "sample the guest's RIP, and on exit print its hottest functions"
+                            + " (default: to standard error)")
     private @Nullable String profile;
 
     @Option(
             names = "--system-map",
             paramLabel = "FILE",
             description =
-                    "the kernel's System.map, or the guest's /proc/kallsyms, for the names of"
-                            + " --profile")
+                    "the kernel's System.map, or the guest's /proc/kallsyms, for the"
+                            + " symbols of --profile")
     private @Nullable Path systemMap;
 
     @Option(
             names = "--dump-region",
             paramLabel = "ADDRESS",
             description =
-                    "write the translated code that holds an address (hexadecimal, linear or"
-                            + " physical), or 'all' of it, to files")
+                    "write the translated code that contains an address (hexadecimal,"
+                            + " linear or physical), or 'all' of it, to files")
     private @Nullable String dumpRegion;
 
     @Option(
@@ -56,9 +56,9 @@ final class InstrumentationOptions {
     InstrumentationOptions() {}
 
     /**
-     * What they ask for.
+     * Returns the requested instrumentation.
      *
-     * @throws CommandException if they do not go together
+     * @throws CommandException if the options conflict
      */
     DebugOptions.Counters counters() {
         return new DebugOptions.Counters(stats, profile, systemMap, dumpRegion, dumpFolder);

@@ -18,63 +18,60 @@ final class NetworkOptions {
             names = {"--net", "--network"},
             paramLabel = NetConfig.SYNTAX,
             description =
-                    "a network interface; may be given several times: the guest's eth0, eth1 and"
-                            + " so on; IMAGE has '--net user' unless told otherwise, by '--net none'"
-                            + " too")
+                    "a network interface; repeatable (eth0, eth1 and so on); an IMAGE"
+                            + " defaults to '--net user', and '--net none' removes that")
     private List<String> nets = new ArrayList<>();
 
     @Option(
             names = {"-p", "--publish"},
             paramLabel = PortForward.SYNTAX,
             description =
-                    "a port of the host, of 127.0.0.1 unless told otherwise, that leads to one of"
-                            + " the guest, or a range to a range; without HOSTPORT any free one,"
-                            + " which is printed; adds '--net user' if there is no --net")
+                    "forward a host port (on 127.0.0.1 by default) or a range to the"
+                            + " guest; without HOSTPORT a free one is chosen and printed; adds"
+                            + " '--net user' if there is no --net")
     private List<String> ports = new ArrayList<>();
 
     @Option(
             names = {"-P", "--publish-all"},
-            description = "the same with each port that IMAGE names, on any free port of the host")
+            description = "publish each port that IMAGE exposes on a free host port")
     private boolean publishAll;
 
     @Option(
             names = {"--network-alias", "--net-alias"},
             paramLabel = "NAME",
-            description =
-                    "a name by which the other VMs of NETWORK find this one, beside its own; may be"
-                            + " given several times")
+            description = "another name by which the VMs of NETWORK reach this one; repeatable")
     private List<String> aliases = new ArrayList<>();
 
     @Option(
             names = "--ip",
             paramLabel = "ADDRESS",
-            description = "its address in NETWORK (default: one that no other VM has)")
+            description = "the VM's address in NETWORK (default: a free one)")
     private @Nullable String address;
 
     @Option(
             names = "--allow",
             paramLabel = "HOST[:PORT]",
             description =
-                    "where the guest may go by its networks in user mode, and nowhere else: a name"
-                            + " such as example.org:443 or *.example.org, an address, or a block of"
-                            + " them; may be given several times")
-    private List<String> places = new ArrayList<>();
+                    "restrict the guest's user-mode networks to this destination: a name"
+                            + " such as example.org:443 or *.example.org, an address, or a CIDR"
+                            + " block; repeatable")
+    private List<String> destinations = new ArrayList<>();
 
     private boolean byDefault;
 
-    /** Adds an interface of user mode unless there is another one, or {@code none}. */
+    /** Adds a user-mode interface unless there is another one, or {@code none}. */
     void connectByDefault() {
         byDefault = true;
     }
 
-    /** The interfaces asked for. */
+    /** Returns the requested interfaces. */
     List<NetConfig> configs(SpecResolver resolver) {
         List<NetConfig> configs = new ArrayList<>();
-        boolean connected = byDefault || !ports.isEmpty() || !places.isEmpty();
+        boolean connected = byDefault || !ports.isEmpty() || !destinations.isEmpty();
         for (String net : nets.isEmpty() && connected ? List.of("user") : nets) {
             NetConfig config = resolver.network(kind(net));
             if (config != null) {
-                configs.add(places.isEmpty() ? config : config.reaching(places));
+                configs.add(destinations.isEmpty() ? config : config.reaching(destinations));
             }
         }
         PublishedPorts.publish(configs, PublishedPorts.parse(ports));
@@ -84,7 +81,7 @@ final class NetworkOptions {
         return configs;
     }
 
-    /** What Docker has as options of their own belongs to the first network with a name. */
+    /** Applies {@code --network-alias} and {@code --ip} to the first named network. */
     private void placeInNetwork(List<NetConfig> configs) {
         for (int i = 0; i < configs.size(); i++) {
             if (configs.get(i).link() instanceof NetConfig.UserLink user
@@ -101,24 +98,24 @@ final class NetworkOptions {
         }
         throw new CommandException(
                 ErrorCode.INVALID_ARGUMENT,
-                "--network-alias and --ip are for a network with a name; say --network NAME, too.");
+                "--network-alias and --ip need a named network; add --network NAME.");
     }
 
-    /** Docker's words for what there is here. */
+    /** Translates Docker's network modes. */
     private static String kind(String net) {
         return switch (net) {
             case "bridge", "default" -> "user";
             case "host" ->
                     throw new CommandException(
                             ErrorCode.INVALID_ARGUMENT,
-                            "--net: a guest has a network of its own, not the host's; -p PORT:PORT"
-                                    + " brings a port of it to the host, '--net user,host-access'"
-                                    + " lets it reach the host's.");
+                            "--net: a guest cannot share the host's network; -p PORT:PORT"
+                                    + " publishes a guest port, and '--net user,host-access' lets the guest"
+                                    + " reach the host.");
             default -> net;
         };
     }
 
-    /** Whether the ports that IMAGE names are to be published. */
+    /** Whether the ports that the image exposes are published. */
     boolean publishesAll() {
         return publishAll;
     }

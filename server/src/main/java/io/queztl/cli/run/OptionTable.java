@@ -10,13 +10,13 @@ import java.util.Map;
 import java.util.function.Consumer;
 
 /**
- * What each option of {@code queztl run} does with each kind of guest: nothing that is accepted is
- * ignored in silence. Options that a VM's description holds are warned of there, too, by their
- * keys; a key that a kind of guest lacks is refused when the description is read.
+ * The effect of each option of {@code queztl run} on each kind of guest, so that none is silently
+ * ignored. The keys of a VM description draw the same warnings; a key that a kind of guest lacks is
+ * rejected when the description is read.
  */
 final class OptionTable {
     /**
-     * Options; a {@link Decision} for each {@link Kind}, in their order; for a warning, whom the
+     * Options; a {@link Decision} for each {@link Kind}, in their order; for a warning, what the
      * option is for; and its key in a description.
      */
     private static final String TABLE =
@@ -76,7 +76,7 @@ final class OptionTable {
             this.text = text;
         }
 
-        /** That of a guest, or of the one that it was saved from. */
+        /** Returns the kind of a guest, or of the guest that it was saved from. */
         static Kind of(Guest guest) {
             return switch (guest) {
                 case Guest.Stock _ -> STOCK;
@@ -90,11 +90,11 @@ final class OptionTable {
         }
     }
 
-    /** What becomes of an option. */
+    /** How an option is treated. */
     enum Decision {
         /** {@code +} */
         APPLIED,
-        /** {@code =}: what it asks for is so anyway. */
+        /** {@code =}: the guest behaves that way anyway. */
         SATISFIED,
         /** {@code !} */
         WARNED,
@@ -122,7 +122,7 @@ final class OptionTable {
         return rows;
     }
 
-    /** The longest names of all options that are decided. */
+    /** Returns the longest names of all options in the table. */
     static Collection<String> options() {
         return ROWS.keySet();
     }
@@ -136,10 +136,10 @@ final class OptionTable {
     }
 
     /**
-     * Refuses or warns of the options that were typed.
+     * Rejects or warns of the options on the command line.
      *
      * @param typed their longest names
-     * @param warn takes a sentence each
+     * @param warn receives each warning
      * @throws CommandException if one is refused
      */
     static void check(List<String> typed, Kind kind, Consumer<String> warn) {
@@ -164,7 +164,7 @@ final class OptionTable {
     /**
      * Warns of the keys of a description that have no effect on its guest.
      *
-     * @param members as the description has them
+     * @param members the description's JSON members
      */
     static void check(Map<String, ?> members, Kind kind, Consumer<String> warn) {
         ROWS.forEach((option, row) -> {

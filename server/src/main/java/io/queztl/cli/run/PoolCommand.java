@@ -31,16 +31,16 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
-/**
- * {@code queztl pool}: VMs of an image that wait for who runs it; below it, what is done with them.
- */
+/** {@code queztl pool}: creates, lists and removes pools of waiting runners. */
 @Command(
         name = "pool",
         description = {
-            "Has VMs of an image wait in the background, booted, each in a process of its own. A later"
-                    + " 'queztl run IMAGE' takes one, and another one comes in its place.",
-            "With --any there are only the processes, and any VM starts in them sooner.",
-            "'queztl pool rm IMAGE' ends them."
+            "Keeps booted VMs of an image waiting in the background, each in its"
+                    + " own process. A later 'queztl run IMAGE' takes one, and the pool"
+                    + " replaces it.",
+            "With --any the pool holds only warm processes, which speed up the"
+                    + " start of any VM.",
+            "'queztl pool rm IMAGE' removes a pool."
         },
         mixinStandardHelpOptions = true)
 public final class PoolCommand implements Callable<Integer> {
@@ -56,32 +56,31 @@ public final class PoolCommand implements Callable<Integer> {
 
     @Option(
             names = "--any",
-            description =
-                    "processes without a VM, for whatever 'queztl run' or 'queztl restore' is to run")
+            description = "keep processes without a VM, for any 'queztl run' or 'queztl restore'")
     private boolean any;
 
     @Option(
             names = "-n",
             paramLabel = "N",
-            description = "how many are to wait (default: ${DEFAULT-VALUE})")
-    private int wanted = 1;
+            description = "the size of the pool (default: ${DEFAULT-VALUE})")
+    private int size = 1;
 
     @Option(
             names = {"-c", "--cpus"},
             paramLabel = "N",
-            description = "for runs with so many vCPUs (default: ${DEFAULT-VALUE})")
+            description = "for runs with this number of vCPUs (default: ${DEFAULT-VALUE})")
     private int cpus = 1;
 
     @Option(
             names = {"-m", "--memory"},
             paramLabel = "SIZE",
-            description = "for runs with so much RAM (default: 512M)")
+            description = "for runs with this much RAM (default: 512M)")
     private String memory = MemorySize.format(VmConfig.DEFAULT_MEMORY);
 
     @Option(
             names = {"-v", "--volume"},
             paramLabel = "FOLDER:/PATH[:ro]",
-            description = "for runs with this folder at that path; as often as they have it")
+            description = "for runs with this volume; repeatable")
     private List<String> folders = new ArrayList<>();
 
     private PoolCommand(Home home, HostIo io) {
@@ -89,7 +88,7 @@ public final class PoolCommand implements Callable<Integer> {
         this.io = io;
     }
 
-    /** With the commands below it. */
+    /** Returns the command with its subcommands. */
     public static CommandLine line(Home home, HostIo io) {
         return new CommandLine(new PoolCommand(home, io))
                 .addSubcommand(new Ls(home, io))
@@ -107,13 +106,13 @@ public final class PoolCommand implements Callable<Integer> {
         if (image == null && !any) {
             throw new CommandException(
                     ErrorCode.INVALID_ARGUMENT,
-                    "no image is named: 'queztl pool IMAGE -n 3' has three VMs of it wait, 'queztl"
-                            + " pool ls' lists what waits.");
+                    "no image is named; 'queztl pool IMAGE -n 3' keeps three VMs ready,"
+                            + " and 'queztl pool ls' lists the pools.");
         }
-        if (wanted < 1 || wanted > Pool.MOST) {
+        if (size < 1 || size > Pool.MOST) {
             throw new CommandException(
                     ErrorCode.INVALID_ARGUMENT,
-                    "-n takes 1 to %d; 'queztl pool rm %s' ends what waits."
+                    "-n takes 1 to %d; 'queztl pool rm %s' removes the pool."
                             .formatted(Pool.MOST, any ? "--any" : image));
         }
         Progress progress = new Progress(io);
@@ -121,7 +120,7 @@ public final class PoolCommand implements Callable<Integer> {
             new ImageStore(CacheFolder.of(home), home, progress)
                     .obtain(ImageReference.parse(image));
         }
-        Pool.keep(home, image == null ? PoolKey.anyVm() : vm(image), wanted, progress);
+        Pool.keep(home, image == null ? PoolKey.anyVm() : vm(image), size, progress);
         Progress.end();
         return ExitStatus.OK;
     }
@@ -151,7 +150,7 @@ public final class PoolCommand implements Callable<Integer> {
         return restore == null || restore.detached() ? run : restore.foregroundSpec(home);
     }
 
-    /** Lists them. */
+    /** {@code queztl pool ls}. */
     @Command(name = "ls", description = "Lists pools.", mixinStandardHelpOptions = true)
     static final class Ls implements Callable<Integer> {
         private static final String FORMAT = "%-32s %5s %5s %8s %6s %s%n";
@@ -202,10 +201,10 @@ public final class PoolCommand implements Callable<Integer> {
         }
     }
 
-    /** Ends them. */
+    /** {@code queztl pool rm}. */
     @Command(
             name = "rm",
-            description = "Ends all VMs of an image that wait. Those that were taken go on.",
+            description = "Removes the pools of an image. VMs that a run has taken keep running.",
             mixinStandardHelpOptions = true)
     static final class Rm implements Callable<Integer> {
         private final Home home;
@@ -214,7 +213,7 @@ public final class PoolCommand implements Callable<Integer> {
         @Parameters(paramLabel = "IMAGE", arity = "0..*")
         private List<String> images = List.of();
 
-        @Option(names = "--any", description = "the processes without a VM")
+        @Option(names = "--any", description = "the pool of processes without a VM")
         private boolean any;
 
         Rm(Home home, HostIo io) {

@@ -20,22 +20,22 @@ final class ProcessOptions {
     @Option(
             names = "--group-add",
             paramLabel = "GROUP",
-            description = "a further group of the command, by name or number")
+            description = "a supplementary group of the command, by name or number")
     private List<String> groups = new ArrayList<>();
 
     @Option(
             names = "--cap-drop",
             paramLabel = "CAPABILITY",
-            description = "take one away, such as NET_RAW, or ALL (default: root has all)")
+            description = "drop a capability, such as NET_RAW, or ALL (default: root has all)")
     private List<String> dropped = new ArrayList<>();
 
     @Option(
             names = "--cap-add",
             paramLabel = "CAPABILITY",
-            description = "keep one in spite of --cap-drop")
+            description = "keep a capability despite --cap-drop")
     private List<String> added = new ArrayList<>();
 
-    @Option(names = "--privileged", description = "keep all capabilities in spite of --cap-drop")
+    @Option(names = "--privileged", description = "keep all capabilities despite --cap-drop")
     private boolean privileged;
 
     @Option(
@@ -48,16 +48,17 @@ final class ProcessOptions {
             names = "--stop-signal",
             paramLabel = "SIGNAL",
             description =
-                    "what 'queztl stop' sends the command (default: as IMAGE says, or SIGTERM)")
+                    "the signal that 'queztl stop' sends to the command (default: the"
+                            + " image's STOPSIGNAL, or SIGTERM)")
     private @Nullable String stopSignal;
 
     /** For picocli. */
     ProcessOptions() {}
 
     /**
-     * What they ask for.
+     * Returns the requested settings.
      *
-     * @throws CommandException if one is written differently
+     * @throws CommandException if one is invalid
      */
     ProcessSettings settings() {
         // Without --cap-drop there is nothing to add.
@@ -72,16 +73,16 @@ final class ProcessOptions {
     }
 
     private boolean noNewPrivileges() {
-        boolean wanted = false;
+        boolean requested = false;
         for (String option : security) {
             if (option.matches("no-new-privileges([=:](true|false))?")) {
-                wanted = !option.endsWith("false");
+                requested = !option.endsWith("false");
             } else if (!option.matches(".*(=unconfined|[=:]disable)")) {
                 throw usage(
                         "--security-opt takes no-new-privileges, not '%s': a guest has its own kernel, without seccomp profiles or security labels."
                                 .formatted(option));
             }
         }
-        return wanted;
+        return requested;
     }
 }

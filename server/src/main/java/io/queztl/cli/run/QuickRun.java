@@ -20,9 +20,9 @@ import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Reads the commonest command lines of {@code queztl run}, a command for the stock guest or an
- * image and little else. The library for command lines needs a quarter of a second to know all
- * options, as long as such a guest needs to start. It reads all others, and whatever is wrong.
+ * Parses the most common command lines of {@code queztl run} and {@code restore} without picocli,
+ * which needs a quarter of a second to load all options: as long as a warm start takes. picocli
+ * parses all other command lines, and reports all errors.
  */
 public final class QuickRun {
     private static final String COLD = "--cold";
@@ -51,7 +51,7 @@ public final class QuickRun {
                     Map.entry(USER, USER),
                     Map.entry("--user", USER));
 
-    /** Those without a value, and what they are short for. */
+    /** Options without a value, and the flags that each one sets. */
     private static final Map<String, Set<String>> FLAGS =
             Map.of(
                     COLD,
@@ -71,7 +71,7 @@ public final class QuickRun {
                     "-ti",
                     Set.of(INPUT, TERMINAL));
 
-    /** What only the command of an image can have; the library says so. */
+    /** Options that need an image; without one, picocli's path reports the error. */
     private static final Set<String> OF_IMAGES = Set.of(VARIABLE, FOLDER, USER);
 
     private final Map<String, String> values = new HashMap<>();
@@ -79,13 +79,13 @@ public final class QuickRun {
 
     private QuickRun() {}
 
-    /** The VM that these words ask for; null if the library has to read them. */
-    public static @Nullable VmSpec read(String... words) {
-        if (words.length < 2 || !words[0].equals("run")) {
+    /** Returns the VM of a {@code run} command line; null if picocli has to parse it. */
+    public static @Nullable VmSpec read(String... arguments) {
+        if (arguments.length < 2 || !arguments[0].equals("run")) {
             return null;
         }
         try {
-            return new QuickRun().spec(words);
+            return new QuickRun().spec(arguments);
         } catch (CommandException | VmException e) {
             return null;
         }
@@ -122,14 +122,15 @@ public final class QuickRun {
                 : new RestoreRun(snapshot, RestoreOptions.named(line.values.get(NAME)), detached);
     }
 
-    private @Nullable VmSpec spec(String... words) {
+    private @Nullable VmSpec spec(String... arguments) {
         int at = 1;
-        while (at < words.length && words[at].startsWith("-")) {
-            Set<String> flags = FLAGS.get(words[at]);
+        while (at < arguments.length && arguments[at].startsWith("-")) {
+            Set<String> flags = FLAGS.get(arguments[at]);
             if (flags != null) {
                 flags.forEach(flag -> values.put(flag, ""));
                 at++;
-            } else if (at + 1 < words.length && take(OPTIONS.get(words[at]), words[at + 1])) {
+            } else if (at + 1 < arguments.length
+                    && take(OPTIONS.get(arguments[at]), arguments[at + 1])) {
                 at += 2;
             } else {
                 return null;
@@ -141,7 +142,7 @@ public final class QuickRun {
         }
         String size = values.get(MEMORY);
         long memory = size == null ? VmConfig.DEFAULT_MEMORY : MemorySize.parse(size);
-        List<String> rest = List.of(words).subList(at, words.length);
+        List<String> rest = List.of(arguments).subList(at, arguments.length);
         return rest.isEmpty()
                 ? stock(Integer.parseInt(cpus), memory)
                 : image(rest, Integer.parseInt(cpus), memory);
@@ -176,7 +177,7 @@ public final class QuickRun {
                 cpus,
                 memory,
                 VmConfig.DEFAULT_CPU_MODEL,
-                AcceleratorChoice.SOFTWARE,
+                AcceleratorChoice.DEFAULT,
                 List.of(),
                 Map.of(),
                 null,
@@ -187,11 +188,11 @@ public final class QuickRun {
     }
 
     /**
-     * @param words the image's name, and its command
+     * @param arguments the image's name, and its command
      */
-    private @Nullable VmSpec image(List<String> words, int cpus, long memory) {
-        String name = words.getFirst();
-        boolean option = words.size() > 1 && words.get(1).startsWith("-");
+    private @Nullable VmSpec image(List<String> arguments, int cpus, long memory) {
+        String name = arguments.getFirst();
+        boolean option = arguments.size() > 1 && arguments.get(1).startsWith("-");
         if (option || values.containsKey(EXEC) || name.equals(DebianImage.NAME)) {
             return null;
         }
@@ -199,7 +200,8 @@ public final class QuickRun {
         ImageOverrides changes =
                 new ImageOverrides(variables, values.get(FOLDER), values.get(USER), null);
         return VmSpec.of(
-                        Guest.Image.of(name, words.subList(1, words.size()), changes, linux()),
+                        Guest.Image.of(
+                                name, arguments.subList(1, arguments.size()), changes, linux()),
                         cpus,
                         memory,
                         values.containsKey(TERMINAL),

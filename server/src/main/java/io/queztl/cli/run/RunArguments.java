@@ -9,79 +9,80 @@ import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Model.OptionSpec;
 
 /**
- * The words behind {@code queztl run}, read as {@code docker run} reads its own: from the first
- * word of the command on, everything is the command's, whatever it looks like. Options stand before
- * the image's name or between it and the command; behind an image with another entry point all
- * words are for that. {@code -v FOLDER:/PATH} is a volume, {@code -v} alone shows the kernel's
- * messages.
+ * Splits the arguments of {@code queztl run} as {@code docker run} does: from the command's first
+ * argument on, all belong to the command. Options come before the image's name, or between it and
+ * the command; with {@code --entrypoint}, all arguments after the image are the command's. {@code
+ * -v FOLDER:/PATH} is a volume, and {@code -v} alone shows the kernel's messages.
  *
- * <p>The result says the same in a way that the library for command lines cannot misread: {@code
- * --} stands before the command, and a volume is {@code --volume=}.
+ * <p>The result is unambiguous for picocli: {@code --} precedes the command, and a volume is {@code
+ * --volume=}.
  */
 public final class RunArguments {
     private static final String END = "--";
     private static final String VOLUME = "--volume=";
     private static final String ENTRY_POINT = "--entrypoint";
 
-    /** Options whose value may be left out, and what it can be: the next word may be an image. */
+    /**
+     * Options with an optional value, and its choices: the next argument may be an image instead.
+     */
     private static final Map<String, Set<String>> VALUES =
             Map.of("--stats", Set.of("table", "json"), "--check", Set.of("samples", "all"));
 
     private final CommandSpec options;
-    private final List<String> words;
+    private final List<String> arguments;
     private final List<String> result = new ArrayList<>();
     private int next;
     private boolean imageNamed;
     private boolean entryPointNamed;
 
-    private RunArguments(CommandSpec options, List<String> words) {
+    private RunArguments(CommandSpec options, List<String> arguments) {
         this.options = options;
-        this.words = words;
+        this.arguments = arguments;
     }
 
     /**
-     * The same words, arranged.
+     * Returns the unambiguous form of the arguments.
      *
-     * @param options what {@code run} knows
-     * @param words what stands behind {@code run}
+     * @param options the options of {@code run}
+     * @param arguments the arguments after {@code run}
      */
-    public static List<String> arrange(CommandSpec options, List<String> words) {
-        return new RunArguments(options, words).arrange();
+    public static List<String> arrange(CommandSpec options, List<String> arguments) {
+        return new RunArguments(options, arguments).arrange();
     }
 
     /**
-     * Whether a word stands behind the name of an image.
+     * Whether an argument follows the name of an image.
      *
-     * @param arguments all of the command line, {@code run} included
+     * @param line all of the command line, {@code run} included
      */
-    public static boolean isBehindImage(CommandSpec options, List<String> arguments, String word) {
-        int at = arguments.indexOf(word);
+    public static boolean followsImage(CommandSpec options, List<String> line, String argument) {
+        int at = line.indexOf(argument);
         if (at < 1) {
             return false;
         }
-        RunArguments before = new RunArguments(options, arguments.subList(1, at));
+        RunArguments before = new RunArguments(options, line.subList(1, at));
         before.arrange();
         return before.imageNamed;
     }
 
     private List<String> arrange() {
-        while (next < words.size()) {
-            String word = words.get(next++);
-            if (word.equals(END)) {
+        while (next < arguments.size()) {
+            String argument = arguments.get(next++);
+            if (argument.equals(END)) {
                 return rest(next - 1);
             }
-            if (word.startsWith("--")) {
-                longOption(word);
-            } else if (word.startsWith("-") && word.length() > 1) {
-                shortOptions(word);
+            if (argument.startsWith("--")) {
+                longOption(argument);
+            } else if (argument.startsWith("-") && argument.length() > 1) {
+                shortOptions(argument);
             } else if (imageNamed) {
                 result.add(END);
                 return rest(next - 1);
             } else {
                 imageNamed = true;
-                result.add(word);
-                if (entryPointNamed && next < words.size()) {
-                    if (!words.get(next).equals(END)) {
+                result.add(argument);
+                if (entryPointNamed && next < arguments.size()) {
+                    if (!arguments.get(next).equals(END)) {
                         result.add(END);
                     }
                     return rest(next);
@@ -92,83 +93,83 @@ public final class RunArguments {
     }
 
     private List<String> rest(int from) {
-        result.addAll(words.subList(from, words.size()));
+        result.addAll(arguments.subList(from, arguments.size()));
         return result;
     }
 
-    private void longOption(String word) {
-        Set<String> values = VALUES.get(word);
+    private void longOption(String argument) {
+        Set<String> values = VALUES.get(argument);
         if (values != null) {
-            boolean said = next < words.size() && values.contains(words.get(next));
-            OptionSpec option = options.findOption(word);
+            boolean given = next < arguments.size() && values.contains(arguments.get(next));
+            OptionSpec option = options.findOption(argument);
             String value = option == null ? "" : option.fallbackValue();
-            result.add(word + "=" + (said ? words.get(next++) : value));
+            result.add(argument + "=" + (given ? arguments.get(next++) : value));
             return;
         }
-        entryPointNamed |= word.equals(ENTRY_POINT) || word.startsWith(ENTRY_POINT + "=");
-        result.add(word);
-        if (word.indexOf('=') < 0) {
-            takeValue(options.findOption(word));
+        entryPointNamed |= argument.equals(ENTRY_POINT) || argument.startsWith(ENTRY_POINT + "=");
+        result.add(argument);
+        if (argument.indexOf('=') < 0) {
+            takeValue(options.findOption(argument));
         }
     }
 
-    /** Several flags may be in one word, the last of them with its value: {@code -itc2}. */
-    private void shortOptions(String word) {
-        for (int i = 1; i < word.length(); i++) {
-            String attached = word.substring(i + 1);
-            if (word.charAt(i) == 'v') {
+    /** An argument may hold several flags, the last with its value: {@code -itc2}. */
+    private void shortOptions(String argument) {
+        for (int i = 1; i < argument.length(); i++) {
+            String attached = argument.substring(i + 1);
+            if (argument.charAt(i) == 'v') {
                 String volume = volume(attached);
                 if (volume != null) {
                     if (i > 1) {
-                        result.add(word.substring(0, i));
+                        result.add(argument.substring(0, i));
                     }
                     result.add(VOLUME + volume);
                     return;
                 }
             }
-            OptionSpec option = options.findOption("-" + word.charAt(i));
+            OptionSpec option = options.findOption("-" + argument.charAt(i));
             if (option == null) {
                 break;
             }
             if (option.arity().max() > 0) {
-                result.add(word);
+                result.add(argument);
                 if (attached.isEmpty()) {
                     takeValue(option);
                 }
                 return;
             }
         }
-        result.add(word);
+        result.add(argument);
     }
 
-    /** What {@code -v} mounts, taken from what is attached to it or else from the next word. */
+    /** Returns the volume of {@code -v}, attached to it or in the next argument; null if none. */
     private @Nullable String volume(String attached) {
         if (!attached.isEmpty()) {
             String value = attached.startsWith("=") ? attached.substring(1) : attached;
             return isVolume(value) ? value : null;
         }
-        if (next == words.size()) {
+        if (next == arguments.size()) {
             return null;
         }
-        String word = words.get(next);
+        String argument = arguments.get(next);
         // No image's name starts with a slash, but that of a command does.
-        boolean volume = isVolume(word) || !imageNamed && word.startsWith("/");
+        boolean volume = isVolume(argument) || !imageNamed && argument.startsWith("/");
         if (volume) {
             next++;
         }
-        return volume ? word : null;
+        return volume ? argument : null;
     }
 
-    private static boolean isVolume(String word) {
-        return !word.startsWith("-") && word.indexOf(":/") > 0;
+    private static boolean isVolume(String argument) {
+        return !argument.startsWith("-") && argument.indexOf(":/") > 0;
     }
 
     private void takeValue(@Nullable OptionSpec option) {
-        if (option == null || option.arity().max() == 0 || next == words.size()) {
+        if (option == null || option.arity().max() == 0 || next == arguments.size()) {
             return;
         }
-        if (option.arity().min() > 0 || !words.get(next).startsWith("-")) {
-            result.add(words.get(next++));
+        if (option.arity().min() > 0 || !arguments.get(next).startsWith("-")) {
+            result.add(arguments.get(next++));
         }
     }
 }

@@ -30,6 +30,7 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.Locale;
 import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.Callable;
@@ -42,22 +43,23 @@ import picocli.CommandLine.Option;
 import picocli.CommandLine.ParseResult;
 import picocli.CommandLine.Spec;
 
-/** {@code queztl run}: one VM in the foreground, its serial console on the standard streams. */
+/** {@code queztl run}: turns options into a {@link VmDefinition}, and runs it. */
 @Command(
         name = "run",
         customSynopsis = "queztl run [OPTIONS] [IMAGE [OPTIONS] [COMMAND...]]",
         description = {
-            "Runs a virtual machine in the foreground, with its console on this terminal: Ctrl-A x ends"
-                    + " it, Ctrl-A Ctrl-A sends a Ctrl-A.",
-            "%nIMAGE is the name of an OCI image: it becomes a disk, its command runs on it. 'debian' is"
-                    + " Debian 12 as a whole, built on this host once. Without IMAGE and --kernel,"
-                    + " Debian's stock kernel and busybox are fetched with this host's apt (once,"
-                    + " without root) and greet you, or run the command of --exec.%n",
+            "Runs a virtual machine with its console on this terminal. Ctrl-A x"
+                    + " stops it; Ctrl-A Ctrl-A sends a Ctrl-A.",
+            "%nIMAGE is an OCI image: it becomes the VM's disk, and its command is"
+                    + " run. 'debian' is a full Debian 12, built once on this host. Without"
+                    + " IMAGE and --kernel, the stock guest (Debian's kernel and busybox,"
+                    + " downloaded once with apt, without root) starts a shell, or runs the"
+                    + " command of --exec.%n",
             "Examples:",
             "  queztl run                                    a shell on Debian's kernel",
-            "  queztl run --exec 'uname -a; nproc' -c 2      a command, and its status",
-            "  queztl run -it alpine:3.20                    an image's own command",
-            "  queztl run -v .:/src -w /src gcc make -j2     another one, on your folder",
+            "  queztl run --exec 'uname -a; nproc' -c 2      run a command, return its status",
+            "  queztl run -it alpine:3.20                    the image's default command",
+            "  queztl run -v .:/src -w /src gcc make -j2     a command on your folder",
             "  queztl run -p 2222:22 --ssh-key KEY.pub debian",
             "  queztl run --boot disk --disk cloud.qcow2,format=qcow2%n",
         },
@@ -68,18 +70,18 @@ import picocli.CommandLine.Spec;
         exitCodeList = {
             "0:the guest powered off",
             "N:with --exec or IMAGE, the status of the command",
-            "2:wrong arguments",
+            "2:invalid arguments",
             "3:the kernel or initrd cannot be booted",
             "4:the host lacks something (memory, a file, apt, network)",
             "5:the guest crashed",
             "6:the guest reset itself (reboot or kernel panic)",
-            "7:the guest ended without a status for --exec",
+            "7:the guest ended before its command reported a status",
             "8:with --check, translated code and the interpreter differ",
             "9:the IMAGE cannot be used (missing, damaged, no access)",
             "13:the guest's kernel panicked (with --pvpanic)",
-            "125:an error in Queztl",
-            "126:the program of an IMAGE cannot be run",
-            "127:there is no such program in the IMAGE",
+            "125:an internal error in Queztl",
+            "126:the command of an IMAGE cannot be executed",
+            "127:the command was not found in the IMAGE",
             "129, 130, 143:ended by SIGHUP, SIGINT or SIGTERM",
         })
 public final class RunCommand implements Callable<Integer> {
@@ -94,8 +96,9 @@ public final class RunCommand implements Callable<Integer> {
             names = "--kernel",
             paramLabel = "FILE|NAME",
             description =
-                    "bzImage, ELF vmlinux or multiboot kernel; or one of 'queztl kernel ls', such as"
-                            + " 'stock' for Debian's; default: as 'queztl kernel use' has it")
+                    "a bzImage, ELF vmlinux or multiboot kernel, or a name from 'queztl"
+                            + " kernel ls', such as 'stock' for Debian's (default: the one chosen"
+                            + " with 'queztl kernel use')")
     private @Nullable Path kernel;
 
     @Option(
@@ -118,25 +121,24 @@ public final class RunCommand implements Callable<Integer> {
             paramLabel = "N",
             converter = CpuAmount.Converter.class,
             description =
-                    "number of vCPUs (default: ${DEFAULT-VALUE}); 0.5 is one that takes half a core"
-                            + " at most")
+                    "number of vCPUs (default: ${DEFAULT-VALUE}); 0.5 is one vCPU limited"
+                            + " to half a core")
     private CpuAmount cpus = new CpuAmount(1, 0);
 
     @Option(
             names = "--limit",
             paramLabel = Limits.SYNTAX,
             description =
-                    "the most that the VM takes of this host: CPU time of its process, bytes and"
-                            + " requests a second of its disks, bytes a second of its networks;"
-                            + " 'queztl update' changes it")
+                    "limit the VM's CPU time, disk bytes and requests per second, and"
+                            + " network bytes per second; 'queztl update' changes the limits")
     private @Nullable String limit;
 
     @Option(
             names = "--cpu-shares",
             paramLabel = "N",
             description =
-                    "the VM's weight where others want this host's CPU, too, as in Docker: 1024 is that"
-                            + " of other programs, 512 is half of it")
+                    "the VM's weight when the host's CPUs are contended, as in Docker:"
+                            + " other programs have 1024")
     private long shares;
 
     @Option(
@@ -148,54 +150,53 @@ public final class RunCommand implements Callable<Integer> {
     @Option(
             names = "--max-cpus",
             paramLabel = "N",
-            description = "how many vCPUs 'queztl update --cpus' can give the guest while it runs")
+            description = "the most vCPUs that 'queztl update --cpus' can give the running guest")
     private int maxCpus;
 
     @Option(
             names = "--max-memory",
             paramLabel = "SIZE",
-            description = "how much RAM 'queztl update --memory' can give the guest while it runs")
+            description = "the most RAM that 'queztl update --memory' can give the running guest")
     private @Nullable String maxMemory;
 
     @Option(
             names = "--cpu",
             paramLabel = "MODEL",
             description =
-                    "CPU model (default: ${DEFAULT-VALUE}); with ',+svm' behind it KVM works in the"
-                            + " guest")
+                    "CPU model (default: ${DEFAULT-VALUE}); append ',+svm' to run KVM in"
+                            + " the guest")
     private String cpuModel = VmConfig.DEFAULT_CPU_MODEL;
 
     @Option(
             names = "--accel",
             paramLabel = "auto|kvm|software",
             description =
-                    "what runs the vCPUs: the host's CPU under KVM, the software CPU, or KVM where it"
-                            + " can (default: ${DEFAULT-VALUE})")
-    private String accelerator = "software";
+                    "what runs the vCPUs: KVM, the software CPU, or KVM if it is available"
+                            + " (default: ${DEFAULT-VALUE})")
+    private String accelerator = AcceleratorChoice.DEFAULT.name().toLowerCase(Locale.ROOT);
 
     @Option(
             names = "--exec",
             paramLabel = "COMMAND",
-            description = "run this in the guest's shell and end with its status")
+            description = "run this command in the guest's shell, and exit with its status")
     private @Nullable String exec;
 
     @Option(
             names = "--on-reboot",
             paramLabel = "restart|end",
             description =
-                    "what a guest's reboot does: start it again, or end the run with status 6"
-                            + " (default: ${DEFAULT-VALUE})")
+                    "when the guest reboots: restart it, or exit with status 6 (default:"
+                            + " ${DEFAULT-VALUE})")
     private String onReboot = "end";
 
     @Option(
             names = "--cold",
-            description =
-                    "boot the guest, even if an earlier run has kept one like it that has booted")
+            description = "boot the guest, even if an earlier run has cached a snapshot of it")
     private boolean cold;
 
     @Option(
             names = "--unpack-initrd",
-            description = "decompress the initrd before the guest starts, rather than in it")
+            description = "decompress the initrd on the host, not in the guest")
     private boolean unpackInitrd;
 
     @Option(
@@ -230,21 +231,22 @@ public final class RunCommand implements Callable<Integer> {
             arity = "0..1",
             paramLabel = "WHICH",
             fallbackValue = "samples",
-            description = {
-                "run translated code and the interpreter side by side, and stop where they differ:"
-                        + " 'samples' (if nothing is given) or 'all' (slow)"
-            })
+            description =
+                    "compare translated code with the interpreter, and stop at a"
+                            + " difference: 'samples' (default) or 'all' (slow)")
     private @Nullable String check;
 
     @Option(
             names = "--spec",
             paramLabel = "FILE",
-            description = "run the VM that this file describes in JSON; without other options")
+            description =
+                    "run the VM that this JSON file describes; only -d, --rm, --restart"
+                            + " and the health options may be added")
     private @Nullable Path specFile;
 
     @Option(
             names = "--print-spec",
-            description = "run nothing, and print what --spec takes for a VM with these options")
+            description = "print the VM's description for --spec, and run nothing")
     private boolean printSpec;
 
     @Spec private @Nullable CommandSpec command;
@@ -259,7 +261,7 @@ public final class RunCommand implements Callable<Integer> {
 
     @Mixin private DeviceOptions devices = new DeviceOptions();
 
-    @Mixin private InstrumentationOptions sightOptions = new InstrumentationOptions();
+    @Mixin private InstrumentationOptions instrumentation = new InstrumentationOptions();
 
     public RunCommand(Home home, HostIo io) {
         this.home = home;
@@ -337,33 +339,33 @@ public final class RunCommand implements Callable<Integer> {
     }
 
     private boolean hasOwnSystem() {
-        return firmware.asked() || diskBoot.asked();
+        return firmware.given() || diskBoot.given();
     }
 
     private boolean hasOwnFiles() {
         return kernel != null && kernelName() == null || initrd != null;
     }
 
-    /** What the options ask for. */
+    /** Returns the spec of the options. */
     private VmSpec spec() {
         boolean ownSystem = hasOwnSystem();
         boolean files = hasOwnFiles();
         diskBoot.check(
-                files || kernel != null || exec != null, firmware.asked(), guestOptions.named());
+                files || kernel != null || exec != null, firmware.given(), guestOptions.named());
         guestOptions.check(
                 files || ownSystem, ownSystem, exec, guestOptions.named() ? diskBoot.user() : null);
         if (devices.hasVolumes() && (ownSystem || files)) {
             throw new CommandException(
                     ErrorCode.INVALID_ARGUMENT,
-                    "--volume is for guests that Queztl starts up; use --share FOLDER:TAG and mount"
-                            + " TAG in the guest.");
+                    "--volume needs a guest with Queztl's init; use --share FOLDER:TAG and"
+                            + " mount TAG in the guest.");
         }
         firmware.check(files || kernel != null || append != null || exec != null || unpackInitrd);
         if (guestOptions.named()) {
             devices.connectByDefault();
         }
         if (!ownSystem && !files && guestOptions.hasAgentIfDetached()) {
-            devices.bringAgent();
+            devices.enableAgent();
         }
         SpecResolver resolver = new SpecResolver(home);
         return new VmSpec(
@@ -380,7 +382,7 @@ public final class RunCommand implements Callable<Integer> {
                 guestOptions.interactive(),
                 restarts(),
                 new DebugOptions(
-                        trace, gdb, check(), debugExit, debugConsole, sightOptions.counters()),
+                        trace, gdb, check(), debugExit, debugConsole, instrumentation.counters()),
                 limits(),
                 new VmSpec.Maximum(maxCpus, maxMemory == null ? 0 : MemorySize.parse(maxMemory)));
     }
@@ -391,11 +393,11 @@ public final class RunCommand implements Callable<Integer> {
     }
 
     private Guest guest() {
-        if (firmware.asked()) {
+        if (firmware.given()) {
             return firmware.guest(diskBoot.cloudInit(guestOptions.firstBoot()));
         }
         Guest.Linux linux = new Guest.Linux(append, unpackInitrd, verbose, cold, kernelName());
-        if (diskBoot.asked()) {
+        if (diskBoot.given()) {
             return new Guest.Disk(diskBoot.cloudInit(guestOptions.firstBoot()), linux);
         }
         if (guestOptions.named()) {
@@ -407,7 +409,7 @@ public final class RunCommand implements Callable<Integer> {
                 : new Guest.Kernel(file, initrd, exec, linux);
     }
 
-    /** What {@code --kernel} says, if that is no file and the name of a kernel. */
+    /** Returns the value of {@code --kernel} if it names a stored kernel and no file; else null. */
     private @Nullable String kernelName() {
         String name = String.valueOf(kernel);
         return kernel != null && Files.notExists(kernel) && KernelStore.of(home).knows(name)

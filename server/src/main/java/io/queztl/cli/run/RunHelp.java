@@ -9,7 +9,7 @@ import picocli.CommandLine.Help;
 import picocli.CommandLine.Model.OptionSpec;
 import picocli.CommandLine.Model.UsageMessageSpec;
 
-/** {@code queztl run --help}: what most people need first, the rest by what it is for. */
+/** {@code queztl run --help}: the common options first, the others by topic. */
 public final class RunHelp {
     private static final String OTHERS = "Other options";
 
@@ -21,7 +21,7 @@ public final class RunHelp {
     private static Map<String, List<String>> groups() {
         Map<String, List<String>> groups = new LinkedHashMap<>();
         groups.put(
-                "Every day",
+                "Common options",
                 List.of(
                         "--exec",
                         "--cpus",
@@ -73,7 +73,7 @@ public final class RunHelp {
                         "--no-healthcheck",
                         "--init"));
         groups.put(
-                "Disks and systems of their own",
+                "Disks and full systems",
                 List.of(
                         "--disk",
                         "--on-reboot",
@@ -100,7 +100,7 @@ public final class RunHelp {
                         "--watchdog",
                         "--pvpanic"));
         groups.put(
-                "What the VM may take and reach",
+                "Resource limits and network access",
                 List.of("--limit", "--cpu-shares", "--max-cpus", "--max-memory", "--allow"));
         groups.put(
                 "Kernels",
@@ -114,7 +114,7 @@ public final class RunHelp {
                         "--cold",
                         "--unpack-initrd"));
         groups.put(
-                "A look inside, and test kernels",
+                "Debugging and test kernels",
                 List.of(
                         "--stats",
                         "--profile",
@@ -131,7 +131,7 @@ public final class RunHelp {
         return groups;
     }
 
-    /** Has the command's help list its options so. */
+    /** Makes the command's help group its options. */
     public static void install(CommandLine run) {
         run.getHelpSectionMap().put(UsageMessageSpec.SECTION_KEY_OPTION_LIST, RunHelp::options);
     }

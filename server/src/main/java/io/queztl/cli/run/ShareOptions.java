@@ -18,22 +18,23 @@ final class ShareOptions {
             names = "--share",
             paramLabel = "FOLDER:TAG[:ro|:rw]",
             description =
-                    "a folder of this host for the guest; read-only unless ':rw' is said; the stock"
-                            + " guest has it at /mnt/TAG; ',9p' or ',virtiofs' at the end chooses the device")
+                    "share a host folder with the guest, read-only unless ':rw' is given;"
+                            + " the stock guest mounts it at /mnt/TAG; append ',9p' or ',virtiofs'"
+                            + " to choose the device")
     private List<String> shares = new ArrayList<>();
 
     @Option(
             names = "--volume",
             paramLabel = "FOLDER:/PATH[:ro]",
             description =
-                    "a folder or file of this host at a path of the guest, which may write to it unless"
-                            + " ':ro' is said; also '-v FOLDER:/PATH'")
+                    "mount a host folder or file at a path in the guest, writable unless"
+                            + " ':ro' is given; also '-v FOLDER:/PATH'")
     private List<String> volumeTexts = new ArrayList<>();
 
     @Option(
             names = "--mount",
             paramLabel = "type=bind,source=FOLDER,target=/PATH[,readonly]",
-            description = "the same as --volume")
+            description = "like --volume, in Docker's long syntax")
     private List<String> mountTexts = new ArrayList<>();
 
     private @Nullable List<Volume> volumes;
@@ -41,7 +42,7 @@ final class ShareOptions {
     /** For picocli. */
     ShareOptions() {}
 
-    /** What the options ask for. */
+    /** Returns the requested devices. */
     List<ShareConfig> configs(SpecResolver resolver) {
         List<ShareConfig> configs = new ArrayList<>();
         Set<String> tags = new HashSet<>();
@@ -59,7 +60,7 @@ final class ShareOptions {
         return configs;
     }
 
-    /** Folders that the guest has at paths. */
+    /** Returns the volumes, which are parsed once. */
     private List<Volume> volumes(SpecResolver resolver) {
         List<Volume> parsed = volumes;
         if (parsed == null) {
@@ -71,12 +72,12 @@ final class ShareOptions {
         return parsed;
     }
 
-    /** Whether there are any. */
+    /** Whether any of these options is given. */
     boolean hasVolumes() {
         return !volumeTexts.isEmpty() || !mountTexts.isEmpty();
     }
 
-    /** Where the guest has the volumes: paths by tag. */
+    /** Returns the mount points of the volumes, by tag. */
     Map<String, String> mounts(SpecResolver resolver) {
         return Volume.paths(volumes(resolver));
     }

@@ -17,31 +17,28 @@ final class SmallDeviceOptions {
             names = "--vsock",
             paramLabel = "cid=N,uds=PATH",
             description =
-                    "sockets between guest and host: the host's port P is the Unix socket PATH_P;"
-                            + " programs reach the guest's by PATH and 'CONNECT P'")
+                    "a vsock device: the guest's connections to host port P go to the Unix"
+                            + " socket PATH_P; host programs connect to PATH and send 'CONNECT P'")
     private @Nullable String vsock;
 
     @Option(
             names = "--balloon",
             paramLabel = "SIZE",
             description =
-                    "a memory balloon of this size, such as 256M; with 0 the guest only gives back"
-                            + " memory that is free")
+                    "a memory balloon of this size, such as 256M; with 0 the guest only"
+                            + " returns free memory")
     private @Nullable String balloon;
 
     @Option(
             names = "--watchdog",
             paramLabel = "reset|poweroff|pause",
-            description =
-                    "a watchdog (Linux: wdat_wdt), and what it does with a guest that stops patting it")
+            description = "a watchdog (Linux: wdat_wdt), and its action when it expires")
     private @Nullable String watchdog;
 
-    @Option(
-            names = "--pvpanic",
-            description = "a kernel panic ends the run with a status of its own")
+    @Option(names = "--pvpanic", description = "exit with status 13 when the guest's kernel panics")
     private boolean pvpanic;
 
-    /** What the options ask for. */
+    /** Returns the requested devices. */
     List<DeviceConfig> configs() {
         List<DeviceConfig> configs = new ArrayList<>();
         String sockets = vsock;
