@@ -41,7 +41,7 @@ class BadInputTest {
                     frob                             | 2 | unmatched argument
                     run --frob                       | 2 | unknown option: '--frob'
                     run Extra                        | 2 | is not a valid image name
-                    run --kernel @good extra         | 2 | leave files, --initrd and --firmware out
+                    run --kernel @good extra         | 2 | leave kernel files, --initrd and --firmware out
                     run --kernel                     | 2 | missing required parameter
                     run -c 0                         | 2 | a VM must have 1 to 64 vCPUs, not 0
                     run -c -1                        | 2 | a VM must have 1 to 64 vCPUs, not -1

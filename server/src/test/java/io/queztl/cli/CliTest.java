@@ -46,13 +46,13 @@ class CliTest {
             value = {
                 "rnu                  | did you mean 'run'?",
                 "strat web            | did you mean 'start'?",
-                "build -t x .         | docker build' does it",
-                "port web             | docker port' does it",
+                "build -t x .         | use 'docker build'",
+                "port web             | use 'docker port'",
                 "help shutdwon        | did you mean 'shutdown'?",
                 "image inspekt x      | did you mean 'inspect'?",
                 "run --nett none      | did you mean '--net'?",
                 "run --memroy 1G      | did you mean '--memory'?",
-                "run alpine -la       | goes behind --",
+                "run alpine -la       | after --",
                 "stop --forse web     | did you mean '--force'?",
             })
     void typo_isAnsweredWithWhatWasMeant(String typed, String answer) {
@@ -64,7 +64,7 @@ class CliTest {
     @CsvSource(
             delimiter = '|',
             value = {
-                "run --restart always x         | say -d",
+                "run --restart always x         | add -d",
                 "run --health-cmd true x        | add -d",
                 "run -d --health-cmd x --health-interval 5 x | such as 1m30s",
                 "run -d --health-retries 2      | need a --health-cmd",
@@ -80,13 +80,13 @@ class CliTest {
                 "run --tmpfs tmp x              | --tmpfs takes /PATH",
                 "run --read-only                | name one",
                 "run -it --label a=b x          | '--name NAME'",
-                "exec --detach-keys ctrl-q w ls | every key is the program's",
+                "exec --detach-keys ctrl-q w ls | all keys go to the program",
                 "stop -s HUP web                | 'queztl exec NAME kill -SIGNAL PID'",
                 "ps --format {{.Names}}         | 'queztl ps -q'",
                 "ps -aqf name=web               | 'queztl ps -q'",
                 "images --no-trunc x            | --json whole digests",
                 "pull --all-tags x              | name each tag",
-                "cp -L a b:/c                   | links stay links",
+                "cp -L a b:/c                   | links are copied as links",
                 "logs ../x                      | no output of a VM",
             })
     void optionOfDocker_isAnsweredWithWhatThereIs(String typed, String answer) {
@@ -137,7 +137,9 @@ class CliTest {
     @Test
     void helpOfRun_hasEachOptionInAGroup_andFits() {
         assertThat(run("help", "run")).isZero();
-        assertThat(printed()).doesNotContain("Other options").contains("Examples:", "Every day:");
+        assertThat(printed())
+                .doesNotContain("Other options")
+                .contains("Examples:", "Common options:");
         assertThat(printed().lines()).allMatch(line -> line.length() <= COLUMNS);
         CommandLine command = new CommandLine(new RunCommand(new Home(Map.of()), HostIo.NONE));
         command.getCommandSpec().options().stream()

@@ -13,7 +13,7 @@ class DoctorTest {
     void hostWithoutApt_hasNeitherStockKernelNorDebian(@TempDir Path folder) {
         String empty = folder.toString();
         assertThat(
-                        Doctor.look(
+                        Doctor.check(
                                 new Home(
                                         Map.of(
                                                 "PATH",
@@ -22,8 +22,8 @@ class DoctorTest {
                                                 empty,
                                                 "XDG_RUNTIME_DIR",
                                                 empty))))
-                .filteredOn(finding -> finding.words().contains("no apt-get"))
-                .extracting(Doctor.Finding::what)
+                .filteredOn(finding -> finding.message().contains("apt-get is missing"))
+                .extracting(Doctor.Finding::topic)
                 .containsExactly("stock kernel", "run debian");
     }
 }

@@ -40,7 +40,7 @@ class ContainerOptionsTest {
         CommandLine parser =
                 new CommandLine(CommandLine.Model.CommandSpec.forAnnotatedObject(options));
         assertThat(parser.parseArgs(line).unmatched()).isEmpty();
-        return options.changes(null, host);
+        return options.overrides(null, host);
     }
 
     @Test

@@ -63,9 +63,9 @@ class FirstBootOptionsTest {
     void whatIsNoPublicKey_isRefused() throws Exception {
         refused("cannot be read", "--ssh-key", folder.resolve("none"));
         refused("no key at all", "--ssh-key", file("# nothing\n"));
-        refused("no public key", "--ssh-key", file(KEY + "\ncommand\n"));
-        refused("no public key", "--ssh-key", file(KEY + " a\u0007b\n"));
-        refused("no public key", "--ssh-key", file("command=\"x\" " + KEY + "\n"));
+        refused("not an OpenSSH public key", "--ssh-key", file(KEY + "\ncommand\n"));
+        refused("not an OpenSSH public key", "--ssh-key", file(KEY + " a\u0007b\n"));
+        refused("not an OpenSSH public key", "--ssh-key", file("command=\"x\" " + KEY + "\n"));
         refused("64 KiB", "--ssh-key", file("#".repeat(70_000)));
         String secret = "-----BEGIN OPENSSH PRIVATE KEY-----\nAAAA\n";
         refused("is a private key", "--ssh-key", file(secret));
