@@ -50,12 +50,7 @@ public final class Daemon implements DaemonService {
     public Daemon() {}
 
     @Override
-    public int run(Options options, PrintStream err) throws InterruptedException {
-        run(Home.current(), options, err);
-        return 0;
-    }
-
-    private void run(Home home, Options options, PrintStream err) throws InterruptedException {
+    public void run(Home home, Options options, PrintStream err) throws InterruptedException {
         InetSocketAddress address = Listeners.address(options);
         Path folder = RuntimeFolder.of(home).path();
         try (FileChannel lock =
@@ -126,7 +121,7 @@ public final class Daemon implements DaemonService {
         server.setErrorHandler(Router::refuse);
         CountDownLatch end = new CountDownLatch(1);
         Object own = null;
-        Supervisor supervisor = new Supervisor(node, log::log);
+        Supervisor supervisor = new Supervisor(node, log::write);
         Thread restarts =
                 Thread.ofPlatform()
                         .daemon()
@@ -142,10 +137,10 @@ public final class Daemon implements DaemonService {
             own = fileKey(socket);
             restarts.start();
             events.start();
-            log.log("listening on the socket %s.".formatted(socket));
+            log.write("listening on the socket %s.".formatted(socket));
             if (address != null) {
                 listeners.listen(address);
-                log.log(
+                log.write(
                         "listening on %s for clients with the token; 'queztl web' prints the URL and the token."
                                 .formatted(listeners.url()));
             }
@@ -157,7 +152,7 @@ public final class Daemon implements DaemonService {
                 }
                 if (address == null && !Objects.equals(own, fileKey(socket))) {
                     // This happens at logout. The next command that needs a daemon starts one.
-                    log.log("the socket %s was deleted; exiting.".formatted(socket));
+                    log.write("the socket %s was deleted; exiting.".formatted(socket));
                     break;
                 }
             }

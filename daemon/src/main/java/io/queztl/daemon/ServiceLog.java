@@ -72,16 +72,16 @@ final class ServiceLog {
                     .forEach(frame -> lines.add("    at " + frame));
         }
         lines.replaceAll(line -> line.replaceAll("\\p{Cc}", " "));
-        log(String.join("\n", lines));
+        write(String.join("\n", lines));
     }
 
     /** Logs a message about the daemon. */
-    void log(String message) {
-        log(null, message);
+    void write(String message) {
+        write(null, message);
     }
 
     /** Logs a message about a VM, which the message itself must name. */
-    void log(@Nullable StoredVm vm, String message) {
+    void write(@Nullable StoredVm vm, String message) {
         if (!json) {
             out.println("queztl: " + message);
             return;
@@ -104,7 +104,7 @@ final class ServiceLog {
         }
         ServiceLoop.run(
                 "logging the events of VMs",
-                this::log,
+                this::write,
                 () -> {
                     node.watch(
                             Instant.now(),

@@ -35,7 +35,7 @@ class ServiceLogTest {
 
     @Test
     void textMode_writesPlainMessages() {
-        log(false).log("all is well.");
+        log(false).write("all is well.");
         assertThat(lines()).containsExactly("queztl: all is well.");
     }
 
@@ -45,7 +45,7 @@ class ServiceLogTest {
         String before = EVENT.formatted(Instant.now().minusSeconds(60));
         Files.writeString(journal, before + "\n");
         ServiceLog log = log(true);
-        log.log("a \"quoted\"\nsentence.");
+        log.write("a \"quoted\"\nsentence.");
         assertThat(lines()).hasSize(1);
         assertThat(Json.parse(lines().getFirst()))
                 .isInstanceOfSatisfying(

@@ -1,5 +1,6 @@
 package io.queztl.api;
 
+import io.queztl.base.files.Home;
 import java.io.PrintStream;
 import java.nio.file.Path;
 import org.jspecify.annotations.Nullable;
@@ -30,8 +31,7 @@ public interface DaemonService {
      * Runs the daemon until it is terminated.
      *
      * @param err receives the log
-     * @return an exit status
      * @throws CommandException if it cannot run
      */
-    int run(Options options, PrintStream err) throws InterruptedException;
+    void run(Home home, Options options, PrintStream err) throws InterruptedException;
 }

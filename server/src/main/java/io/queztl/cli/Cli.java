@@ -113,7 +113,7 @@ public final class Cli extends CommandGroup {
         line.addSubcommand(VolumeCommands.line(io, node));
         VmCommands.addTo(line, home, io);
         line.addSubcommand(PoolCommand.line(home, io));
-        line.addSubcommand(new DaemonCommand(io));
+        line.addSubcommand(new DaemonCommand(home, io));
         line.addSubcommand(new DoctorCommand(home, io));
         line.addSubcommand(new WebCommand(home, io));
         line.addSubcommand(new DockerCommand(home, io));

@@ -3,8 +3,10 @@ package io.queztl.cli;
 import io.queztl.api.DaemonService;
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
+import io.queztl.base.files.Home;
 import io.queztl.base.process.HostIo;
 import io.queztl.linux.Terminal;
+import io.queztl.runner.ExitStatus;
 import java.nio.file.Path;
 import java.util.ServiceLoader;
 import java.util.concurrent.Callable;
@@ -22,6 +24,7 @@ import picocli.CommandLine.Option;
         },
         mixinStandardHelpOptions = true)
 public final class DaemonCommand implements Callable<Integer> {
+    private final Home home;
     private final HostIo io;
 
     @Option(
@@ -69,7 +72,8 @@ public final class DaemonCommand implements Callable<Integer> {
     @Option(names = "--idle", hidden = true)
     private boolean idle;
 
-    public DaemonCommand(HostIo io) {
+    public DaemonCommand(Home home, HostIo io) {
+        this.home = home;
         this.io = io;
     }
 
@@ -95,9 +99,11 @@ public final class DaemonCommand implements Callable<Integer> {
             // It serves all clients, and must outlive the terminal that started it.
             Terminal.leaveSession();
         }
-        return daemon.run(
+        daemon.run(
+                home,
                 new DaemonService.Options(
                         address, certificate, key, idle, starts, waiting, log.equals("json")),
                 io.err());
+        return ExitStatus.OK;
     }
 }
