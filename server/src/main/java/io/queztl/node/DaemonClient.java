@@ -36,16 +36,6 @@ public final class DaemonClient {
         this.home = home;
     }
 
-    /** Stopgap until every caller has a Home. */
-    public static void ensure() throws IOException, InterruptedException {
-        new DaemonClient(Home.current()).ensureRunning();
-    }
-
-    /** Stopgap until every caller has a Home. */
-    public static Map<?, ?> post(String path) throws IOException {
-        return new DaemonClient(Home.current()).request(path);
-    }
-
     /**
      * Starts the daemon unless it is running.
      *
@@ -115,10 +105,10 @@ public final class DaemonClient {
                 InputStream in = Channels.newInputStream(channel)) {
             ByteBuffer bytes = StandardCharsets.US_ASCII.encode(request);
             while (bytes.hasRemaining()) {
-                int _ = channel.write(bytes);
+                channel.write(bytes);
             }
             ByteArrayOutputStream all = new ByteArrayOutputStream();
-            long _ = in.transferTo(all);
+            in.transferTo(all);
             answer = all.toString(StandardCharsets.UTF_8);
         }
         int body = answer.indexOf("\r\n\r\n");

@@ -13,7 +13,6 @@ import io.queztl.base.files.Home;
 import io.queztl.store.vm.StoredVm;
 import io.queztl.store.vm.VmLock;
 import io.queztl.store.vm.VmStore;
-import io.queztl.vmm.config.Limits;
 import io.queztl.vmm.config.MemorySize;
 import io.queztl.vmm.config.VmConfig;
 import io.queztl.vmm.config.VmException;
@@ -43,17 +42,9 @@ final class VmUpdater {
                 Objects.equals(change.name(), stored == null ? vm : stored.name())
                         ? null
                         : change.name();
-        // What can be checked is checked first, so that a bad request changes nothing.
+        // The name is checked first and applied last, so that a bad request changes nothing.
         if (name != null) {
             catalog.requireFree(name);
-        }
-        if (change.limits() != null) {
-            try {
-                Limits.NONE.parse(change.limits());
-            } catch (VmException e) {
-                throw new CommandException(
-                        ErrorCode.INVALID_ARGUMENT, String.valueOf(e.getMessage()), e);
-            }
         }
         if (change.cpus() != null || change.memoryBytes() != null || change.limits() != null) {
             if (stored == null || stored.running()) {
@@ -118,6 +109,9 @@ final class VmUpdater {
                 spec = spec.with(spec.limits().parse(change.limits()));
             }
             lock.writeDescription(VmSpecJson.write(spec, home));
+        } catch (VmException e) {
+            throw new CommandException(
+                    ErrorCode.INVALID_ARGUMENT, String.valueOf(e.getMessage()), e);
         }
     }
 }

@@ -127,7 +127,7 @@ public final class VmStore {
             throw CommandException.usage(
                     "the description of the VM exceeds 16 MiB; shorten its command or environment.");
         }
-        Path _ = logs();
+        logs();
         Path target = root.resolve(id);
         try {
             Path folder = WorkFolder.make(root, NEW);
@@ -152,7 +152,7 @@ public final class VmStore {
      * left behind.
      */
     public StoredVm draft() {
-        Path _ = logs();
+        logs();
         try {
             for (Path folder : entries(root)) {
                 String id = String.valueOf(folder.getFileName());
