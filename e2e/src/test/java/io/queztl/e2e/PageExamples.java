@@ -46,6 +46,7 @@ final class PageExamples {
 
     private static void read(String page, List<String> lines, List<Group> groups) {
         boolean shell = false;
+        boolean transcript = false;
         boolean block = false;
         List<String> commands = new ArrayList<>();
         StringBuilder command = new StringBuilder();
@@ -57,7 +58,12 @@ final class PageExamples {
                     commands.clear();
                 }
                 block = !block;
-                shell = block && line.strip().equals("```sh");
+                transcript = block && line.strip().equals("```console");
+                shell = transcript || block && line.strip().equals("```sh");
+            } else if (transcript) {
+                if (line.startsWith("$ ")) {
+                    commands.add(line.substring(2));
+                }
             } else if (shell) {
                 String part = COMMENT.matcher(line).replaceFirst("").strip();
                 boolean more = part.endsWith("\\");
