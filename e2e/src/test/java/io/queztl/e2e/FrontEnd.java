@@ -94,6 +94,9 @@ interface FrontEnd {
 
     /** The daemon's REST API. */
     record Rest(Api api) implements FrontEnd {
+        /** Without it, a long operation returns a task that is still running. */
+        private static final String WAIT = "wait=600";
+
         private void send(String method, String path, Map<String, ?> body) throws Exception {
             api.done(method, "/v1/vms" + path, Json.write(body));
         }
@@ -119,7 +122,7 @@ interface FrontEnd {
 
         @Override
         public void start(String vm) throws Exception {
-            api.done("POST", "/v1/vms/" + vm + "/start");
+            api.done("POST", "/v1/vms/" + vm + "/start?" + WAIT);
         }
 
         @Override
@@ -137,17 +140,17 @@ interface FrontEnd {
 
         @Override
         public void snapshot(String vm, String snapshot) throws Exception {
-            send("POST", "/" + vm + "/snapshot", Map.of("name", snapshot));
+            send("POST", "/" + vm + "/snapshot?" + WAIT, Map.of("name", snapshot));
         }
 
         @Override
         public void fork(String vm) throws Exception {
-            send("POST", "/" + vm + "/fork", Map.of());
+            send("POST", "/" + vm + "/fork?" + WAIT, Map.of());
         }
 
         @Override
         public void stop(String vm, int graceSeconds) throws Exception {
-            api.done("POST", "/v1/vms/" + vm + "/stop?timeout=" + graceSeconds);
+            api.done("POST", "/v1/vms/" + vm + "/stop?" + WAIT + "&timeout=" + graceSeconds);
         }
 
         @Override
@@ -158,6 +161,11 @@ interface FrontEnd {
 
     /** Docker's API. It has no snapshots and no forks, so those go through the node. */
     record Docker(Path socket, Node node) implements FrontEnd {
+        /** Docker's memory is that of the container; its VM has 64 MiB more for the kernel. */
+        private static long containerBytes(int memoryMiB) {
+            return (memoryMiB - 64L) << 20;
+        }
+
         /** Returns the body of a successful response. */
         String send(String request, String body) throws IOException {
             String answer =
@@ -169,7 +177,7 @@ interface FrontEnd {
         @Override
         public void create(String vm, String image, List<String> command, int memoryMiB)
                 throws IOException {
-            Map<String, ?> host = Map.of("Memory", (long) memoryMiB << 20);
+            Map<String, ?> host = Map.of("Memory", containerBytes(memoryMiB));
             send(
                     "POST /containers/create?name=" + vm,
                     Json.write(Map.of("Image", image, "Cmd", command, "HostConfig", host)));
@@ -193,7 +201,7 @@ interface FrontEnd {
         public void updateMemory(String vm, int memoryMiB) throws IOException {
             send(
                     "POST /containers/" + vm + "/update",
-                    Json.write(Map.of("Memory", (long) memoryMiB << 20)));
+                    Json.write(Map.of("Memory", containerBytes(memoryMiB))));
         }
 
         @Override

@@ -49,16 +49,17 @@ class FrontEndsTest extends OwnFoldersFixture {
     }
 
     private static List<Step> steps(String image, Node node) {
-        String running = "a running 128M shares=512 on-failure:2";
+        String running = "a running 192M shares=512 on-failure:2";
         String saved = "snapshot s of a";
-        String copy = "a-1 running 128M shares=512 on-failure:2";
-        String copyEnded = "a-1 ended(3) 128M shares=512 on-failure:2";
+        // A fork does not inherit the restart policy.
+        String copy = "a-1 running 192M shares=512 no";
+        String copyEnded = "a-1 ended(3) 192M shares=512 no";
         return List.of(
                 new Step(
                         "create",
-                        f -> f.create("a", image, COMMAND, 128),
-                        "a (created|running) 128M shares=0 no"),
-                new Step("start", f -> f.start("a"), "a running 128M shares=0 no"),
+                        f -> f.create("a", image, COMMAND, 192),
+                        "a (created|running) 192M shares=0 no"),
+                new Step("start", f -> f.start("a"), "a running 192M shares=0 no"),
                 new Step("update", f -> f.update("a", 512, 2), running),
                 new Step(
                         "snapshot",
@@ -79,12 +80,12 @@ class FrontEndsTest extends OwnFoldersFixture {
                 new Step(
                         "stop",
                         f -> f.stop("a", GRACE_SECONDS),
-                        "a ended(3) 128M shares=512 on-failure:2",
+                        "a ended(3) 192M shares=512 on-failure:2",
                         saved),
                 new Step(
                         "update when stopped",
-                        f -> f.updateMemory("a", 192),
-                        "a ended(3) 192M shares=512 on-failure:2",
+                        f -> f.updateMemory("a", 256),
+                        "a ended(3) 256M shares=512 on-failure:2",
                         saved),
                 new Step("remove", f -> f.remove("a"), saved));
     }
