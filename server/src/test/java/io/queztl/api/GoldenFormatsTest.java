@@ -9,6 +9,7 @@ import io.queztl.api.control.Operation;
 import io.queztl.api.control.Operations;
 import io.queztl.api.spec.VmSpec;
 import io.queztl.api.spec.VmSpecJson;
+import io.queztl.base.files.Home;
 import io.queztl.base.json.Json;
 import io.queztl.base.json.RecordJson;
 import java.io.IOException;
@@ -27,12 +28,14 @@ import org.junit.jupiter.params.provider.ValueSource;
  * added.
  */
 class GoldenFormatsTest {
+    private static final Home HOME = new Home(System.getenv());
+
     @ParameterizedTest
     @ValueSource(strings = {"stock", "image", "kernel", "debian", "disk", "firmware"})
     void description_isWrittenBackWithEveryMember(String guest) throws Exception {
         String golden = golden("spec-" + guest + ".json");
-        VmSpec spec = VmSpecJson.read(golden, guest);
-        assertRetains(Json.parse(VmSpecJson.write(spec)), Json.parse(golden), guest);
+        VmSpec spec = VmSpecJson.read(golden, guest, HOME);
+        assertRetains(Json.parse(VmSpecJson.write(spec, HOME)), Json.parse(golden), guest);
     }
 
     static Stream<String> controlMessages() throws IOException {

@@ -86,26 +86,6 @@ public final class VmSpecJson {
 
     private VmSpecJson() {}
 
-    /** Stopgap until every caller passes a Home. */
-    public static String write(VmSpec spec) {
-        return write(spec, Home.current());
-    }
-
-    /** Stopgap until every caller passes a Home. */
-    public static Map<String, @Nullable Object> members(VmSpec spec) {
-        return members(spec, Home.current());
-    }
-
-    /** Stopgap until every caller passes a Home. */
-    public static VmSpec read(Path file) {
-        return read(file, Home.current());
-    }
-
-    /** Stopgap until every caller passes a Home. */
-    public static VmSpec read(String text, String source) {
-        return read(text, source, Home.current());
-    }
-
     /**
      * Returns the text: one line of ASCII, so that bytes of the host that are not UTF-8 survive.
      */

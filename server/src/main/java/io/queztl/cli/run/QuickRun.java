@@ -1,8 +1,6 @@
 package io.queztl.cli.run;
 
 import io.queztl.api.RestoreOptions;
-import io.queztl.api.spec.AcceleratorChoice;
-import io.queztl.api.spec.DebugOptions;
 import io.queztl.api.spec.Guest;
 import io.queztl.api.spec.ImageOverrides;
 import io.queztl.api.spec.VmSpec;
@@ -171,20 +169,13 @@ public final class QuickRun {
         if (OF_IMAGES.stream().anyMatch(values::containsKey)) {
             return null;
         }
-        return new VmSpec(
-                values.get(NAME),
-                new Guest.Stock(values.get(EXEC), linux()),
-                cpus,
-                memory,
-                VmConfig.DEFAULT_CPU_MODEL,
-                AcceleratorChoice.DEFAULT,
-                List.of(),
-                Map.of(),
-                null,
-                values.containsKey(TERMINAL),
-                values.containsKey(INPUT),
-                false,
-                DebugOptions.NONE);
+        return VmSpec.builder(new Guest.Stock(values.get(EXEC), linux()))
+                .name(values.get(NAME))
+                .cpus(cpus)
+                .memoryBytes(memory)
+                .tty(values.containsKey(TERMINAL))
+                .interactive(values.containsKey(INPUT))
+                .build();
     }
 
     /**

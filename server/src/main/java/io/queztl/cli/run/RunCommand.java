@@ -368,23 +368,31 @@ public final class RunCommand implements Callable<Integer> {
             devices.enableAgent();
         }
         SpecResolver resolver = new SpecResolver(home);
-        return new VmSpec(
-                control.name(),
-                guest(),
-                cpus.count(),
-                MemorySize.parse(memory),
-                cpuModel,
-                AcceleratorChoice.parse(accelerator),
-                devices.configs(resolver),
-                devices.mounts(resolver),
-                devices.patience(),
-                guestOptions.asksTerminal(),
-                guestOptions.interactive(),
-                restarts(),
-                new DebugOptions(
-                        trace, gdb, check(), debugExit, debugConsole, instrumentation.counters()),
-                limits(),
-                new VmSpec.Maximum(maxCpus, maxMemory == null ? 0 : MemorySize.parse(maxMemory)));
+        return VmSpec.builder(guest())
+                .name(control.name())
+                .cpus(cpus.count())
+                .memoryBytes(MemorySize.parse(memory))
+                .cpuModel(cpuModel)
+                .accelerator(AcceleratorChoice.parse(accelerator))
+                .devices(devices.configs(resolver))
+                .mounts(devices.mounts(resolver))
+                .patience(devices.patience())
+                .tty(guestOptions.asksTerminal())
+                .interactive(guestOptions.interactive())
+                .restarts(restarts())
+                .debug(
+                        new DebugOptions(
+                                trace,
+                                gdb,
+                                check(),
+                                debugExit,
+                                debugConsole,
+                                instrumentation.counters()))
+                .limits(limits())
+                .maximum(
+                        new VmSpec.Maximum(
+                                maxCpus, maxMemory == null ? 0 : MemorySize.parse(maxMemory)))
+                .build();
     }
 
     private Limits limits() {

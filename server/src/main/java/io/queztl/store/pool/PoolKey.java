@@ -1,7 +1,5 @@
 package io.queztl.store.pool;
 
-import io.queztl.api.spec.AcceleratorChoice;
-import io.queztl.api.spec.DebugOptions;
 import io.queztl.api.spec.Guest;
 import io.queztl.api.spec.ImageOverrides;
 import io.queztl.api.spec.ImageReference;
@@ -13,7 +11,6 @@ import io.queztl.vmm.config.AgentConfig;
 import io.queztl.vmm.config.DeviceConfig;
 import io.queztl.vmm.config.NetConfig;
 import io.queztl.vmm.config.ShareConfig;
-import io.queztl.vmm.config.VmConfig;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -58,20 +55,8 @@ public final class PoolKey {
 
     /** The description of a pool without VMs; its workers run this VM to warm up. */
     public static VmSpec anyVm() {
-        return new VmSpec(
-                null,
-                new Guest.Stock("true", new Guest.Linux(null, false, false, false)),
-                1,
-                VmConfig.DEFAULT_MEMORY,
-                VmConfig.DEFAULT_CPU_MODEL,
-                AcceleratorChoice.SOFTWARE,
-                List.of(),
-                Map.of(),
-                null,
-                false,
-                false,
-                false,
-                DebugOptions.NONE);
+        return VmSpec.builder(new Guest.Stock("true", new Guest.Linux(null, false, false, false)))
+                .build();
     }
 
     /** Pool workers have another working directory. */

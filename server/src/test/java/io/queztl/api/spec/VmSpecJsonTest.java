@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
 
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
+import io.queztl.base.files.Home;
 import io.queztl.devices.net.MacAddress;
 import io.queztl.devices.net.user.UserNetworkOptions;
 import io.queztl.images.disk.ImageFormat;
@@ -35,6 +36,8 @@ import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.MethodSource;
 
 class VmSpecJsonTest {
+    private static final Home HOME = new Home(System.getenv());
+
     private static final String KEY =
             "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIKvH0q8C9o1Jw5hXQX2G0b5o8Q1Q2Q3Q4Q5Q6Q7Q8Q9Q me";
 
@@ -148,7 +151,7 @@ class VmSpecJsonTest {
     }
 
     private static VmSpec read(String text) {
-        return VmSpecJson.read(text, "x.json");
+        return VmSpecJson.read(text, "x.json", HOME);
     }
 
     private static VmSpec readMembers(String members) {
@@ -175,7 +178,7 @@ class VmSpecJsonTest {
                                 false,
                                 false,
                                 NONE))) {
-            assertThat(read(VmSpecJson.write(spec))).isEqualTo(spec);
+            assertThat(read(VmSpecJson.write(spec, HOME))).isEqualTo(spec);
         }
     }
 
@@ -323,14 +326,15 @@ class VmSpecJsonTest {
     void fileThatCannotBeRead_isRefused() throws Exception {
         Path file = folder.resolve("spec.json");
         assertThatExceptionOfType(CommandException.class)
-                .isThrownBy(() -> VmSpecJson.read(file))
+                .isThrownBy(() -> VmSpecJson.read(file, HOME))
                 .withMessageContaining("no such file");
         Files.write(file, new byte[] {'"', (byte) 0xff, '"'});
         assertThatExceptionOfType(CommandException.class)
-                .isThrownBy(() -> VmSpecJson.read(file))
+                .isThrownBy(() -> VmSpecJson.read(file, HOME))
                 .withMessageStartingWith(
                         "%s is not a valid VM description: it is not valid UTF-8 at byte", file);
-        Files.writeString(file, VmSpecJson.write(spec(new Guest.Stock(null, PLAIN), List.of())));
-        assertThat(VmSpecJson.read(file).name()).isEqualTo("web");
+        Files.writeString(
+                file, VmSpecJson.write(spec(new Guest.Stock(null, PLAIN), List.of()), HOME));
+        assertThat(VmSpecJson.read(file, HOME).name()).isEqualTo("web");
     }
 }

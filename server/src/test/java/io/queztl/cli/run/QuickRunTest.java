@@ -18,6 +18,8 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 class QuickRunTest {
+    private static final Home HOME = new Home(System.getenv());
+
     /** What the library makes of the same words. */
     private static String slow(String... words) {
         List<String> all = new ArrayList<>(Arrays.asList(words));
@@ -52,7 +54,7 @@ class QuickRunTest {
     void read_isWhatTheLibraryReads(String line) {
         String[] words = line.split("\\|");
         VmSpec spec = Objects.requireNonNull(QuickRun.read(words));
-        assertThat(VmSpecJson.write(spec) + "\n").isEqualTo(slow(words));
+        assertThat(VmSpecJson.write(spec, HOME) + "\n").isEqualTo(slow(words));
     }
 
     @ParameterizedTest

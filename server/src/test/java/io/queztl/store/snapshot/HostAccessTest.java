@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.queztl.api.spec.Guest;
 import io.queztl.api.spec.VmSpec;
 import io.queztl.api.spec.VmSpecJson;
+import io.queztl.base.files.Home;
 import io.queztl.vmm.config.NetConfig;
 import java.lang.reflect.ParameterizedType;
 import java.lang.reflect.RecordComponent;
@@ -20,6 +21,8 @@ import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 class HostAccessTest {
+    private static final Home HOME = new Home(System.getenv());
+
     private final Set<Type> seen = new HashSet<>();
     private final List<String> unclassified = new ArrayList<>();
 
@@ -59,12 +62,12 @@ class HostAccessTest {
     }
 
     private static @Nullable String access(String options) {
-        VmSpec plain = VmSpecJson.read("{\"version\":1}", "test");
+        VmSpec plain = VmSpecJson.read("{\"version\":1}", "test", HOME);
         String text =
                 "{\"version\":1,\"devices\":[{\"kind\":\"net\",\"link\":{\"kind\":\"user\",\"options\":{%s}}}]}";
         assertThat(HostAccess.first(plain)).isNull();
         return HostAccess.first(
-                VmSpecJson.read(text.formatted(options.replace('\'', '"')), "test"));
+                VmSpecJson.read(text.formatted(options.replace('\'', '"')), "test", HOME));
     }
 
     @ParameterizedTest
