@@ -40,7 +40,7 @@ class RestoredVmTest extends OwnFoldersFixture {
 
     private String field(String vm, String key) throws Exception {
         String json = own.done("inspect", vm);
-        Matcher value = Pattern.compile("\"" + key + "\": ?\\[?\\s*\"([^\"]*)\"").matcher(json);
+        Matcher value = Pattern.compile("\"" + key + "\" ?: ?\\[?\\s*\"([^\"]*)\"").matcher(json);
         assertThat(value.find()).as(json).isTrue();
         return value.group(1);
     }
