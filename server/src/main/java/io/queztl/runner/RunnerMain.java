@@ -11,6 +11,9 @@ import io.queztl.base.files.Home;
 import io.queztl.base.process.HostSupport;
 import io.queztl.base.process.Privileges;
 import io.queztl.linux.DescriptorSocket;
+import io.queztl.store.snapshot.CloneSpec;
+import io.queztl.store.snapshot.RestoredState;
+import io.queztl.store.snapshot.SnapshotManifest;
 import io.queztl.store.vm.CappedLog;
 import io.queztl.store.vm.OutputLog;
 import io.queztl.store.vm.PendingFiles;
@@ -98,6 +101,9 @@ public final class RunnerMain {
                 CappedLog.class,
                 OutputLog.class,
                 PendingFiles.class,
+                RestoredState.class,
+                CloneSpec.class,
+                SnapshotManifest.class,
                 StoredVm.class,
                 TransientLogs.class,
                 VmJournal.class,

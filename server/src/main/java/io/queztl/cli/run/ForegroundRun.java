@@ -1,5 +1,6 @@
 package io.queztl.cli.run;
 
+import io.queztl.api.RestoreOptions;
 import io.queztl.api.VmDefinition;
 import io.queztl.base.files.Home;
 import io.queztl.base.process.HostIo;
@@ -38,6 +39,7 @@ public final class ForegroundRun {
         RunListener listener = quiet ? RunListener.NONE : RunListener.of(new Progress(io));
         if (AotTraining.isRecording()) {
             RunnerMain.rehearse(home, vm);
+            AotTraining.load(RestoreRun.class, RestoreOptions.class);
             AotTraining.load(LocalNode.class, Launcher.class, StartQueue.class, PoolClient.class);
         }
         return new VmRunner(home, vm.spec(), io, listener)

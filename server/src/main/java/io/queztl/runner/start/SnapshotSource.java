@@ -6,6 +6,7 @@ import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
 import io.queztl.base.files.CacheFolder;
 import io.queztl.base.files.Home;
+import io.queztl.guests.oci.RootDisk;
 import io.queztl.runner.agent.GuestAgent;
 import io.queztl.store.snapshot.RestoredState;
 import io.queztl.store.snapshot.SnapshotStore;
@@ -76,7 +77,9 @@ public final class SnapshotSource implements VmSource {
                                         + " and names kernel files of this host; check them with 'queztl inspect %s', then delete %s to allow them.")
                                 .formatted(vm.title(), vm.title(), state.untrustedMarker()));
             }
+            // A runner or a rollback that was killed may have left these.
             state.trim();
+            RootDisk.deleteSuperseded(vm.folder());
             return state.bootSpec(definition);
         } catch (IOException e) {
             throw new CommandException(
