@@ -9,7 +9,7 @@ public final class ExitStatus {
     /** The guest powered off, or the user ended it. */
     public static final int OK = 0;
 
-    /** The command line makes no sense, or makes no VM. */
+    /** The command line is invalid, or describes no valid VM. */
     public static final int USAGE = 2;
 
     /** The kernel or initrd cannot be read, is damaged or does not fit. */
@@ -33,16 +33,16 @@ public final class ExitStatus {
     /** A disk image cannot be used, or has errors. */
     public static final int IMAGE = 9;
 
-    /** A disk image has lost space, but no error. */
+    /** A disk image has leaked clusters, but no errors. */
     public static final int IMAGE_LEAKS = 10;
 
     /** There is no running VM of that name, or it does not answer. */
     public static final int NO_VM = 11;
 
-    /** A running VM cannot do what it was asked for. */
+    /** The operation conflicts with the state of the VM. */
     public static final int REFUSED = 12;
 
-    /** The guest's kernel panicked and said so by pvpanic. */
+    /** The guest's kernel panicked, and reported it through pvpanic. */
     public static final int PANICKED = 13;
 
     /** An error in Queztl itself, or the launcher could not build or find a JDK. */

@@ -48,9 +48,14 @@ public final class QueztlProgram {
         return builder(home, RUNNER_IN_MAIN_MODULE, RUNNER);
     }
 
-    /** Returns a worker of the pool in {@code folder}. */
+    /**
+     * Returns a worker of the pool in {@code folder}. It repeats this process's command even on a
+     * class path, since the key of a pool covers that path.
+     */
     public static ProcessBuilder poolWorker(Home home, Path folder) {
-        ProcessBuilder builder = builder(home, MAIN, MAIN);
+        List<String> own = ownCommand();
+        ProcessBuilder builder =
+                own == null ? fromClassPath(home, MAIN) : HostProgram.builder(own, home);
         builder.command().add(1, "-D%s=%s".formatted(POOL, folder));
         builder.command().add("pool");
         return builder;
@@ -92,8 +97,8 @@ public final class QueztlProgram {
     }
 
     /**
-     * Returns this process's command up to and including its main module; null if the host does not
-     * report it.
+     * Returns this process's command up to and including its main class; null if that is another
+     * program's, or the host does not report it.
      */
     private static @Nullable List<String> ownCommand() {
         List<String> command = new ArrayList<>();
@@ -101,7 +106,7 @@ public final class QueztlProgram {
             if (NOT_INHERITED.stream().noneMatch(argument::startsWith)) {
                 command.add(withoutDaemon(argument));
             }
-            if (argument.endsWith("/" + MAIN)) {
+            if (argument.equals(MAIN) || argument.endsWith("/" + MAIN)) {
                 command.set(0, ProcessHandle.current().info().command().orElse(command.getFirst()));
                 AotCache.addTo(command);
                 return command;
