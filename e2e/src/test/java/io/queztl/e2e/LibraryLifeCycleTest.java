@@ -113,6 +113,7 @@ class LibraryLifeCycleTest extends OwnFoldersFixture {
     }
 
     @Test
+    @LongTest
     void restartPolicy_appliesWithoutADaemon() throws Exception {
         VmBuilder failing = small().command("echo ran; exit 1");
         try (Vm vm = failing.restartPolicy(RestartPolicy.onFailure(1)).build().boot()) {
