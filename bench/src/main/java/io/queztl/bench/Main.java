@@ -87,7 +87,7 @@ public final class Main {
         }
         List<Item> items = Suite.selected(options);
         List<String> boots = new ArrayList<>(Suite.selectedBoots(options));
-        OwnKernel own = KernelStore.of(Home.current()).find(null);
+        OwnKernel own = KernelStore.of(new Home(System.getenv())).find(null);
         if (own == null && boots.remove(Suite.BOOT_OWN)) {
             System.out.println("boot-own is left out; 'queztl kernel build' makes its kernel.");
         }
@@ -95,7 +95,7 @@ public final class Main {
             System.err.println("bench: --only matches no item; --list lists them.");
             return 2;
         }
-        CacheFolder cache = CacheFolder.of(Home.current());
+        CacheFolder cache = CacheFolder.of(new Home(System.getenv()));
         StockGuest stock = StockGuest.obtain(cache, Main::progress);
         Path kernel = Vmlinux.unpack(stock.kernel(), folder.resolve("vmlinux"));
         Path bootInitrd = folder.resolve("boot.cpio");
@@ -271,7 +271,7 @@ public final class Main {
                 new Measurements(),
                 p -> {},
                 line -> {});
-        Path cache = CacheFolder.of(Home.current()).folder("aot");
+        Path cache = CacheFolder.of(new Home(System.getenv())).folder("aot");
         for (int i = 0; isAtWork(cache, start); i++) {
             if (i == AOT_LIMIT_SECONDS) {
                 System.out.println("The AOT cache is not ready; Queztl starts without.");

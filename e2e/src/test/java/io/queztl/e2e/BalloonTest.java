@@ -64,7 +64,7 @@ class BalloonTest {
 
     @Test
     void memory_freedOrInTheBalloon_isTheHostsAgain() throws Exception {
-        StockGuest stock = StockGuest.obtain(CacheFolder.of(Home.current()), line -> {});
+        StockGuest stock = StockGuest.obtain(CacheFolder.of(new Home(System.getenv())), line -> {});
         VmConfig config =
                 StockMachine.config(
                                 stock,

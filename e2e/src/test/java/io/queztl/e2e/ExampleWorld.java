@@ -77,7 +77,7 @@ final class ExampleWorld {
         environment.put("XDG_RUNTIME_DIR", folder.resolve("run").toString());
         environment.put("TERM", "linux");
         Files.copy(Path.of("../README.md"), folder.resolve("README.md"));
-        CacheFolder cache = CacheFolder.of(Home.current());
+        CacheFolder cache = CacheFolder.of(new Home(System.getenv()));
         StockGuest guest = StockGuest.obtain(cache, line2 -> {});
         Files.copy(guest.kernel(), folder.resolve("vmlinuz"));
         initrd(guest.busybox(), folder.resolve("initrd.img"));

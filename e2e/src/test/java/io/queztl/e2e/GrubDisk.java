@@ -89,7 +89,7 @@ final class GrubDisk {
 
     /** Makes the raw image. */
     static Path create(Path folder) throws IOException, InterruptedException {
-        StockGuest stock = StockGuest.obtain(CacheFolder.of(Home.current()), line -> {});
+        StockGuest stock = StockGuest.obtain(CacheFolder.of(new Home(System.getenv())), line -> {});
         Path disk = folder.resolve("grub.raw");
         Path initrd = folder.resolve("initrd");
         writeInitrd(initrd, stock.busybox());

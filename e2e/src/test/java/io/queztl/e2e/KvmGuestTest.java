@@ -20,7 +20,7 @@ class KvmGuestTest {
     @Test
     void guest_goesOnUnderTheSoftwareCpu_andBackUnderKvm(@TempDir Path job) throws Exception {
         Prerequisites.require(KvmBed.isPossible(), "there is no QEMU to emulate a host with KVM");
-        StockGuest stock = StockGuest.obtain(CacheFolder.of(Home.current()), line -> {});
+        StockGuest stock = StockGuest.obtain(CacheFolder.of(new Home(System.getenv())), line -> {});
         Files.copy(stock.kernel(), job.resolve("kernel"));
         StockMachine.config(stock, job.resolve("initrd"), KvmGuest.WORK, List.of());
 

@@ -167,7 +167,7 @@ class MovedMachineTest {
     private void goesOn(int cpus) throws Exception {
         StockGuest stock =
                 StockGuest.obtain(
-                        CacheFolder.of(Home.current()), StockGuest.Flavour.GENERIC, line -> {});
+                        CacheFolder.of(new Home(System.getenv())), StockGuest.Flavour.GENERIC, line -> {});
         NetConfig net =
                 Objects.requireNonNull(NetConfig.parse("user,mac=06:00:5e:12:34:56", () -> folder));
         Path share = Files.createDirectory(folder.resolve("share"));
@@ -197,7 +197,7 @@ class MovedMachineTest {
     @LongTest
     void machineThatFirmwareBoots_goesOn(String name) throws Exception {
         GrubDisk.require();
-        CacheFolder cache = CacheFolder.of(Home.current());
+        CacheFolder cache = CacheFolder.of(new Home(System.getenv()));
         StockFirmware firmware =
                 name.equals("ovmf")
                         ? StockFirmware.ovmf(cache, line -> {})

@@ -201,7 +201,7 @@ class PowerCutTest extends OwnFoldersFixture {
     /** Kernels and the JVM's cache stay where they are, so that the device has little to copy. */
     private static void linkKernels(LoopDisk disk) throws IOException {
         Path cache = CacheFolder.of(new Home(environment(disk))).folder("");
-        try (var files = Files.list(CacheFolder.of(Home.current()).folder(""))) {
+        try (var files = Files.list(CacheFolder.of(new Home(System.getenv())).folder(""))) {
             for (Path file : files.filter(Files::isDirectory).toList()) {
                 if (!file.getFileName().toString().matches("images|warm|runs|logs")) {
                     Files.createSymbolicLink(cache.resolve(file.getFileName()), file);

@@ -25,7 +25,7 @@ final class Queztl {
     static {
         // Here and not in a test, which may say what it expects on standard error, or have no
         // network.
-        StockGuest.obtain(CacheFolder.of(Home.current()), System.err::println);
+        StockGuest.obtain(CacheFolder.of(new Home(System.getenv())), System.err::println);
     }
 
     static final Launcher LAUNCHER = Launcher.ofCheckout();

@@ -84,7 +84,7 @@ final class SavedGuest {
 
     /** Without disks. */
     VmConfig config(Path initrd) throws Exception {
-        StockGuest stock = StockGuest.obtain(CacheFolder.of(Home.current()), line -> {});
+        StockGuest stock = StockGuest.obtain(CacheFolder.of(new Home(System.getenv())), line -> {});
         // Linux drops what is not printed yet when the command ends; this waits for it.
         String all = command + "\nstty -echo\n";
         return StockMachine.config(stock, initrd, all, List.of(StockModules.DISK)).withCpus(cpus);

@@ -25,7 +25,7 @@ class VolumeFillTest extends OwnFoldersFixture {
     void serveImage() throws Exception {
         registry =
                 ExampleImages.serve(
-                        StockGuest.obtain(CacheFolder.of(Home.current()), line -> {}).busybox());
+                        StockGuest.obtain(CacheFolder.of(new Home(System.getenv())), line -> {}).busybox());
         image = "127.0.0.1:" + registry.getAddress().getPort() + "/filled:1";
     }
 

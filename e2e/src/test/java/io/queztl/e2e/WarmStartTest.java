@@ -39,8 +39,8 @@ class WarmStartTest {
     /** A cache with Debian's kernel and nothing else. */
     @BeforeEach
     void kernelIsThere() throws IOException {
-        String name = "debian" + AptSources.of(Home.current()).key();
-        Path stock = CacheFolder.of(Home.current()).folder(name);
+        String name = "debian" + AptSources.of(new Home(System.getenv())).key();
+        Path stock = CacheFolder.of(new Home(System.getenv())).folder(name);
         Files.createDirectory(folder.resolve("queztl"));
         Files.createSymbolicLink(folder.resolve("queztl").resolve(name), stock);
     }
@@ -141,7 +141,7 @@ class WarmStartTest {
     void debian_isAnotherOneEachTime() throws Exception {
         Prerequisites.require(
                 Files.exists(Path.of("/usr/bin/mmdebstrap")), "mmdebstrap is not installed");
-        Path image = DebianImage.obtain(CacheFolder.of(Home.current()), line -> {}).disk();
+        Path image = DebianImage.obtain(CacheFolder.of(new Home(System.getenv())), line -> {}).disk();
         Path debian = Files.createDirectory(folder.resolve("queztl/debian-12"));
         for (String file : List.of("disk.raw", "image.properties")) {
             Files.createSymbolicLink(debian.resolve(file), image.resolveSibling(file));

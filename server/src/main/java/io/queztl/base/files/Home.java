@@ -11,11 +11,6 @@ import java.util.Map;
  *     processes that the node starts receive it
  */
 public record Home(Map<String, String> environment) {
-    /** Stopgap until every caller receives a Home. */
-    public static Home current() {
-        return new Home(System.getenv());
-    }
-
     /** Leaves out the values, which may hold the password of a proxy. */
     @Override
     public String toString() {

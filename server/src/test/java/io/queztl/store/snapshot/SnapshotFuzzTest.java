@@ -70,7 +70,7 @@ class SnapshotFuzzTest {
     /** What went wrong, if it was nothing that a user is told. */
     private static String restore(Path saved) throws IOException {
         try {
-            VmSpec spec = SnapshotManifest.read(saved, Home.current()).restored(saved, null);
+            VmSpec spec = SnapshotManifest.read(saved, new Home(System.getenv())).restored(saved, null);
             if (HostAccess.first(spec) != null) {
                 return ""; // not on the machine that runs the tests
             }

@@ -27,7 +27,7 @@ class SnapshotVersionsTest {
     @ValueSource(strings = {SavedVm.VERSION_1, SavedVm.VERSION_2})
     void vm_goesOnToItsEnd(String snapshot) throws Exception {
         Path saved = SavedVm.unpack(snapshot, folder.resolve("saved"));
-        assertThat(SnapshotManifest.faults(saved, Home.current())).isEmpty();
+        assertThat(SnapshotManifest.faults(saved, new Home(System.getenv()))).isEmpty();
 
         ByteArrayOutputStream out = new ByteArrayOutputStream();
         ByteArrayOutputStream err = new ByteArrayOutputStream();
@@ -38,7 +38,7 @@ class SnapshotVersionsTest {
                         new PrintStream(err, true),
                         null);
         AtomicReference<Outcome> outcome = new AtomicReference<>();
-        VmSpec spec = SnapshotManifest.read(saved, Home.current()).restored(saved, null);
+        VmSpec spec = SnapshotManifest.read(saved, new Home(System.getenv())).restored(saved, null);
         new VmRunner(new Home(System.getenv()), spec, io, RunListener.NONE)
                 .run(ending -> {
                     outcome.set(ending.outcome());
