@@ -20,7 +20,14 @@
     <module>images</module>
     <module>devices</module>
     <module>vmm</module>
-    <module>server</module>
+    <module>base</module>
+    <module>api</module>
+    <module>store</module>
+    <module>guests</module>
+    <module>node</module>
+    <module>runner</module>
+    <module>cli</module>
+    <module>docker</module>
     <module>daemon</module>
     <module>library</module>
     <module>junit</module>
@@ -50,13 +57,21 @@
       <dependency><groupId>io.queztl</groupId><artifactId>queztl-kvm</artifactId><version>${project.version}</version></dependency>
       <dependency><groupId>io.queztl</groupId><artifactId>queztl-devices</artifactId><version>${project.version}</version></dependency>
       <dependency><groupId>io.queztl</groupId><artifactId>queztl-vmm</artifactId><version>${project.version}</version></dependency>
-      <dependency><groupId>io.queztl</groupId><artifactId>queztl-server</artifactId><version>${project.version}</version></dependency>
+      <dependency><groupId>io.queztl</groupId><artifactId>queztl-base</artifactId><version>${project.version}</version></dependency>
+      <dependency><groupId>io.queztl</groupId><artifactId>queztl-api</artifactId><version>${project.version}</version></dependency>
+      <dependency><groupId>io.queztl</groupId><artifactId>queztl-store</artifactId><version>${project.version}</version></dependency>
+      <dependency><groupId>io.queztl</groupId><artifactId>queztl-guests</artifactId><version>${project.version}</version></dependency>
+      <dependency><groupId>io.queztl</groupId><artifactId>queztl-node</artifactId><version>${project.version}</version></dependency>
+      <dependency><groupId>io.queztl</groupId><artifactId>queztl-runner</artifactId><version>${project.version}</version></dependency>
+      <dependency><groupId>io.queztl</groupId><artifactId>queztl-cli</artifactId><version>${project.version}</version></dependency>
+      <dependency><groupId>io.queztl</groupId><artifactId>queztl-docker</artifactId><version>${project.version}</version></dependency>
       <dependency><groupId>io.queztl</groupId><artifactId>queztl</artifactId><version>${project.version}</version></dependency>
       <dependency><groupId>io.queztl</groupId><artifactId>queztl-junit</artifactId><version>${project.version}</version></dependency>
       <dependency><groupId>io.queztl</groupId><artifactId>queztl-daemon</artifactId><version>${project.version}</version></dependency>
       <dependency><groupId>io.queztl</groupId><artifactId>queztl-testkit</artifactId><version>${project.version}</version></dependency>
       <dependency><groupId>org.jspecify</groupId><artifactId>jspecify</artifactId><version>1.0.1</version></dependency>
       <dependency><groupId>info.picocli</groupId><artifactId>picocli</artifactId><version>4.7.7</version></dependency>
+      <dependency><groupId>tools.jackson.core</groupId><artifactId>jackson-core</artifactId><version>3.2.4</version></dependency>
       <dependency><groupId>tools.jackson.core</groupId><artifactId>jackson-databind</artifactId><version>3.2.4</version></dependency>
       <dependency><groupId>org.apache.commons</groupId><artifactId>commons-compress</artifactId><version>1.28.0</version></dependency>
       <dependency><groupId>io.airlift</groupId><artifactId>aircompressor-v3</artifactId><version>3.14</version></dependency>
@@ -65,6 +80,7 @@
       <dependency><groupId>org.eclipse.jetty</groupId><artifactId>jetty-unixdomain-server</artifactId><version>${jetty.version}</version></dependency>
       <dependency><groupId>org.eclipse.jetty.websocket</groupId><artifactId>jetty-websocket-jetty-server</artifactId><version>${jetty.version}</version></dependency>
       <dependency><groupId>io.prometheus</groupId><artifactId>prometheus-metrics-exposition-textformats</artifactId><version>1.10.0</version></dependency>
+      <dependency><groupId>org.slf4j</groupId><artifactId>slf4j-api</artifactId><version>2.0.17</version></dependency>
       <dependency><groupId>org.slf4j</groupId><artifactId>slf4j-jdk14</artifactId><version>2.0.17</version></dependency>
       <dependency><groupId>org.assertj</groupId><artifactId>assertj-core</artifactId><version>3.27.7</version></dependency>
     </dependencies>

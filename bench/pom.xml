@@ -5,7 +5,7 @@
   <artifactId>queztl-bench</artifactId>
   <name>Queztl bench</name>
   <dependencies>
-    <dependency><groupId>io.queztl</groupId><artifactId>queztl-server</artifactId></dependency>
+    <dependency><groupId>io.queztl</groupId><artifactId>queztl-cli</artifactId></dependency>
     <dependency><groupId>io.queztl</groupId><artifactId>queztl-vmm</artifactId></dependency>
     <dependency><groupId>org.tukaani</groupId><artifactId>xz</artifactId></dependency>
     <dependency><groupId>io.airlift</groupId><artifactId>aircompressor-v3</artifactId></dependency>

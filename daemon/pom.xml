@@ -5,23 +5,15 @@
   <artifactId>queztl-daemon</artifactId>
   <name>Queztl daemon</name>
   <dependencies>
-    <dependency><groupId>io.queztl</groupId><artifactId>queztl-server</artifactId></dependency>
+    <dependency><groupId>io.queztl</groupId><artifactId>queztl-docker</artifactId></dependency>
+    <!-- Its main class starts the daemon. -->
+    <dependency><groupId>io.queztl</groupId><artifactId>queztl-cli</artifactId><scope>runtime</scope></dependency>
     <dependency><groupId>io.prometheus</groupId><artifactId>prometheus-metrics-exposition-textformats</artifactId></dependency>
     <dependency><groupId>org.eclipse.jetty</groupId><artifactId>jetty-server</artifactId></dependency>
     <dependency><groupId>org.eclipse.jetty</groupId><artifactId>jetty-unixdomain-server</artifactId></dependency>
     <dependency><groupId>org.eclipse.jetty.websocket</groupId><artifactId>jetty-websocket-jetty-server</artifactId></dependency>
-    <dependency>
-      <groupId>org.apache.sshd</groupId><artifactId>sshd-osgi</artifactId><version>2.20.1</version>
-      <!-- It needs SLF4J only, which comes with Jetty. -->
-      <exclusions><exclusion><groupId>*</groupId><artifactId>*</artifactId></exclusion></exclusions>
-    </dependency>
     <dependency><groupId>org.slf4j</groupId><artifactId>slf4j-jdk14</artifactId><scope>runtime</scope></dependency>
     <dependency><groupId>io.queztl</groupId><artifactId>queztl-testkit</artifactId><scope>test</scope></dependency>
-    <dependency>
-      <!-- For the SSH client in it. -->
-      <groupId>org.testcontainers</groupId><artifactId>testcontainers</artifactId><version>2.0.5</version><scope>test</scope>
-      <exclusions><exclusion><groupId>*</groupId><artifactId>*</artifactId></exclusion></exclusions>
-    </dependency>
   </dependencies>
   <build>
     <plugins>

@@ -5,7 +5,7 @@
   <artifactId>queztl-e2e</artifactId>
   <name>Queztl e2e</name>
   <dependencies>
-    <dependency><groupId>io.queztl</groupId><artifactId>queztl-server</artifactId><scope>test</scope></dependency>
+    <dependency><groupId>io.queztl</groupId><artifactId>queztl-cli</artifactId><scope>test</scope></dependency>
     <dependency><groupId>io.queztl</groupId><artifactId>queztl-junit</artifactId><scope>test</scope></dependency>
     <dependency><groupId>io.queztl</groupId><artifactId>queztl-daemon</artifactId><scope>test</scope></dependency>
     <dependency>
@@ -14,6 +14,7 @@
       <exclusions><exclusion><groupId>tools.jackson.dataformat</groupId><artifactId>jackson-dataformat-yaml</artifactId></exclusion></exclusions>
     </dependency>
     <dependency><groupId>io.queztl</groupId><artifactId>queztl-hotspot</artifactId><version>${project.version}</version><scope>test</scope></dependency>
+    <dependency><groupId>tools.jackson.core</groupId><artifactId>jackson-databind</artifactId><scope>test</scope></dependency>
     <dependency><groupId>io.queztl</groupId><artifactId>queztl-testkit</artifactId><scope>test</scope></dependency>
   </dependencies>
   <properties>

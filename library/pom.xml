@@ -6,7 +6,9 @@
   <name>Queztl</name>
   <description>Virtual machines for Java programs and their tests, without KVM and without root.</description>
   <dependencies>
-    <dependency><groupId>io.queztl</groupId><artifactId>queztl-server</artifactId></dependency>
+    <dependency><groupId>io.queztl</groupId><artifactId>queztl-node</artifactId></dependency>
+    <!-- The VMs' processes run it. -->
+    <dependency><groupId>io.queztl</groupId><artifactId>queztl-runner</artifactId><scope>runtime</scope></dependency>
     <!-- For the boot class path of the VMs' processes. -->
     <dependency><groupId>io.queztl</groupId><artifactId>queztl-hotspot</artifactId><version>${project.version}</version><scope>runtime</scope></dependency>
   </dependencies>

@@ -1,11 +1,11 @@
 #!/bin/sh
-# Builds with gcc the guest's agent from server/src/main/c, and the program that asks pools for a VM
-# from server/src/main/client. Both are kept in the repository, so that Queztl itself needs no C
+# Builds with gcc the guest's agent from guests/src/main/c, and the program that asks pools for a VM
+# from cli/src/main/client. Both are kept in the repository, so that Queztl itself needs no C
 # compiler; each has the checksum of its sources in it, which a test compares. With a folder as
 # its argument it puts them there instead.
 set -eu
 export LC_ALL=C
-cd "$(dirname "$0")/../server/src/main"
+cd "$(dirname "$0")/.."
 build() {
     hash=$(cat -- "$2"/*.[ch] | sha256sum | cut -d ' ' -f 1)
     gcc -Os -Wall -Wextra -Werror -static -nostdlib -ffreestanding -fno-builtin -fno-pic -no-pie \
@@ -13,5 +13,5 @@ build() {
         -fcf-protection=none -Wl,--build-id=none,-z,noseparate-code -s "-DSOURCE_HASH=\"$hash\"" \
         -o "$1" "$2"/*.c
 }
-build "${1:-resources/io/queztl/guests/stock}/agent" c
-build "${1:-client}/client" client
+build "${1:-guests/src/main/resources/io/queztl/guests/stock}/agent" guests/src/main/c
+build "${1:-cli/src/main/client}/client" cli/src/main/client

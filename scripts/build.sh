@@ -23,7 +23,7 @@ if MAVEN_OPTS="${MAVEN_OPTS:--XX:+UseSerialGC -XX:TieredStopAtLevel=1 -Xshare:au
     >target/build.log 2>&1 &&
     "$JAVA_HOME/bin/java" -XX:+UseSerialGC -XX:TieredStopAtLevel=1 scripts/ModernClasses.java \
         target/dist/*.jar >>target/build.log 2>&1; then
-    cp hotspot/src/main/directives/regions.json server/src/main/client/client target/dist/boot/
+    cp hotspot/src/main/directives/regions.json cli/src/main/client/client target/dist/boot/
     # Sources changed while Maven ran must count as newer than the build.
     cat target/dist/*.jar target/dist/boot/* | cksum >target/dist/.checksum
     echo "$sources" >target/dist/.sources

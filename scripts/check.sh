@@ -35,9 +35,9 @@ fi
 built=$(mktemp -d)
 trap 'rm -rf "$built"' EXIT
 scripts/agent.sh "$built"
-for binary in resources/io/queztl/guests/stock/agent client/client; do
-    if ! cmp -s "$built/${binary##*/}" "server/src/main/$binary"; then
-        echo "dev: server/src/main/$binary differs from a build of its sources; run scripts/agent.sh." >&2
+for binary in guests/src/main/resources/io/queztl/guests/stock/agent cli/src/main/client/client; do
+    if ! cmp -s "$built/${binary##*/}" "$binary"; then
+        echo "dev: $binary differs from a build of its sources; run scripts/agent.sh." >&2
         exit 1
     fi
 done

@@ -2,10 +2,11 @@
 # True if target/dist is made of the sources that are here. 'is-built.sh --sources' prints a sum of
 # what they contain.
 cd "$(dirname "$0")/.." || exit 1
-sources="pom.xml linux/pom.xml machine/pom.xml emulator/pom.xml hotspot/pom.xml images/pom.xml devices/pom.xml
-    kvm/pom.xml vmm/pom.xml server/pom.xml daemon/pom.xml linux/src/main machine/src/main emulator/src/main
-    kvm/src/main hotspot/src/main images/src/main devices/src/main vmm/src/main server/src/main
-    daemon/src/main"
+sources=pom.xml
+for module in hotspot linux machine emulator kvm images devices vmm base api store guests node runner cli \
+    docker daemon; do
+    sources="$sources $module/pom.xml $module/src/main"
+done
 sum() {
     # shellcheck disable=SC2086
     find $sources -type f 2>/dev/null | LC_ALL=C sort | tr '\n' '\0' | xargs -0 cksum | cksum

@@ -29,7 +29,7 @@ rm -f "$home"/dist/.built "$home"/dist/.sources
 cp queztl LICENSE README.md "$home/"
 cp scripts/jdk.sh scripts/environment.sh "$home/scripts/"
 "$home/runtime/bin/java" -XX:+UseSerialGC --module-path "$home/dist" \
-    -m io.queztl.server/io.queztl.cli.ManualPages "$home/share"
+    -m io.queztl.cli/io.queztl.cli.ManualPages "$home/share"
 tar -C "$package" --owner=0 --group=0 --sort=name -czf "$package/$name.tar.gz" "$name"
 echo "$package/$name.tar.gz"
 

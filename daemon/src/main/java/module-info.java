@@ -2,21 +2,21 @@ import io.queztl.api.DaemonService;
 import io.queztl.daemon.Daemon;
 import org.jspecify.annotations.NullMarked;
 
-/** The daemon: HTTP API, web console, and who starts VMs again. */
+/** The daemon: REST API, web console, Docker's API, and restarts of VMs. */
 @NullMarked
 module io.queztl.daemon {
     requires static transitive org.jspecify;
-    requires transitive io.queztl.server;
-    requires io.queztl.devices;
-    requires io.queztl.images;
     requires io.queztl.linux;
-    requires org.apache.commons.compress;
     requires io.queztl.vmm;
+    requires io.queztl.base;
+    requires io.queztl.api;
+    requires io.queztl.store;
+    requires io.queztl.node;
+    requires io.queztl.docker;
     requires java.logging;
     requires io.prometheus.metrics.config;
     requires io.prometheus.metrics.model;
     requires io.prometheus.writer.text;
-    requires org.apache.sshd.osgi;
     requires org.eclipse.jetty.server;
     requires org.eclipse.jetty.unixdomain.server;
     requires org.eclipse.jetty.websocket.server;

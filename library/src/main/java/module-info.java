@@ -5,8 +5,12 @@ import org.jspecify.annotations.NullMarked;
 module io.queztl {
     requires static transitive org.jspecify;
     requires io.queztl.images;
-    requires io.queztl.server;
     requires io.queztl.vmm;
+    requires io.queztl.base;
+    requires io.queztl.api;
+    requires io.queztl.store;
+    requires io.queztl.guests;
+    requires io.queztl.node;
 
     exports io.queztl;
 }

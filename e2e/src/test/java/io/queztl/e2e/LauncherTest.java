@@ -97,7 +97,7 @@ class LauncherTest {
         assertThat(result.status()).isZero();
         assertThat(result.lines())
                 .containsSequence(
-                        "word io.queztl.server/io.queztl.cli.Main",
+                        "word io.queztl.cli/io.queztl.cli.Main",
                         "word ps",
                         "word a  b",
                         "word *",

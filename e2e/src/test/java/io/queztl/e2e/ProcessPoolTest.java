@@ -62,7 +62,7 @@ class ProcessPoolTest {
     }
 
     private ProcessBuilder typed(String... words) {
-        Path program = Path.of("../server/src/main/client/client").toAbsolutePath().normalize();
+        Path program = Path.of("../cli/src/main/client/client").toAbsolutePath().normalize();
         List<String> line = new ArrayList<>(List.of(program.toString(), script.toString()));
         line.addAll(List.of(words));
         ProcessBuilder builder = own.builder().command(line);

@@ -62,7 +62,7 @@ class WallsTest {
                 named.remove(own.group(1));
             }
         }
-        assertThat(imports).containsKeys("io.queztl.machine.memory", "io.queztl.server.cli");
+        assertThat(imports).containsKeys("io.queztl.machine.memory", "io.queztl.cli");
         return imports;
     }
 
@@ -130,8 +130,10 @@ class WallsTest {
             delimiter = '|',
             textBlock =
                     """
-                    nobody knows the command line         | io.queztl.(?!server.cli ).* io.queztl.server.cli
-                    the command line knows no accelerator | io.queztl.server.cli io.queztl.emulator.*
+                    no code imports the command line      | io.queztl.(?!cli).* io.queztl.cli.*
+                    only the command line imports runner  | io.queztl(?!.cli|.runner)[^ ]* io.queztl.runner.*
+                    a runner does not import its node     | io.queztl.runner.* io.queztl.node.*
+                    the command line knows no accelerator | io.queztl.cli.* io.queztl.emulator.*
                     a VirtIO device knows no other        | io.queztl.devices.virtio.(\\w+) io.queztl.devices.virtio.(?!\\1).+
                     floating point knows no CPU           | io.queztl.emulator.fpu io.queztl.emulator(?!.fpu).*
                     """)
@@ -141,6 +143,22 @@ class WallsTest {
                 .forEach(
                         (name, named) -> named.forEach(other -> crossings.add(name + " " + other)));
         assertThat(crossings).as(wall).noneMatch(each -> each.matches(crossing));
+    }
+
+    /** Code receives a Home, so that several nodes can live in one JVM. */
+    @Test
+    void environment_isReadByEntryPointsOnly() throws IOException {
+        List<String> readers = new ArrayList<>();
+        for (Path source : sources()) {
+            String code = NOT_CODE.matcher(Files.readString(source)).replaceAll(" ");
+            if (code.contains("getenv")
+                    && !code.contains("void main(")
+                    && !source.startsWith(CHECKOUT.resolve("bench"))) {
+                readers.add(String.valueOf(source.getFileName()));
+            }
+        }
+        // The libraries have no main method.
+        assertThat(readers).containsExactlyInAnyOrder("VmHost.java", "QueztlStrategy.java");
     }
 
     @Test

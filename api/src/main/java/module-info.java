@@ -1,0 +1,17 @@
+import org.jspecify.annotations.NullMarked;
+
+/** The Node interface, VM definitions, and the messages between a node and its runners. */
+@NullMarked
+module io.queztl.api {
+    requires io.queztl.linux;
+    requires transitive io.queztl.images;
+    requires transitive io.queztl.devices;
+    requires transitive io.queztl.vmm;
+    requires transitive io.queztl.base;
+    requires java.management;
+
+    exports io.queztl.api;
+    exports io.queztl.api.control;
+    exports io.queztl.api.resource;
+    exports io.queztl.api.spec;
+}

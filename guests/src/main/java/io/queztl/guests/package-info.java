@@ -1,0 +1,2 @@
+/** What the packages of this module share. */
+package io.queztl.guests;

@@ -1,0 +1,15 @@
+import org.jspecify.annotations.NullMarked;
+
+/** The service layer, which manages runners from outside. */
+@NullMarked
+module io.queztl.node {
+    requires io.queztl.linux;
+    requires io.queztl.devices;
+    requires io.queztl.vmm;
+    requires io.queztl.base;
+    requires io.queztl.api;
+    requires io.queztl.store;
+    requires io.queztl.guests;
+
+    exports io.queztl.node;
+}

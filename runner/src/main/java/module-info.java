@@ -1,0 +1,28 @@
+import io.queztl.machine.cpu.AcceleratorProvider;
+import org.jspecify.annotations.NullMarked;
+
+/** The process of one VM. */
+@NullMarked
+module io.queztl.runner {
+    requires io.queztl.linux;
+    requires io.queztl.images;
+    requires io.queztl.machine;
+    requires io.queztl.emulator;
+    requires io.queztl.devices;
+    requires io.queztl.vmm;
+    requires io.queztl.base;
+    requires io.queztl.api;
+    requires io.queztl.store;
+    requires io.queztl.guests;
+
+    // Accelerators that not every host has.
+    uses AcceleratorProvider;
+
+    exports io.queztl.runner;
+    exports io.queztl.runner.cpu;
+    exports io.queztl.runner.pool;
+
+    // States that are saved with a machine.
+    opens io.queztl.runner.agent to io.queztl.vmm;
+    opens io.queztl.runner.console to io.queztl.vmm;
+}
