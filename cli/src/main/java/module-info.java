@@ -19,12 +19,20 @@ module io.queztl.cli {
     // Only the command "daemon" has a provider on its module path.
     uses DaemonService;
 
-    opens io.queztl.cli to info.picocli;
-    opens io.queztl.cli.common to info.picocli;
-    opens io.queztl.cli.help to info.picocli;
-    opens io.queztl.cli.image to info.picocli;
-    opens io.queztl.cli.resource to info.picocli;
-    opens io.queztl.cli.run to info.picocli;
-    opens io.queztl.cli.snapshot to info.picocli;
-    opens io.queztl.cli.vm to info.picocli;
+    opens io.queztl.cli to
+            info.picocli;
+    opens io.queztl.cli.common to
+            info.picocli;
+    opens io.queztl.cli.help to
+            info.picocli;
+    opens io.queztl.cli.image to
+            info.picocli;
+    opens io.queztl.cli.resource to
+            info.picocli;
+    opens io.queztl.cli.run to
+            info.picocli;
+    opens io.queztl.cli.snapshot to
+            info.picocli;
+    opens io.queztl.cli.vm to
+            info.picocli;
 }

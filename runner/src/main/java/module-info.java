@@ -23,6 +23,8 @@ module io.queztl.runner {
     exports io.queztl.runner.pool;
 
     // States that are saved with a machine.
-    opens io.queztl.runner.agent to io.queztl.vmm;
-    opens io.queztl.runner.console to io.queztl.vmm;
+    opens io.queztl.runner.agent to
+            io.queztl.vmm;
+    opens io.queztl.runner.console to
+            io.queztl.vmm;
 }

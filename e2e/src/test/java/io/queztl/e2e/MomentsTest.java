@@ -205,7 +205,8 @@ class MomentsTest {
 
     private MovedVm debian(MomentsWork work, Path program, int port, int cpus) throws Exception {
         // Else the VM would be waited for while its disk is built.
-        DebianImage _ = DebianImage.obtain(CacheFolder.of(new Home(System.getenv())), System.out::println);
+        DebianImage _ =
+                DebianImage.obtain(CacheFolder.of(new Home(System.getenv())), System.out::println);
         Path tools = GuestProgram.installed("/usr/bin/sqlite3", folder);
         MovedVm vm =
                 vm(

@@ -167,7 +167,9 @@ class MovedMachineTest {
     private void goesOn(int cpus) throws Exception {
         StockGuest stock =
                 StockGuest.obtain(
-                        CacheFolder.of(new Home(System.getenv())), StockGuest.Flavour.GENERIC, line -> {});
+                        CacheFolder.of(new Home(System.getenv())),
+                        StockGuest.Flavour.GENERIC,
+                        line -> {});
         NetConfig net =
                 Objects.requireNonNull(NetConfig.parse("user,mac=06:00:5e:12:34:56", () -> folder));
         Path share = Files.createDirectory(folder.resolve("share"));

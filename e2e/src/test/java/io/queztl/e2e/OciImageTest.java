@@ -115,7 +115,8 @@ class OciImageTest {
 
     private static byte[] base() throws IOException {
         Path busybox =
-                StockGuest.obtain(CacheFolder.of(new Home(System.getenv())), System.err::println).busybox();
+                StockGuest.obtain(CacheFolder.of(new Home(System.getenv())), System.err::println)
+                        .busybox();
         ByteArrayOutputStream bytes = new ByteArrayOutputStream();
         try (TarArchiveOutputStream tar = new TarArchiveOutputStream(bytes)) {
             put(tar, "bin/busybox", (byte) '0', 0755, 0, Files.readAllBytes(busybox));

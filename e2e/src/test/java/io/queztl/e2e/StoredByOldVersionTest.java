@@ -37,7 +37,8 @@ class StoredByOldVersionTest {
                 folder.resolve("data/queztl"), PosixFilePermissions.fromString("rwx------"));
         String kernel = "debian" + AptSources.of(new Home(System.getenv())).key();
         kernelLink = folder.resolve("cache/queztl").resolve(kernel);
-        Files.createSymbolicLink(kernelLink, CacheFolder.of(new Home(System.getenv())).folder(kernel));
+        Files.createSymbolicLink(
+                kernelLink, CacheFolder.of(new Home(System.getenv())).folder(kernel));
         List<String> launcher = new ArrayList<>(Queztl.command());
         launcher.add(1, "XDG_CACHE_HOME=" + folder.resolve("cache"));
         own = new OwnFolders(folder.resolve("data"), launcher);

@@ -25,7 +25,8 @@ class VolumeFillTest extends OwnFoldersFixture {
     void serveImage() throws Exception {
         registry =
                 ExampleImages.serve(
-                        StockGuest.obtain(CacheFolder.of(new Home(System.getenv())), line -> {}).busybox());
+                        StockGuest.obtain(CacheFolder.of(new Home(System.getenv())), line -> {})
+                                .busybox());
         image = "127.0.0.1:" + registry.getAddress().getPort() + "/filled:1";
     }
 

@@ -141,7 +141,8 @@ class WarmStartTest {
     void debian_isAnotherOneEachTime() throws Exception {
         Prerequisites.require(
                 Files.exists(Path.of("/usr/bin/mmdebstrap")), "mmdebstrap is not installed");
-        Path image = DebianImage.obtain(CacheFolder.of(new Home(System.getenv())), line -> {}).disk();
+        Path image =
+                DebianImage.obtain(CacheFolder.of(new Home(System.getenv())), line -> {}).disk();
         Path debian = Files.createDirectory(folder.resolve("queztl/debian-12"));
         for (String file : List.of("disk.raw", "image.properties")) {
             Files.createSymbolicLink(debian.resolve(file), image.resolveSibling(file));

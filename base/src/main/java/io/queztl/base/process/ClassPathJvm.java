@@ -148,7 +148,7 @@ final class ClassPathJvm {
             command.add("-Dslf4j.provider=org.slf4j.helpers.NOP_FallbackServiceProvider");
         }
         for (String name : System.getProperties().stringPropertyNames()) {
-            if (name.startsWith("queztl.cpu.")) {
+            if (name.startsWith("queztl.cpu.") || name.equals("queztl.script")) {
                 command.add("-D%s=%s".formatted(name, System.getProperty(name)));
             }
         }

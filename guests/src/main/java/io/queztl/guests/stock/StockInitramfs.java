@@ -1,8 +1,8 @@
 package io.queztl.guests.stock;
 
-import io.queztl.guests.Resource;
 import io.queztl.base.process.ByteText;
 import io.queztl.base.process.ShellText;
+import io.queztl.guests.Resource;
 import io.queztl.images.archive.CpioWriter;
 import io.queztl.linux.Terminal;
 import java.io.BufferedOutputStream;

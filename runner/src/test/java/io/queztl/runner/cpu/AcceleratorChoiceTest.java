@@ -3,10 +3,10 @@ package io.queztl.runner.cpu;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 
-import io.queztl.api.spec.VmSpec;
-import io.queztl.api.spec.Guest;
-import io.queztl.api.spec.DebugOptions;
 import io.queztl.api.spec.AcceleratorChoice;
+import io.queztl.api.spec.DebugOptions;
+import io.queztl.api.spec.Guest;
+import io.queztl.api.spec.VmSpec;
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
 import io.queztl.base.files.Home;

@@ -2,9 +2,6 @@ package io.queztl.runner.start;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.queztl.store.snapshot.SnapshotManifest;
-import io.queztl.store.snapshot.RestoredState;
-import io.queztl.store.snapshot.CloneSpec;
 import io.queztl.api.spec.Guest;
 import io.queztl.api.spec.VmSpec;
 import io.queztl.base.files.CacheFolder;
@@ -12,6 +9,9 @@ import io.queztl.base.files.Home;
 import io.queztl.images.disk.DiskImage;
 import io.queztl.images.disk.ImageOptions;
 import io.queztl.images.disk.Images;
+import io.queztl.store.snapshot.CloneSpec;
+import io.queztl.store.snapshot.RestoredState;
+import io.queztl.store.snapshot.SnapshotManifest;
 import io.queztl.vmm.config.DiskConfig;
 import java.io.IOException;
 import java.lang.foreign.MemorySegment;

@@ -1,7 +1,7 @@
 package io.queztl.runner.start;
 
-import io.queztl.store.snapshot.SnapshotManifest;
 import io.queztl.store.snapshot.SnapshotArchive;
+import io.queztl.store.snapshot.SnapshotManifest;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.file.Path;

@@ -2,8 +2,6 @@ package io.queztl.runner.start;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.queztl.store.snapshot.SnapshotManifest;
-import io.queztl.store.snapshot.HostAccess;
 import io.queztl.api.spec.VmSpec;
 import io.queztl.base.CommandException;
 import io.queztl.base.files.Home;
@@ -11,6 +9,8 @@ import io.queztl.base.process.HostIo;
 import io.queztl.emulator.SoftwareAccelerator;
 import io.queztl.runner.boot.BootFiles;
 import io.queztl.runner.console.StdioMode;
+import io.queztl.store.snapshot.HostAccess;
+import io.queztl.store.snapshot.SnapshotManifest;
 import io.queztl.testkit.random.Seeds;
 import io.queztl.vmm.builder.MachineBuilder;
 import io.queztl.vmm.builder.VirtualMachine;
@@ -72,7 +72,8 @@ class SnapshotFuzzTest {
     /** What went wrong, if it was nothing that a user is told. */
     private static String restore(Path saved) throws IOException {
         try {
-            VmSpec spec = SnapshotManifest.read(saved, new Home(System.getenv())).restored(saved, null);
+            VmSpec spec =
+                    SnapshotManifest.read(saved, new Home(System.getenv())).restored(saved, null);
             if (HostAccess.first(spec) != null) {
                 return ""; // not on the machine that runs the tests
             }

@@ -2,12 +2,12 @@ package io.queztl.runner.start;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.queztl.store.snapshot.SnapshotManifest;
 import io.queztl.api.spec.VmSpec;
 import io.queztl.base.files.Home;
 import io.queztl.base.process.HostIo;
 import io.queztl.runner.RunListener;
 import io.queztl.runner.VmRunner;
+import io.queztl.store.snapshot.SnapshotManifest;
 import io.queztl.vmm.builder.Outcome;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
