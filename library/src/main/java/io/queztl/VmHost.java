@@ -24,7 +24,7 @@ import org.jspecify.annotations.Nullable;
  * are thread-safe.
  */
 public final class VmHost {
-    /** A library prints nothing; a VM's log has the same lines. */
+    /** A library prints nothing, so the progress lines of a start are dropped. */
     static final Consumer<String> NO_PROGRESS = line -> {};
 
     private static final class Local {
