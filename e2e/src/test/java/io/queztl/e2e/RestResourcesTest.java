@@ -3,6 +3,10 @@ package io.queztl.e2e;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.queztl.testkit.LongTest;
+import java.io.BufferedReader;
+import java.io.InputStreamReader;
+import java.net.Socket;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.util.Map;
 import org.junit.jupiter.api.AfterEach;
@@ -115,7 +119,17 @@ class RestResourcesTest extends OwnFoldersFixture {
         assertThat(api.refused(409, "DELETE", "/v1/networks/lab", null)).contains("in use by a");
         post("/v1/networks/lab/disconnect", "{'vm':'a'}");
         api.done("DELETE", "/v1/networks/lab");
+        assertThat(api.ask("GET", "/metrics", null, Map.of()).body())
+                .contains("queztl_vms{state=\"running\"} 1", "queztl_vm_network_bytes_total");
         api.done("DELETE", "/v1/vms/a?force=true");
+
+        try (Socket events = api.connect("/v1/events?all=true")) {
+            BufferedReader lines =
+                    new BufferedReader(
+                            new InputStreamReader(events.getInputStream(), StandardCharsets.UTF_8));
+            assertThat(lines.lines().takeWhile(line -> !line.contains("\"remove\"")))
+                    .anyMatch(line -> line.matches("data: .*\"event\":\"healthy\".*"));
+        }
     }
 
     @Test
