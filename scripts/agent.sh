@@ -11,7 +11,7 @@ build() {
     gcc -Os -Wall -Wextra -Werror -static -nostdlib -ffreestanding -fno-builtin -fno-pic -no-pie \
         -fno-stack-protector -fno-asynchronous-unwind-tables -fno-tree-loop-distribute-patterns \
         -fcf-protection=none -Wl,--build-id=none,-z,noseparate-code -s "-DSOURCE_HASH=\"$hash\"" \
-        -o "$1" "$2"/*.c
+        -I guests/src/main/c -o "$1" "$2"/*.c
 }
 build "${1:-guests/src/main/resources/io/queztl/guests/stock}/agent" guests/src/main/c
 build "${1:-cli/src/main/client}/client" cli/src/main/client

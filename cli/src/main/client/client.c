@@ -7,7 +7,7 @@
  *
  *   SCRIPT  is run with the words if nobody takes them, and QUEZTL_ASKED in its environment
  */
-#include "../c/linux.h"
+#include "linux.h"
 #include <asm/stat.h>
 #include <linux/socket.h>
 #include <linux/un.h>
