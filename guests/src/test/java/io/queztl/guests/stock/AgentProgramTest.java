@@ -1,11 +1,10 @@
-package io.queztl.runner.agent;
+package io.queztl.guests.stock;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assumptions.assumeThat;
 
 import io.queztl.guests.oci.DiskFolder;
 import io.queztl.guests.oci.TarAttributes;
-import io.queztl.guests.stock.StockInitramfs;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.nio.charset.StandardCharsets;
@@ -25,7 +24,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** The program that runs in guests, here on the host: what it says of programs that do not run. */
 class AgentProgramTest {
-    private static final Path AGENT = Path.of("../guests/src/main/c");
+    private static final Path AGENT = Path.of("src/main/c");
     private static final Path CLIENT = Path.of("../cli/src/main/client");
 
     @TempDir Path folder = Path.of("");
