@@ -131,7 +131,7 @@ class WallsTest {
             textBlock =
                     """
                     no code imports the command line      | io.queztl.(?!cli).* io.queztl.cli.*
-                    only the command line imports runner  | io.queztl(?!.cli|.runner)[^ ]* io.queztl.runner.*
+                    only the command line imports runner  | io.queztl(?!.cli)(?!.runner)[^ ]* io.queztl.runner.*
                     a runner does not import its node     | io.queztl.runner.* io.queztl.node.*
                     the command line knows no accelerator | io.queztl.cli.* io.queztl.emulator.*
                     a VirtIO device knows no other        | io.queztl.devices.virtio.(\\w+) io.queztl.devices.virtio.(?!\\1).+
