@@ -46,9 +46,9 @@ public final class DescriptorSocket implements AutoCloseable {
     }
 
     /**
-     * What somebody has sent.
+     * A received message.
      *
-     * @param descriptors open files, which are the receiver's to close
+     * @param descriptors open files, which the receiver must close
      */
     public record Message(byte[] bytes, int[] descriptors) {
         /** Closes them. */
@@ -57,7 +57,7 @@ public final class DescriptorSocket implements AutoCloseable {
         }
     }
 
-    /** Connects to a socket; null if nobody listens there. */
+    /** Connects to a socket; returns null if no process is listening on it. */
     public static @Nullable DescriptorSocket connect(Path path) throws IOException {
         DescriptorSocket socket = new DescriptorSocket(open());
         long result = socket.named(Calls.CONNECT, path);
@@ -104,7 +104,7 @@ public final class DescriptorSocket implements AutoCloseable {
         }
     }
 
-    /** Waits for somebody to connect. */
+    /** Waits for a client to connect. */
     public DescriptorSocket accept() throws IOException {
         try {
             return new DescriptorSocket((int) Calls.ACCEPT4.call(descriptor, 0, 0, SOCK_CLOEXEC));
@@ -237,7 +237,7 @@ public final class DescriptorSocket implements AutoCloseable {
         Calls.SHUTDOWN.once(descriptor, SHUT_RDWR);
     }
 
-    /** To be called by whoever uses it last. */
+    /** Must be called by the last user of the socket. */
     @Override
     public void close() {
         LibcFunction.close(descriptor);
@@ -254,7 +254,7 @@ public final class DescriptorSocket implements AutoCloseable {
         LibcFunction.close(from);
     }
 
-    /** The same for a file, which is made if it is not there, and written at its end. */
+    /** Redirects a descriptor to a file, which is created if missing and opened for appending. */
     public static void replace(int descriptor, Path file) throws IOException {
         int flags = FileCalls.O_RDWR | FileCalls.O_APPEND | FileCalls.O_CREAT;
         byte[] name = file.toString().getBytes(StandardCharsets.UTF_8);

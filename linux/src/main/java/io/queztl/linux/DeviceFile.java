@@ -5,9 +5,9 @@ import java.lang.foreign.MemorySegment;
 import java.util.concurrent.atomic.AtomicInteger;
 
 /**
- * A device that is worked with by {@code ioctl(2)}, or something that it has made. Any thread may
- * use and close it: its descriptor goes when nobody is in a call any more, so that no call ever
- * reaches the file that has the number next.
+ * A device that is controlled by {@code ioctl(2)}, or an object that such a device created. Any
+ * thread may use and close it: the descriptor is closed only when no call is in progress, so a call
+ * never reaches another file that reuses the number.
  */
 public final class DeviceFile implements AutoCloseable {
     /** What calls answer once it is closed. */
@@ -64,7 +64,7 @@ public final class DeviceFile implements AutoCloseable {
         return (int) LibcFunction.checked(name, result);
     }
 
-    /** The same with a structure, which must be native memory. */
+    /** Makes a request whose argument is a structure, which must be in native memory. */
     public int call(String name, long request, MemorySegment argument) {
         return call(name, request, argument.address());
     }

@@ -29,7 +29,7 @@ final class FileCalls {
     private static final int SET_FLAGS = 4;
     private static final int DUPLICATE_CLOEXEC = 1030;
 
-    /** The same on all architectures that Java knows. */
+    /** This number is identical on all architectures that Java supports. */
     private static final long SYS_OPENAT2 = 437;
 
     private static final long RESOLVE_NO_MAGICLINKS = 2;

@@ -289,7 +289,7 @@ public final class HostFile implements AutoCloseable {
         return found >= 0 ? found : found == -ENXIO ? -1 : position;
     }
 
-    /** Where the next hole begins, or the end of the file; the position if nobody can tell. */
+    /** Returns the start of the next hole or the end of the file; {@code position} if unknown. */
     public long nextHole(long position) {
         long found = seek(position, SEEK_HOLE);
         return found >= 0 ? found : position;

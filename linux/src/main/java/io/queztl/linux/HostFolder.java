@@ -8,17 +8,18 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A folder of the host and what is beneath it, for somebody who must not get out of it: no path is
- * ever followed over a symbolic link or {@code ..}, whatever others rename meanwhile. Names and
- * paths are bytes, one in each character.
+ * A host folder and its subtree, for a client that must not escape from it: path lookup never
+ * follows a symbolic link or {@code ..}, even during concurrent renames. Names and paths are bytes,
+ * one per character.
  *
- * <p>A path is looked up by {@code openat2(2)} with RESOLVE_BENEATH and RESOLVE_NO_SYMLINKS in the
- * kernel, or where there is no such call (before Linux 5.6, or a filter of system calls) name by
- * name with O_NOFOLLOW. What is found is an {@link Entry} that stays the same file whatever happens
- * to its name; nothing is opened for it yet, so that a device or FIFO notices nothing.
+ * <p>The kernel resolves a path by {@code openat2(2)} with RESOLVE_BENEATH and RESOLVE_NO_SYMLINKS.
+ * Where that call is unavailable (before Linux 5.6, or under a system call filter), the path is
+ * resolved name by name with O_NOFOLLOW. The result is an {@link Entry} that refers to one file
+ * whatever happens to its name; the file is not opened yet, so a lookup has no effect on a device
+ * or FIFO.
  *
- * <p>It may be a folder of one file ({@link #ofFile}): then nothing else that it has is to be found
- * or listed, and the folder itself cannot be changed, be it by the one name.
+ * <p>A folder may be restricted to one file ({@link #ofFile}): then its other entries cannot be
+ * found or listed, and the folder itself cannot be changed, not even through that file's name.
  */
 public final class HostFolder implements AutoCloseable {
     /** No such file or directory. */
@@ -69,7 +70,7 @@ public final class HostFolder implements AutoCloseable {
         return new HostFolder(openRoot(path), null, false);
     }
 
-    /** The same without {@code openat2}, for tests. */
+    /** Like {@link #open}, but without {@code openat2}; for tests. */
     public static HostFolder openByName(byte[] path) {
         return new HostFolder(openRoot(path), null, true);
     }
@@ -174,7 +175,7 @@ public final class HostFolder implements AutoCloseable {
             } catch (LinuxException e) {
                 switch (e.errno()) {
                     case ENOSYS, EPERM -> noOpenat2 = true;
-                    // A rename at the same time, in which the kernel could be wrong about "..".
+                    // A concurrent rename may have made the kernel resolve ".." wrongly.
                     case EAGAIN, EXDEV -> {}
                     default -> throw e;
                 }
@@ -183,7 +184,7 @@ public final class HostFolder implements AutoCloseable {
         return new Entry(walk(path));
     }
 
-    /** What stands for it in calls on an open file: the folder itself, or its one file. */
+    /** Returns the entry for calls that need an open file: the folder itself, or its only file. */
     public Entry findOpenable() {
         return find(only == null ? "" : only);
     }

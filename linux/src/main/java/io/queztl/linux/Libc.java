@@ -26,7 +26,7 @@ final class Libc {
         return LINKER.downcallHandle(LINKER.defaultLookup().findOrThrow(name), type, CAPTURE_ERRNO);
     }
 
-    /** The same for a function with variable arguments, such as {@code ioctl}. */
+    /** Returns an errno-capturing handle for a variadic function, such as {@code ioctl}. */
     static MethodHandle withErrno(String name, FunctionDescriptor type, Linker.Option variadic) {
         return LINKER.downcallHandle(
                 LINKER.defaultLookup().findOrThrow(name), type, CAPTURE_ERRNO, variadic);

@@ -80,7 +80,7 @@ record LibcFunction(String name, MethodHandle handle, boolean narrow, int number
         return checked(name, result(arguments));
     }
 
-    /** The same for a call whose failure is reported by another name, such as a request's. */
+    /** Calls the function and reports a failure under another name, such as a request's. */
     long call(String reported, long... arguments) {
         return checked(reported, result(arguments));
     }
@@ -104,7 +104,9 @@ record LibcFunction(String name, MethodHandle handle, boolean narrow, int number
         return ERRNO.get();
     }
 
-    /** The same for who calls so often that looking for the place of errno matters. */
+    /**
+     * Calls the function once, for hot paths where the cost of looking up errno's segment matters.
+     */
     long once(MemorySegment errno, long a, long b, long c, long d, long e, long f) {
         long raw;
         try {

@@ -3,8 +3,8 @@ package io.queztl.linux;
 import java.lang.foreign.Arena;
 
 /**
- * Memory that is a file without a name ({@code memfd_create(2)}): others can be given its
- * descriptor, and its holes can be told from what was written.
+ * Memory backed by an anonymous file ({@code memfd_create(2)}): its descriptor can be passed on,
+ * and its holes can be distinguished from written data.
  */
 public final class Memfd implements AutoCloseable {
     private static final int CLOEXEC = 1;
@@ -45,7 +45,8 @@ public final class Memfd implements AutoCloseable {
     }
 
     /**
-     * The same file, to be read and written past its mappings; it stays when this one is closed.
+     * Opens this file for reads and writes that bypass its mappings. The result stays open when
+     * this object is closed.
      *
      * @throws LinuxException when the kernel refuses
      */

@@ -73,11 +73,11 @@ public final class Mmap {
     }
 
     /**
-     * Has a part of a {@link #shared} mapping or of a {@link #copy} show a file in another way from
-     * now on. What was written to a copy is gone, unless the file has it.
+     * Remaps part of a {@link #shared} mapping or of a {@link #copy} to a file. Data written to a
+     * copy is lost unless the file also has it.
      *
-     * @param pages whole pages; nobody may access them meanwhile
-     * @param copied whether it is a copy
+     * @param pages whole pages; no thread may access them during the call
+     * @param copied whether the new mapping is a private copy
      * @throws LinuxException when the kernel refuses
      */
     public static void show(MemorySegment pages, Memfd file, long offset, boolean copied) {
@@ -86,9 +86,9 @@ public final class Mmap {
     }
 
     /**
-     * Has a part of a {@link #copy} show another file, which must not change either.
+     * Remaps part of a {@link #copy} to another file, which must not change either.
      *
-     * @param pages whole pages; nobody may access them meanwhile
+     * @param pages whole pages; no thread may access them during the call
      * @param offset a multiple of the page size
      * @throws LinuxException when the kernel refuses
      */
@@ -98,12 +98,12 @@ public final class Mmap {
     }
 
     /**
-     * Takes the page tables from a {@link #shared} mapping, which shows the same as before: to put
-     * something else there ({@link #show}) takes no time then, however many pages were in use. To
-     * let go of each is left for the result to be closed. Where the system cannot, nothing happens
-     * ({@code mremap(2)}, MREMAP_DONTUNMAP).
+     * Detaches the page tables from a {@link #shared} mapping without changing its content, so that
+     * a later remap ({@link #show}) is fast however many pages were in use. The pages are released
+     * when the result is closed. Does nothing where the system lacks support ({@code mremap(2)},
+     * MREMAP_DONTUNMAP).
      *
-     * @param pages whole pages; nobody may access them meanwhile
+     * @param pages whole pages; no thread may access them during the call
      */
     public static Unloaded unload(MemorySegment pages) {
         long bytes = pages.byteSize();

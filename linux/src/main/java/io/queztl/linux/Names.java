@@ -15,10 +15,10 @@ public final class Names {
     private Names() {}
 
     /**
-     * Has two files or folders take each other's name at once ({@code renameat2(2)}): whoever looks
-     * finds one of them, whenever this process ends.
+     * Atomically exchanges the names of two files or folders ({@code renameat2(2)}): a lookup
+     * always finds one of them, no matter when this process exits.
      *
-     * @throws LinuxException if one of them is not there, or the file system cannot do that
+     * @throws LinuxException if one of them does not exist, or the file system lacks support
      */
     public static void exchange(String one, String other) {
         try (Arena arena = Arena.ofConfined()) {

@@ -18,9 +18,9 @@ public final class NativeCode {
     private final MemorySegment code;
 
     /**
-     * Maps memory, which lives as long as somebody refers to it.
+     * Maps memory, which stays mapped as long as it is referenced.
      *
-     * @param bytes room for code; the kernel provides what is used
+     * @param bytes capacity for code; the kernel allocates only the pages that are used
      * @throws LinuxException when the kernel refuses, as hardened systems do
      */
     public NativeCode(long bytes) {

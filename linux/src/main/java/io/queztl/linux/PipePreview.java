@@ -7,8 +7,8 @@ import java.lang.ref.Reference;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Reads what is in a pipe without taking it out, by {@code tee(2)} into a pipe of its own: whoever
- * reads the pipe next finds all that was not {@link #take taken}. One thread at a time may use it.
+ * Peeks at a pipe's content without consuming it, by {@code tee(2)} into a private pipe: the pipe's
+ * next reader gets everything that was not {@link #take taken}. One thread at a time may use it.
  */
 public final class PipePreview implements AutoCloseable {
     private static final int MOST = 256 << 10;
@@ -35,7 +35,7 @@ public final class PipePreview implements AutoCloseable {
         Calls.PIPE2.call(small.address(), O_CLOEXEC);
         read = small.get(ValueLayout.JAVA_INT, 0);
         write = small.get(ValueLayout.JAVA_INT, 4);
-        // More at a time for whoever writes; where the host does not allow it, it stays as it is.
+        // Enlarge the pipe for its writer; if the host refuses, the size is unchanged.
         Calls.FCNTL.once(descriptor, F_SETPIPE_SZ, MOST);
         long size = Calls.FCNTL.once(descriptor, F_GETPIPE_SZ);
         Calls.FCNTL.once(write, F_SETPIPE_SZ, size);
@@ -71,7 +71,7 @@ public final class PipePreview implements AutoCloseable {
         }
         long copied = Calls.TEE.result(descriptor, write, MOST, SPLICE_F_NONBLOCK);
         if (copied == -EAGAIN) {
-            return 0; // somebody else has read it meanwhile
+            return 0; // another reader has emptied the pipe
         }
         LibcFunction.checked("tee", copied);
         long done = 0;
@@ -86,7 +86,7 @@ public final class PipePreview implements AutoCloseable {
         return n;
     }
 
-    /** Takes bytes out that were seen, as far as nobody else has done so. */
+    /** Consumes previewed bytes, unless another reader has already consumed them. */
     public void take(long bytes) {
         long left = Math.min(bytes, available());
         while (left > 0) {
@@ -100,8 +100,8 @@ public final class PipePreview implements AutoCloseable {
     }
 
     /**
-     * True if the descriptor is the writing end of a pipe that nobody reads any more, or of a
-     * socket that the other side has closed.
+     * True if the descriptor is the write end of a pipe that has no readers left, or a socket that
+     * the peer has closed.
      */
     public static boolean readerIsGone(int descriptor) {
         if (!Mmap.available()) {

@@ -13,12 +13,12 @@ import java.util.Locale;
 import java.util.TreeSet;
 
 /**
- * Takes system calls away from this process that a JVM with a VM never needs, and what programs
- * gain by set-user-ID bits: whoever gets out of a guest finds less of the kernel to attack
- * (seccomp(2), Linux Documentation/userspace-api/seccomp_filter.rst).
+ * Denies this process the system calls that a JVM running a VM never needs, and the privileges that
+ * programs gain from set-user-ID bits. This reduces the kernel's attack surface after an escape
+ * from a guest (seccomp(2), Linux Documentation/userspace-api/seccomp_filter.rst).
  *
- * <p>What is not named here is refused, so calls that newer kernels have are, too. They seem not to
- * be there: the C library then takes older ones.
+ * <p>Calls not listed here are refused, including those that newer kernels add. They appear to be
+ * unimplemented, so the C library falls back to older ones.
  */
 public final class SystemCallFilter {
     /** By their numbers on x86-64. */

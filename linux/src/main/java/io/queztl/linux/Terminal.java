@@ -50,7 +50,7 @@ public final class Terminal {
             return true;
         }
         long group = Calls.TCGETPGRP.once(descriptor);
-        // None, or of another session: then nobody is stopped.
+        // No terminal, or that of another session: job control stops no process then.
         return group <= 0 || group == Calls.GETPGRP.once();
     }
 

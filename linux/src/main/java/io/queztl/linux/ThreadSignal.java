@@ -6,9 +6,9 @@ import java.lang.foreign.MemorySegment;
 import java.lang.foreign.ValueLayout;
 
 /**
- * Ends the system call that a thread waits in, by a signal ({@code tgkill(2)}). Nothing else
- * happens: its handler is a function of the C library that does nothing, so no Java code runs in
- * it. Calls that the kernel can begin anew go on.
+ * Interrupts a thread's blocking system call with a signal ({@code tgkill(2)}). There is no other
+ * effect: the handler is a C library function that does nothing, so no Java code runs in it. Calls
+ * that the kernel can restart are restarted.
  */
 public final class ThreadSignal {
     /** A real-time signal in the middle of the range: the C library has the first, JVMs none. */
