@@ -60,7 +60,7 @@ public final class Bus {
         removal.run();
     }
 
-    /** Says who is told after each {@link #remove}, on its thread. */
+    /** Sets the listener that is called after each {@link #remove}, on the removing thread. */
     public void onRemoval(Runnable listener) {
         removal = listener;
     }

@@ -4,9 +4,9 @@ import io.queztl.linux.EventCounter;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Something that answers reads and writes in a range of a {@link Bus}. It is told only the offset
- * inside its range. Any vCPU thread may call it, several at once: a device guards its own state.
- * Whatever the guest asks, it answers; it never throws for guest input.
+ * A handler for reads and writes in a range of a {@link Bus}. It receives only the offset within
+ * its range. Several vCPU threads may call it concurrently: a device guards its own state. It
+ * answers every guest access and never throws for guest input.
  */
 public interface BusDevice {
     /**

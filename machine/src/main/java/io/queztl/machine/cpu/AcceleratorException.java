@@ -12,9 +12,9 @@ public final class AcceleratorException extends RuntimeException {
     }
 
     /**
-     * The same.
+     * Creates the exception with a cause.
      *
-     * @param cause what the host has said
+     * @param cause the error that the host reported
      */
     public AcceleratorException(String message, Throwable cause) {
         super(message, cause);

@@ -20,11 +20,12 @@ public interface AcceleratorProvider {
     Finding look();
 
     /**
-     * Makes the accelerator.
+     * Creates the accelerator.
      *
-     * @param portable what guests are offered at most, so that they can go on under another one
-     * @param spare runs instructions that this one cannot
-     * @param cpus how many a VM is to have
+     * @param portable the most features that guests are offered, so that they can be restored under
+     *     another accelerator
+     * @param spare runs instructions that this accelerator cannot
+     * @param cpus the number of vCPUs in a VM
      * @throws AcceleratorException if the host refuses
      */
     Accelerator open(Set<Feature> portable, SpareCpu spare, int cpus);

@@ -102,7 +102,7 @@ public record CpuModel(String name, Set<Feature> features) {
         }
     }
 
-    /** The same model with one more feature, as {@code NAME,+feature}. */
+    /** Returns this model with one more feature, named {@code NAME,+feature}. */
     public CpuModel with(Feature feature) {
         String more = feature.name().toLowerCase(Locale.ROOT);
         return new CpuModel(name + ",+" + more, with(features, feature));

@@ -7,10 +7,10 @@ import java.util.SortedMap;
 import java.util.TreeMap;
 
 /**
- * The architectural state of one vCPU, in no accelerator's own form, so that a snapshot taken under
- * one resumes under another. Two states with the same content are equal.
+ * The architectural state of one vCPU, in an accelerator-independent form, so that a snapshot taken
+ * under one accelerator resumes under another. Two states with equal content are equal.
  *
- * @param cpuid what CPUID says: a guest that was shown something must find it wherever it goes on
+ * @param cpuid the CPUID results: a guest must find what it was offered wherever it is restored
  * @param general the general registers
  * @param rip the next instruction
  * @param rflags all of RFLAGS
@@ -18,10 +18,10 @@ import java.util.TreeMap;
  * @param control the control registers
  * @param debug the debug registers
  * @param tsc the time stamp counter
- * @param msrs model-specific registers by number, those aside that are elsewhere in here
+ * @param msrs model-specific registers by number, except those stored in other components
  * @param xsave the x87, SSE and AVX state and PKRU as the standard (not compacted) XSAVE image; see
  *     {@link XsaveLayout}
- * @param events what is on its way to the CPU
+ * @param events the CPU's pending events
  */
 public record CpuState(
         List<CpuidLeaf> cpuid,
@@ -41,7 +41,7 @@ public record CpuState(
         msrs = Collections.unmodifiableSortedMap(new TreeMap<>(msrs));
     }
 
-    /** The same CPU with what a debugger can set replaced. */
+    /** Returns a copy with new values for the registers that a debugger can set. */
     public CpuState with(GeneralRegisters newGeneral, long newRip, long newRflags) {
         return new CpuState(
                 cpuid,
@@ -57,7 +57,7 @@ public record CpuState(
                 events);
     }
 
-    /** The same CPU with other events on their way. */
+    /** Returns a copy with other pending events. */
     public CpuState with(Events newEvents) {
         return new CpuState(
                 cpuid, general, rip, rflags, segments, control, debug, tsc, msrs, xsave, newEvents);
@@ -108,7 +108,7 @@ public record CpuState(
                         EventInFlight.NONE,
                         false);
 
-        /** The same with another event whose handler is entered next. */
+        /** Returns a copy with another in-flight event, whose handler is entered next. */
         public Events with(EventInFlight newInFlight) {
             return new Events(
                     halted,

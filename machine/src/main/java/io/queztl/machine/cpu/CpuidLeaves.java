@@ -32,7 +32,7 @@ final class CpuidLeaves {
      */
     private static final int KVM_FEATURES = 1 << 3 | 1 << 7 | 1 << 24;
 
-    /** What the timers of local APICs count, whoever has them. */
+    /** The frequency of the local APIC timers, in every implementation. */
     private static final int APIC_KILOHERTZ = 1_000_000;
 
     /** By which SVM tells guests apart. */

@@ -1,14 +1,14 @@
 package io.queztl.machine.cpu;
 
 /**
- * An event that the CPU has taken, from its interrupt controller or out of an instruction, and
- * whose handler it has not entered yet. It comes first when the CPU goes on. The instruction of a
- * software interrupt is not one: RIP still points to it, and it runs again.
+ * An event that the CPU has accepted, from its interrupt controller or from an instruction, and
+ * whose handler it has not entered yet. It is delivered first when the CPU resumes. A software
+ * interrupt instruction is not such an event: RIP still points to it, and it runs again.
  *
- * @param kind what it is
+ * @param kind the type of event
  * @param vector 0–255
- * @param errorCode what is pushed for the handler, or {@link #NO_ERROR_CODE}
- * @param conditions for #DB: the bits that DR6 shows once it is delivered, or 0 if DR6 has them
+ * @param errorCode the code pushed for the handler, or {@link #NO_ERROR_CODE}
+ * @param conditions for #DB: the bits that DR6 shows after delivery, or 0 if DR6 already has them
  */
 public record EventInFlight(Kind kind, int vector, int errorCode, long conditions) {
     /** For vectors that have no error code. */

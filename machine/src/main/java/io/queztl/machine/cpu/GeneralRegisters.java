@@ -47,7 +47,7 @@ public record GeneralRegisters(
         return toArray()[number];
     }
 
-    /** The same registers but one. */
+    /** Returns a copy with one register changed. */
     public GeneralRegisters with(int number, long value) {
         long[] all = toArray();
         all[number] = value;

@@ -8,10 +8,10 @@ package io.queztl.machine.cpu;
 @FunctionalInterface
 public interface SpareCpu {
     /**
-     * Makes one, which nobody interrupts.
+     * Creates a spare vCPU, which receives no interrupts.
      *
-     * @param vm whose memory and devices it reaches, as the other vCPUs do at the same time
-     * @param index of the vCPU that it is to help
+     * @param vm the VM whose memory and devices it accesses, concurrently with the other vCPUs
+     * @param index of the vCPU that it assists
      */
     Vcpu make(VmParameters vm, int index);
 }

@@ -20,6 +20,6 @@ public sealed interface VcpuExit {
     /** An instruction has touched what the debugger watches. */
     record Watched(Watchpoint watchpoint) implements VcpuExit {}
 
-    /** The accelerator cannot go on; the VM must stop. */
+    /** The accelerator cannot continue; the VM must stop. */
     record Failure(String reason) implements VcpuExit {}
 }

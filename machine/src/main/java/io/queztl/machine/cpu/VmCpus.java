@@ -23,10 +23,10 @@ public interface VmCpus extends AutoCloseable {
     void watchWrites(boolean on);
 
     /**
-     * Sets {@link SecondStage#DIRTY} for each page that a vCPU has written since the last call.
-     * Whoever wants the content of such a page clears the bit first and reads then: what is written
-     * after that shows in the next call, or, if a device does it, in the bit itself. Pages may be
-     * named that were not written; none is missing.
+     * Sets {@link SecondStage#DIRTY} for each page that a vCPU has written since the last call. A
+     * reader of such a page must clear the bit before reading: a later write shows in the next call
+     * or, if a device makes it, in the bit itself. Unwritten pages may be marked too; no written
+     * page is missed.
      */
     void gatherWrites();
 

@@ -4,17 +4,17 @@ import io.queztl.machine.state.Snapshottable;
 import java.util.function.IntConsumer;
 
 /**
- * The local APICs of a VM and the bus between them, whoever has them: the software CPU, or a
- * kernel. What vCPUs do to their own local APIC, and send to each other, never comes by here.
+ * The local APICs of a VM and the bus between them, implemented by the software CPU or by a kernel.
+ * A vCPU's accesses to its own local APIC, and interrupts between vCPUs, bypass this interface.
  *
  * <p>Any thread may call any method; none waits for a vCPU.
  */
 public interface LocalApics extends MsiSink, Snapshottable<LocalApicsState> {
     /**
-     * Delivers a message, as {@link #send}. The I/O APIC's are of the same form.
+     * Delivers a message, like {@link #send}. Messages from the I/O APIC have this format too.
      *
-     * @return true if a local APIC has taken it, or several; of an edge that was taken before, an
-     *     accelerator may say so without asking
+     * @return true if at least one local APIC accepted it; for an edge-triggered interrupt that was
+     *     accepted before, an accelerator may return true without checking
      */
     boolean deliver(long address, int data);
 
@@ -33,8 +33,8 @@ public interface LocalApics extends MsiSink, Snapshottable<LocalApicsState> {
     void externalChanged();
 
     /**
-     * Sets who hears the vectors of level-triggered interrupts that have ended: the I/O APIC.
-     * Nothing is locked when it is called.
+     * Sets the listener (the I/O APIC) that receives the vector when a level-triggered interrupt
+     * ends. It is called with no lock held.
      */
     void onEndOfInterrupt(IntConsumer listener);
 

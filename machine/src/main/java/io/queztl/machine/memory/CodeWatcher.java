@@ -1,6 +1,6 @@
 package io.queztl.machine.memory;
 
-/** Told when a page that holds translated code is written by something other than a vCPU. */
+/** Notified when a page that holds translated code is written by anything but a vCPU. */
 @FunctionalInterface
 public interface CodeWatcher {
     /** Drops what was translated from the page; any thread. */

@@ -134,7 +134,7 @@ public final class GuestMemory implements AutoCloseable {
         mappingWatcher.remapped(guestPhysical, bytes);
     }
 
-    /** Sets who hears of {@link #remap}. */
+    /** Sets the watcher that is notified of {@link #remap}. */
     public void mappingWatcher(MappingWatcher watcher) {
         mappingWatcher = watcher;
     }
@@ -167,7 +167,7 @@ public final class GuestMemory implements AutoCloseable {
         return secondStage;
     }
 
-    /** Sets who hears of DMA into code pages. */
+    /** Sets the watcher that is notified of DMA into code pages. */
     public void codeWatcher(CodeWatcher watcher) {
         codeWatcher = watcher;
     }
@@ -327,7 +327,7 @@ public final class GuestMemory implements AutoCloseable {
 
     @Override
     public void close() {
-        // Waits for whoever is at work with the file.
+        // Waits for any thread that is still using the file.
         if (file != null) {
             file.close();
         }

@@ -1,6 +1,6 @@
 package io.queztl.machine.memory;
 
-/** Told when guest-physical pages have got other memory behind them, or none. */
+/** Notified when guest-physical pages are remapped to other memory or unmapped. */
 @FunctionalInterface
 public interface MappingWatcher {
     /**

@@ -11,7 +11,7 @@ import java.util.BitSet;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The file in memory that a VM's RAM is, and what the RAM's addresses show of it:
+ * The in-memory file that backs a VM's RAM, and how the RAM's addresses map it:
  *
  * <pre>
  *            freeze: one call, however large
@@ -22,8 +22,9 @@ import org.jspecify.annotations.Nullable;
  *     └──── settle, piece by piece ◀────────────┘◀──── restored from a saved machine's file
  * </pre>
  *
- * <p>So a machine is saved while it runs: it stands for {@link #freeze}, and for some milliseconds
- * now and then afterwards. {@link #freeze} and {@link #settle} want vCPUs and devices to stand.
+ * <p>This lets a machine be saved while it runs: it is paused for {@link #freeze}, and for a few
+ * milliseconds at intervals afterwards. {@link #freeze} and {@link #settle} require paused vCPUs
+ * and devices.
  */
 public final class RamFile implements AutoCloseable {
     private static final int PAGE = SecondStage.PAGE_SIZE;
@@ -35,7 +36,7 @@ public final class RamFile implements AutoCloseable {
 
     // guarded by this
 
-    /** What still pieces show where nobody has written, unless it is {@link #file}. */
+    /** The source of the unwritten pages of still pieces, unless that is {@link #file}. */
     private Backing.@Nullable Copy origin;
 
     /** Pieces that do not show the live file. */
@@ -93,9 +94,7 @@ public final class RamFile implements AutoCloseable {
         return ram;
     }
 
-    /**
-     * The descriptor of the file, for whoever shares this VM's memory; valid until it is closed.
-     */
+    /** Returns the file's descriptor, for sharing this VM's memory; valid until this is closed. */
     public int descriptor() {
         return file.descriptor();
     }

@@ -5,13 +5,13 @@ import java.lang.invoke.VarHandle;
 import java.util.Arrays;
 
 /**
- * The second-stage page table: for each guest-physical page of 4 KiB, where its RAM is and what is
- * known of it. Software TLBs are filled from guest page tables × this table. DMA finds RAM by
- * {@link GuestMemory#regions} and has its writes noted here.
+ * The second-stage page table: for each guest-physical page of 4 KiB, the location of its RAM and
+ * its state. Software TLBs are filled from guest page tables × this table. DMA finds RAM by {@link
+ * GuestMemory#regions} and records its writes here.
  *
  * <p>Page states are bits; setting and clearing them is atomic and may be done by any thread. A bit
  * that makes writes leave the fast path ({@link #WRITE_SLOW}) only takes effect once the vCPUs have
- * dropped their TLB entries for the page, which is the business of whoever sets it.
+ * dropped their TLB entries for the page, which the caller that sets the bit must arrange.
  */
 public final class SecondStage {
     /** Bytes in a page. */

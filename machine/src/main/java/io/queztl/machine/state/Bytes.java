@@ -5,10 +5,7 @@ import java.nio.ByteOrder;
 import java.util.Arrays;
 import java.util.HexFormat;
 
-/**
- * Bytes that never change and that are equal if they are the same: what state records have in place
- * of an array.
- */
+/** Immutable bytes that are compared by content; state records use them in place of arrays. */
 public final class Bytes {
     private static final int SHOWN = 32;
 

@@ -8,7 +8,7 @@ package io.queztl.machine.state;
  * @param <S> the record
  */
 public interface Snapshottable<S extends Record> {
-    /** A copy of the state, taken while the machine stands. */
+    /** Returns a copy of the state; the machine must be paused. */
     S state();
 
     /**

@@ -68,8 +68,8 @@ public final class TimerThread implements Timers, AutoCloseable {
     }
 
     /**
-     * Waits until no action runs. While the clock is paused none begins, so that what the timers
-     * work on stands still from then on.
+     * Waits until no action is running. No action starts while the clock is paused, so the state
+     * that timers modify is stable from then on.
      */
     public void settle() {
         lock.lock();

@@ -6,11 +6,11 @@ import java.util.function.LongConsumer;
 import java.util.function.LongSupplier;
 
 /**
- * Lets so much through in a second, and what a moment has left over in the next: whoever takes more
- * waits afterwards, so that anything gets through. Any thread may call.
+ * Limits throughput per second and carries briefly unused tokens over. A caller that takes more
+ * than is available waits afterwards, so a request of any size gets through. Any thread may call.
  */
 public final class TokenBucket {
-    /** For how many seconds what nobody takes is kept: as long as a thread may wake up late. */
+    /** How many seconds unused tokens stay available: as long as a thread may wake up late. */
     private static final double BURST_SECONDS = 0.1;
 
     /** So that a change is noticed, and an end. */

@@ -37,7 +37,7 @@ public final class VmClock implements Clock {
         listeners.add(listener);
     }
 
-    /** Puts the clock to a time, at which it stands until {@link #resume}. */
+    /** Sets the clock to a time and pauses it there until {@link #resume}. */
     public synchronized void standAt(long nanos) {
         pausedAt = nanos;
     }
@@ -49,7 +49,7 @@ public final class VmClock implements Clock {
         }
     }
 
-    /** Lets the time go on from where it stopped. */
+    /** Resumes the clock from where it was paused. */
     public void resume() {
         synchronized (this) {
             if (pausedAt < 0) {
