@@ -24,7 +24,7 @@ public record AcpiMachine(
         this(vcpus, serialPorts, i8042, hpet, false, false, PciWindows.fixed());
     }
 
-    /** The same with these optional devices. */
+    /** Returns a copy with these optional devices. */
     public AcpiMachine with(boolean hasWatchdog, boolean hasPanic) {
         return new AcpiMachine(vcpus, serialPorts, i8042, hpet, hasWatchdog, hasPanic, pci);
     }
@@ -34,7 +34,7 @@ public record AcpiMachine(
         return new AcpiMachine(vcpus, 1, false, true);
     }
 
-    /** The same with other addresses. */
+    /** Returns a copy with other PCI address windows. */
     public AcpiMachine withPci(PciWindows windows) {
         return new AcpiMachine(vcpus, serialPorts, i8042, hpet, watchdog, panic, windows);
     }

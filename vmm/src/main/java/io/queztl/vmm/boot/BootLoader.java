@@ -10,8 +10,8 @@ import java.nio.charset.CharacterCodingException;
 import java.nio.charset.StandardCharsets;
 
 /**
- * Loads a kernel and what goes with it into a guest's memory. The format is told by the file's
- * headers; every file that cannot be booted ends in a {@link BootException}.
+ * Loads a kernel and its accompanying files into a guest's memory. The format is detected from the
+ * file's headers; every file that cannot be booted causes a {@link BootException}.
  */
 public final class BootLoader {
     private BootLoader() {}

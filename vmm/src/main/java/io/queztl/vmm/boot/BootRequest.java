@@ -49,19 +49,19 @@ public record BootRequest(
         return new BootRequest(kernel, initrd, List.of(), commandLine, Protocol.AUTO, false, 0);
     }
 
-    /** The same with the address of the RSDP. */
+    /** Returns a copy with the address of the RSDP. */
     public BootRequest withRsdp(long address) {
         return new BootRequest(
                 kernel, initrd, modules, commandLine, protocol, unpackInitrd, address);
     }
 
-    /** The same with another boot protocol. */
+    /** Returns a copy with another boot protocol. */
     public BootRequest withProtocol(Protocol other) {
         return new BootRequest(
                 kernel, initrd, modules, commandLine, other, unpackInitrd, rsdpAddress);
     }
 
-    /** The same with or without unpacking the initrd here. */
+    /** Returns a copy that sets whether the loader unpacks the initrd. */
     public BootRequest withUnpackInitrd(boolean unpack) {
         return new BootRequest(kernel, initrd, modules, commandLine, protocol, unpack, rsdpAddress);
     }

@@ -11,7 +11,7 @@ import org.tukaani.xz.LZMAInputStream;
 import org.tukaani.xz.SingleXZInputStream;
 import org.tukaani.xz.XZInputStream;
 
-/** The ways kernels and initrds are compressed, told apart by their magic numbers. */
+/** The compression formats of kernels and initrds, identified by their magic numbers. */
 enum Compression {
     GZIP(0x1f, 0x8b, 0x08),
     XZ(0xfd, '7', 'z', 'X', 'Z', 0),

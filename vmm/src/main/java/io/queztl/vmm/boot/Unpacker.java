@@ -30,7 +30,7 @@ final class Unpacker {
             return tooBig;
         }
 
-        /** The same, said of what was too big. */
+        /** Returns this failure as a boot error that names what was too big. */
         BootException noRoom(String what) {
             return new BootException(
                     this,

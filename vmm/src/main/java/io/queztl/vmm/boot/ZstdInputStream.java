@@ -90,7 +90,7 @@ final class ZstdInputStream extends BlockInputStream {
         this.single = single;
     }
 
-    /** Whether data starts with a frame of somebody else's, which is to be skipped. */
+    /** Whether the data starts with a skippable frame, which holds another application's data. */
     static boolean isSkippable(byte[] data) {
         return data.length >= 4
                 && (data[0] & 0xf0) == (SKIPPABLE_MAGIC & 0xf0)

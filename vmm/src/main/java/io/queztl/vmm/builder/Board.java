@@ -25,9 +25,9 @@ import java.util.concurrent.CompletableFuture;
 import java.util.function.BooleanSupplier;
 
 /**
- * A machine with its parts, in the state after power-on: memory, time, buses, interrupt controllers
- * and vCPUs from the beginning, devices as they are added. Who fills it is somebody else: a boot
- * loader, or a snapshot.
+ * A machine with its parts, in the power-on state: memory, time, buses, interrupt controllers and
+ * vCPUs exist from the start, and devices are added later. A boot loader or a snapshot supplies the
+ * content.
  *
  * <p>The fields are for the classes that add devices. Nothing runs yet.
  */
@@ -76,7 +76,7 @@ final class Board {
     /** What goes through its disks and networks. */
     final Meters meters = new Meters();
 
-    /** How the VM ends; whoever knows it first completes it. */
+    /** The VM's outcome; the first thread to determine it completes the future. */
     final CompletableFuture<Outcome> exit = new CompletableFuture<>();
 
     /** Starts the machine again after a reset; false if that ends it. */
@@ -159,10 +159,10 @@ final class Board {
     }
 
     /**
-     * Brings the machine to a state in which its memory is already. The devices stand until they
-     * are told to go on.
+     * Restores the machine's state; its memory must already match that state. The devices stay
+     * paused until they are resumed.
      *
-     * @throws IllegalArgumentException if it is the state of another machine, or makes no sense
+     * @throws IllegalArgumentException if the state is invalid or belongs to another machine
      */
     void restore(MachineState state) {
         devices.forEach(device -> device.pause(0));

@@ -9,16 +9,16 @@ import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What becomes of a VM when the host fails its disks. A write without room waits, and the VM stands
- * until it is done; any other error is the guest's, and the owner hears of it.
+ * Handles host errors on a VM's disks. A write that runs out of space waits, and the VM is paused
+ * until it completes; any other error is passed to the guest and reported to the owner.
  *
  * <pre>
- *   running ──a write finds no room──▶ standing ──room, tried each second──▶ running
- *                                         └──── patience is over ──▶ ended (Outcome.NoRoom)
+ *   running ──a write finds no space──▶ paused ──space, retried each second──▶ running
+ *                                         └──── timeout expires ──▶ ended (Outcome.NoRoom)
  * </pre>
  *
- * <p>A thread of its own pauses the VM and lets it go on, for whoever writes may be a vCPU. Any
- * thread may call any method; the listener is called with no lock held.
+ * <p>A dedicated thread pauses and resumes the VM, because the writer may be a vCPU. Any thread may
+ * call any method; the listener is called with no lock held.
  */
 public final class DiskWatch implements ImageWatcher {
     /** Patience without end. */
@@ -27,19 +27,19 @@ public final class DiskWatch implements ImageWatcher {
     private static final long RETRY_NANOS = TimeUnit.SECONDS.toNanos(1);
     private static final long QUIET_NANOS = TimeUnit.SECONDS.toNanos(10);
 
-    /** Hears what the user is to be told. */
+    /** Receives the events to report to the user. */
     public interface Listener {
-        /** The VM stands, because a disk has no room. */
+        /** The VM is paused because a disk is out of space. */
         void standing(NoRoomException reason);
 
-        /** There is room again, and the VM goes on. */
+        /** Space is available again, and the VM resumes. */
         void goingOn();
 
         /**
-         * Something is wrong with an image.
+         * Reports an error on an image.
          *
-         * @param message the beginning of a sentence that names it
-         * @param more as many other errors were not told, so that they do not fill the screen
+         * @param message the start of an error message that names the image
+         * @param more how many other errors were suppressed so that they do not fill the screen
          */
         void failed(String message, long more);
 
@@ -49,10 +49,10 @@ public final class DiskWatch implements ImageWatcher {
 
     /** What a {@link VirtualMachine} does for this. */
     interface Machine {
-        /** Stops it; returns when it stands. */
+        /** Pauses the VM; returns once it is paused. */
         void stand();
 
-        /** Lets it go on, unless others want it to stand. */
+        /** Resumes the VM, unless it is also paused for another reason. */
         void goOn();
 
         /** Ends it. */
@@ -96,15 +96,15 @@ public final class DiskWatch implements ImageWatcher {
         }
     }
 
-    /** Sets who hears of it. */
+    /** Sets the listener. */
     public void listener(Listener l) {
         listener = l;
     }
 
     /**
-     * How long a write may wait before the VM ends.
+     * Sets how long a write may wait before the VM ends.
      *
-     * @param seconds 0 to have the write fail at once, so that the guest hears of an error
+     * @param seconds 0 to fail the write immediately, so that the guest receives an error
      */
     public void patience(long seconds) {
         synchronized (lock) {
@@ -112,7 +112,7 @@ public final class DiskWatch implements ImageWatcher {
         }
     }
 
-    /** Why the VM stands, null if no write waits for room. */
+    /** Returns why the VM is paused, or null if no write is waiting for space. */
     public @Nullable NoRoomException reason() {
         synchronized (lock) {
             return waiting.isEmpty() ? null : reason;
@@ -120,10 +120,10 @@ public final class DiskWatch implements ImageWatcher {
     }
 
     /**
-     * Has the writes tried again now.
+     * Retries the waiting writes now.
      *
-     * @param millis how long to wait for their success
-     * @return why the VM stands still, null if it does not
+     * @param millis how long to wait for them to succeed
+     * @return why the VM is still paused, or null if it is not
      */
     public @Nullable NoRoomException retry(long millis) throws InterruptedException {
         long deadline = System.nanoTime() + TimeUnit.MILLISECONDS.toNanos(millis);
@@ -176,7 +176,7 @@ public final class DiskWatch implements ImageWatcher {
         return false;
     }
 
-    /** Waits until then, or until somebody wants to try; false if the VM has ended. */
+    /** Waits until the deadline or until a retry is requested; false if the VM has ended. */
     private boolean awaitRound(long deadline) {
         int now = round;
         long left = deadline - System.nanoTime();

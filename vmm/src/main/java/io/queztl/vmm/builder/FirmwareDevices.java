@@ -56,7 +56,7 @@ final class FirmwareDevices {
         variables = closer.add(VariableStore.open(config, MAX_BYTES - rom.length));
     }
 
-    /** Who hears of variables that cannot be written. */
+    /** Sets the watch that is notified when variables cannot be written. */
     void watch(DiskWatch disks) {
         variables.watch(disks);
     }

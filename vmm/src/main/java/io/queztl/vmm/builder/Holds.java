@@ -13,8 +13,9 @@ import java.util.concurrent.Future;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Whether a VM runs: its vCPUs and its time go on while nobody holds it. Each holder counts once,
- * however often it asks. Any thread may call any method, a vCPU's only {@link #release}.
+ * Controls whether a VM runs: its vCPUs and its clock run while it has no holder. Each holder
+ * counts once, however often it asks. Any thread may call any method, except that a vCPU thread may
+ * call only {@link #release}.
  */
 final class Holds {
     private final List<VcpuThread> all;
@@ -24,7 +25,7 @@ final class Holds {
     // guarded by this
     private final Set<Object> holders = new HashSet<>();
 
-    /** The vCPUs that go on with the VM: all, but while a debugger steps one. */
+    /** The vCPUs that resume with the VM: all of them, except while a debugger steps one. */
     private List<VcpuThread> chosen;
 
     /**
@@ -38,22 +39,23 @@ final class Holds {
         holders.add(first);
     }
 
-    /** Adds a holder of a VM that stands already. */
+    /** Adds a holder to a VM that is already paused. */
     synchronized void add(Object holder) {
         holders.add(holder);
     }
 
     /**
-     * Stops all vCPUs between two instructions, and the time; returns when they stand.
+     * Pauses all vCPUs at an instruction boundary, and the clock; returns once they are paused.
      *
-     * @return when the first one stood, by {@link System#nanoTime}
-     * @throws InterruptedException if the thread is interrupted meanwhile; then it does not hold
+     * @return when the first vCPU paused, by {@link System#nanoTime}
+     * @throws InterruptedException if the thread is interrupted while waiting; the hold is then not
+     *     taken
      */
     long hold(Object holder) throws InterruptedException {
         List<Future<Long>> stood = new ArrayList<>();
         synchronized (this) {
             holders.add(holder);
-            // Under the lock, so that whoever lets the VM go on comes before or after all of it.
+            // Under the lock, so that a resume happens entirely before or after these requests.
             all.forEach(vcpu -> stood.add(vcpu.pause().thenApply(state -> System.nanoTime())));
         }
         long first = Long.MAX_VALUE;
@@ -76,15 +78,16 @@ final class Holds {
         return first;
     }
 
-    /** Lets the VM go on, unless others hold it. */
+    /** Releases these holders; the VM resumes unless others remain. */
     void release(Object... some) {
         release(null, some);
     }
 
     /**
-     * The same.
+     * Releases holders and selects the vCPUs to run.
      *
-     * @param vcpus those that go on from now on whenever the VM does, null for the same as before
+     * @param vcpus the vCPUs that resume with the VM from now on; null to leave the selection
+     *     unchanged
      */
     synchronized void release(@Nullable List<VcpuThread> vcpus, Object... some) {
         if (vcpus != null) {

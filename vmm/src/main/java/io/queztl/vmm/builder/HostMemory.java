@@ -30,9 +30,9 @@ record HostMemory(long bytes, boolean limited) {
     }
 
     /**
-     * The same with other files.
+     * Reads the available memory from another file tree.
      *
-     * @param root where {@code proc} and {@code sys} are
+     * @param root the folder that contains {@code proc} and {@code sys}
      */
     static HostMemory available(Path root) {
         Matcher total = TOTAL.matcher(read(root.resolve("proc/meminfo")));
@@ -58,9 +58,9 @@ record HostMemory(long bytes, boolean limited) {
     }
 
     /**
-     * What to tell somebody whose guest fits into the limit, but not beside this process's own
-     * memory: the kernel kills it, without a word, when the guest uses all it has. Empty if it
-     * does.
+     * Returns a warning for a guest that fits into the limit alone, but not together with this
+     * process's own memory: the kernel silently kills the process when the guest uses all its RAM.
+     * Empty if both fit.
      */
     String trouble(long guest) {
         if (!limited || guest <= bytes - OWN) {
@@ -72,7 +72,7 @@ record HostMemory(long bytes, boolean limited) {
                 .formatted(MemorySize.format(guest), OWN >> 20, bytes >> 20);
     }
 
-    /** A container may see its own group as the uppermost one, and be told of a path above it. */
+    /** A container may see its own cgroup as the root, yet be given a path from above that root. */
     private static long least(Path top, String path, String file) {
         long least = Long.MAX_VALUE;
         try {

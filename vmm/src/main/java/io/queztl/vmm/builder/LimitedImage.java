@@ -32,7 +32,7 @@ final class LimitedImage extends ForwardingImage {
         image.read(offset, target);
     }
 
-    /** Never waits, so that whoever has to comes back by another way. */
+    /** Never waits; a caller that must be throttled falls back to a blocking read. */
     @Override
     public boolean readNow(long offset, ScatterList target) {
         return !limiter.diskOperations.limits()

@@ -22,7 +22,7 @@ final class Limiter {
 
     private static final long LOOK_NANOS = TimeUnit.MILLISECONDS.toNanos(20);
 
-    /** A vCPU that rests hears of nothing meanwhile. */
+    /** A throttled vCPU handles no events while it sleeps. */
     private static final long LONGEST_REST_NANOS = TimeUnit.MILLISECONDS.toNanos(50);
 
     private static final double USUAL_SHARES = 1024;
@@ -74,7 +74,7 @@ final class Limiter {
         }
     }
 
-    /** For the machine's end: nobody waits any more. */
+    /** Lifts the I/O limits when the machine ends, so that no thread keeps waiting. */
     void end() {
         for (TokenBucket each : List.of(diskBytes, diskOperations, netOut, netIn)) {
             each.rate(0);

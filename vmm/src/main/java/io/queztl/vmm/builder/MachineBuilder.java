@@ -51,13 +51,13 @@ public final class MachineBuilder {
     }
 
     /**
-     * Begins to build a machine that goes on from where one was saved.
+     * Starts building a machine that is restored from a saved one.
      *
-     * @param config of the machine that was saved
-     * @param accelerator as for that one, or another that has its CPU model
-     * @param overlays a folder for what the machine writes to its disks; it may be deleted once the
-     *     machine is built
-     * @throws IOException if a disk cannot be used, with a sentence if it is damaged
+     * @param config of the saved machine
+     * @param accelerator that of the saved machine, or another that supports its CPU model
+     * @param overlays a folder for the machine's disk writes; it may be deleted once the machine is
+     *     built
+     * @throws IOException if a disk cannot be used, with a message for the user if it is damaged
      */
     public static MachineBuilder restore(
             SavedMachine machine, VmConfig config, Accelerator accelerator, Path overlays)
@@ -97,8 +97,8 @@ public final class MachineBuilder {
     }
 
     /**
-     * Has the machine go on from where it was saved, instead of booting. The configuration must be
-     * that of the saved one. Its state is read when it starts, or is saved again.
+     * Restores the machine from a saved one instead of booting it. The configuration must be that
+     * of the saved machine. The state is read when the machine starts or is saved again.
      */
     public MachineBuilder from(SavedMachine machine) {
         saved = machine;

@@ -15,7 +15,7 @@ public sealed interface Outcome {
     record WatchdogExpired() implements Outcome {}
 
     /**
-     * The guest could not go on: a triple fault.
+     * The guest could not continue: a triple fault.
      *
      * @param reason what happened, on which vCPU
      */
@@ -28,7 +28,7 @@ public sealed interface Outcome {
      */
     record DebugExit(int status) implements Outcome {}
 
-    /** The VMM was told to stop the VM. */
+    /** The VMM received a request to stop the VM. */
     record Stopped() implements Outcome {}
 
     /**
@@ -39,7 +39,7 @@ public sealed interface Outcome {
     record NoRoom(String reason) implements Outcome {}
 
     /**
-     * The VMM itself cannot go on: an error in Queztl.
+     * The VMM itself cannot continue: an error in Queztl.
      *
      * @param reason what happened, for a bug report
      */

@@ -10,15 +10,15 @@ import java.util.Objects;
 import java.util.SequencedMap;
 
 /**
- * The parts of a machine that have a state, by name, in the order in which they are restored: the
- * order in which they are added. It matters, because a restored device sets its interrupt line and
- * arms its timer. So whatever hears of that comes behind it:
+ * The parts of a machine that have state, by name, in the order in which they are restored: the
+ * order in which they are added. The order matters, because a restored device sets its interrupt
+ * line and arms its timer. The parts that receive those signals therefore come after it:
  *
  * <pre>
  *   devices ──▶ PCI bridge ──▶ interrupt controllers ──▶ vCPUs ──▶ their local APICs
  * </pre>
  *
- * <p>Guest memory comes before all of them: a restored virtqueue looks into it.
+ * <p>Guest memory comes before all of them: a restored virtqueue reads it.
  */
 final class Parts {
     private final SequencedMap<String, Snapshottable<?>> all = new LinkedHashMap<>();
@@ -38,9 +38,9 @@ final class Parts {
     }
 
     /**
-     * Takes and compares states while the machine runs, for no result. A JVM needs ten times as
-     * long for what it does for the first time, such as to compare records down to the last
-     * component: for that they must be equal, but not the same.
+     * Takes and compares states while the machine runs, only to warm up the JVM, which is ten times
+     * slower the first time it runs code such as a deep comparison of records. To reach the last
+     * component, the compared records must be equal but not identical.
      */
     void rehearse() {
         MachineState now = new MachineState(0, states());

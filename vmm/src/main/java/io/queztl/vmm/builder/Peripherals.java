@@ -39,7 +39,10 @@ public final class Peripherals {
         paused = task;
     }
 
-    /** Pauses the VM, on a thread of its own: whoever asks may be one that a pause waits for. */
+    /**
+     * Pauses the VM on a separate thread, because the pause may have to wait for the calling
+     * thread.
+     */
     void pause() {
         Thread.ofPlatform()
                 .daemon()

@@ -38,10 +38,11 @@ final class PowerOn implements AutoCloseable {
     }
 
     /**
-     * That of a saved machine, for a board that will go on from there.
+     * Loads the power-on state of a saved machine, for a board that is restored from it.
      *
-     * @throws IOException if it is damaged or of another machine, with the end of a sentence
-     * @throws IllegalArgumentException the same
+     * @throws IOException if it is damaged or belongs to another machine; the message is the end of
+     *     an error message
+     * @throws IllegalArgumentException in those cases too
      */
     static PowerOn of(SavedPowerOn saved, Board board, RamFile ram) throws IOException {
         MachineState state = saved.state(board.parts.types());

@@ -8,7 +8,7 @@ import java.util.function.BooleanSupplier;
 import java.util.function.LongConsumer;
 import org.jspecify.annotations.Nullable;
 
-/** The whole machine stands, until this is closed: vCPUs, time and devices. */
+/** Pauses the whole machine until this is closed: vCPUs, clock and devices. */
 final class Quiesce implements AutoCloseable {
     /** How long a device has at first to end what it is at. */
     private static final long FIRST_NANOS = TimeUnit.MILLISECONDS.toNanos(5);
@@ -16,20 +16,20 @@ final class Quiesce implements AutoCloseable {
     private final VirtualMachine machine;
     private final List<VirtioDevice> devices;
 
-    /** Before its start the devices stand, and nobody may have them go on. */
+    /** Before the machine starts, its devices are paused and must not be resumed. */
     private final BooleanSupplier started;
 
     private final LongConsumer stood;
     private VirtualMachine.Hold hold;
 
     /**
-     * Returns when it stands. Devices end what they are at while the guest runs; if one takes long,
-     * all go on, and it is tried again with more patience.
+     * Returns once the machine is paused. Devices finish their in-flight requests while the guest
+     * runs; if one takes too long, all resume and the attempt is repeated with a longer timeout.
      *
-     * @param started whether the machine is
-     * @param stood told how many nanoseconds the guest stood
-     * @param nanos how long to try, roughly
-     * @throws VmException if that was not enough
+     * @param started whether the machine has started
+     * @param stood receives how many nanoseconds the guest was paused
+     * @param nanos roughly how long to try
+     * @throws VmException if that time was not enough
      */
     Quiesce(
             VirtualMachine machine,
@@ -106,7 +106,7 @@ final class Quiesce implements AutoCloseable {
     @Override
     public void close() {
         resumeDevices();
-        // As soon as the vCPUs may go on, this thread may have to wait for a CPU.
+        // Measure first: once the vCPUs resume, this thread may have to wait for a CPU.
         long nanos = hold.nanos();
         hold.close();
         stood.accept(nanos);

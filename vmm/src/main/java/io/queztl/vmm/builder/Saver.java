@@ -28,10 +28,10 @@ final class Saver {
     /** For one snapshot at a time; comes before {@link #ramAtWork}. */
     private final ReentrantLock saving = new ReentrantLock();
 
-    /** For whoever wants RAM to be its file: while a snapshot is taken of it, it is not. */
+    /** Held by code that needs RAM to match its file, which it does not during a snapshot. */
     private final ReentrantLock ramAtWork = new ReentrantLock();
 
-    /** The longest that the machine stood since a snapshot was begun. */
+    /** The machine's longest pause since the snapshot began. */
     private long stoodNanos; // guarded by ramAtWork
 
     /** Gives up the snapshot at work. */
@@ -52,7 +52,7 @@ final class Saver {
         RamFile.rehearse();
     }
 
-    /** Does something while nobody has the machine stand to save it, or to reset it. */
+    /** Runs a task while the machine is not being paused for a save or a reset. */
     void undisturbed(Runnable task) {
         ramAtWork.lock();
         try {
@@ -62,7 +62,7 @@ final class Saver {
         }
     }
 
-    /** Does something while the machine stands, unless it has ended. */
+    /** Runs a task with the machine paused, unless the machine has ended. */
     void standing(Runnable task) throws InterruptedException {
         ramAtWork.lock();
         try (Quiesce _ = stand(DEVICE_NANOS)) {
@@ -80,12 +80,12 @@ final class Saver {
     }
 
     /**
-     * Saves it.
+     * Saves the machine.
      *
-     * @param sources the disks that belong to it
-     * @param whenTaken run once what is saved does not change any more, while the files are written
-     * @param inRow whether the next one may hold only what changes after this
-     * @return how many nanoseconds it stood at once, at most
+     * @param sources the disks to include
+     * @param whenTaken run once the saved state is fixed, while the files are being written
+     * @param inRow whether the next snapshot may be incremental to this one
+     * @return the longest single pause, in nanoseconds
      */
     long save(
             Beginning beginning, List<DiskCopies.Source> sources, Runnable whenTaken, boolean inRow)
@@ -100,7 +100,8 @@ final class Saver {
             giveUp = ending(draft, disks);
             checkNotEnded();
             machine.restore();
-            // So that this code is not run for the first time while the machine stands.
+            // Warm up, so that this code does not run for the first time while the machine is
+            // paused.
             prepare();
             Taken taken = save(ram, draft, disks, whenTaken);
             PowerOn first = machine.powerOn();
@@ -223,9 +224,9 @@ final class Saver {
     }
 
     /**
-     * Gives the machine's parts back, once whoever saves or resets it needs them no more.
+     * Releases the machine's parts once no save or reset needs them.
      *
-     * @param stopped nobody waits for what is being saved
+     * @param stopped true to abandon a save in progress, whose result is no longer needed
      */
     void close(boolean stopped) {
         if (stopped) {

@@ -11,10 +11,10 @@ import java.nio.file.Path;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The Ethernet addresses of a VM's cards that were given none. They follow from the place of the
- * first disk that the VM writes: nobody else has it at the same time, and the system on it may tie
- * its settings to the address that it saw first, as cloud-init does for netplan. A VM without such
- * a disk gets random ones.
+ * The Ethernet addresses of a VM's cards that have none configured. They are derived from the
+ * location of the VM's first writable disk: no other VM uses that disk concurrently, and the system
+ * on it may tie its settings to the first address it saw, as cloud-init does for netplan. A VM
+ * without such a disk gets random addresses.
  */
 final class StationAddresses {
     private static final Path MACHINE = Path.of("/etc/machine-id");
@@ -31,7 +31,7 @@ final class StationAddresses {
                         .orElse(null);
     }
 
-    /** A disk's path with the machine that it is on: others may be on the same network. */
+    /** Returns a disk's path qualified by its host, since other hosts may share the network. */
     private static @Nullable String place(DiskConfig disk) {
         try {
             Path file = Path.of(disk.location()).toRealPath();

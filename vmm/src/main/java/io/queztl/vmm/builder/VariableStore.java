@@ -16,8 +16,8 @@ import java.nio.file.StandardOpenOption;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Where the variables of UEFI firmware are kept: a file of the user's that one VM at a time has
- * open, or nowhere. What is written is on the disk when the firmware goes on.
+ * The store for UEFI firmware variables: a user's file that one VM at a time has open, or no file.
+ * A write is durable before the firmware continues.
  */
 final class VariableStore implements Pflash.Store, AutoCloseable {
     private final @Nullable FileChannel channel;
@@ -105,7 +105,7 @@ final class VariableStore implements Pflash.Store, AutoCloseable {
         }
     }
 
-    /** Who hears of what cannot be written. */
+    /** Sets the watch that is notified of failed writes. */
     void watch(DiskWatch disks) {
         watch = disks;
     }

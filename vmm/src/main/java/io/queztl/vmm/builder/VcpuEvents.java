@@ -5,11 +5,11 @@ import io.queztl.vmm.vcpu.VcpuListener;
 import java.util.function.BiConsumer;
 import org.jspecify.annotations.Nullable;
 
-/** What ends the VM when a vCPU cannot go on, and tells the debugger when one stops for it. */
+/** Ends the VM when a vCPU cannot continue, and notifies the debugger of debug stops. */
 final class VcpuEvents implements VcpuListener {
     private final Board board;
 
-    /** Whoever attached last. */
+    /** The debugger that attached last. */
     private volatile BiConsumer<Integer, @Nullable Watchpoint> debugger = (vcpu, touched) -> {};
 
     VcpuEvents(Board board) {

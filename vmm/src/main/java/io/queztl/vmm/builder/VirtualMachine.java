@@ -26,7 +26,7 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A machine that was put together by {@link MachineBuilder}. Its life:
+ * A machine built by {@link MachineBuilder}. Its life cycle:
  *
  * <pre>
  *   built ──start──▶ running ◀──resume── paused
@@ -34,9 +34,9 @@ import org.jspecify.annotations.Nullable;
  *     └──── stop ─────┴──── guest ends ──────┴──▶ ended (an Outcome) ──close──▶ gone
  * </pre>
  *
- * <p>Any thread may call any method; {@link #close} once, by whoever built it. The first outcome
- * counts. Devices report the guest's end on vCPU threads, so nothing here waits for a vCPU except
- * {@link #pause} and {@link #close}.
+ * <p>Any thread may call any method; {@link #close} once, by the code that built the machine. The
+ * first outcome counts. Devices report the guest's end on vCPU threads, so nothing here waits for a
+ * vCPU except {@link #pause} and {@link #close}.
  */
 public final class VirtualMachine implements AutoCloseable {
     private static final long JOIN_MILLIS = 5_000;
@@ -45,7 +45,7 @@ public final class VirtualMachine implements AutoCloseable {
 
     /** Who may hold it, beside those that ask for a {@link Hold}. */
     private enum Holder {
-        /** Nobody has started it yet. */
+        /** The machine has not been started yet. */
         BUILDER,
         USER,
         /** Has stopped it, or is waited for. */
@@ -67,7 +67,7 @@ public final class VirtualMachine implements AutoCloseable {
     /** What a reset brings the machine back to; null if that ends it. */
     private volatile @Nullable PowerOn powerOn;
 
-    /** It goes on from where one was saved: what it is now is not what it was at power-on. */
+    /** True if restored from a saved machine: its initial state is not its power-on state. */
     private final boolean saved;
 
     /** Until its state is restored. */
@@ -76,10 +76,11 @@ public final class VirtualMachine implements AutoCloseable {
     /**
      * Takes over a board on which nothing runs yet.
      *
-     * @param powerButton presses it
-     * @param accelerator what has made its vCPUs
+     * @param powerButton presses the power button
+     * @param accelerator the accelerator that created its vCPUs
      * @param trace prints a line after each instruction, or null
-     * @param origin what it is to go on from, with its memory on the board already; null to boot
+     * @param origin the saved machine to restore, with its memory already on the board; null to
+     *     boot
      */
     VirtualMachine(
             Board board,
@@ -103,7 +104,7 @@ public final class VirtualMachine implements AutoCloseable {
         saver = new Saver(this, board, () -> !holds.by(Holder.BUILDER));
         board.peripherals.onPause(() -> hold(Holder.USER));
         board.peripherals.disks().machine(new ForDisks());
-        // Whatever ends the VM ends the vCPUs; nobody has to be waiting for it.
+        // Stop the vCPUs however the VM ends, even if no thread is waiting for it.
         board.exit.thenRun(() -> {
             vcpus.forEach(VcpuThread::finish);
             board.peripherals.disks().end();
@@ -122,11 +123,12 @@ public final class VirtualMachine implements AutoCloseable {
     }
 
     /**
-     * Has the guest start again when it resets the machine, instead of ending. Before it starts,
+     * Makes a guest reset restart the machine instead of ending it. Must be called before the start
      * and before {@link #restore}.
      *
-     * @return false if this host cannot, or if it goes on from a machine that did not
-     * @throws VmException if that machine is damaged
+     * @return false if this host cannot do so, or if the machine is restored from one without this
+     *     setting
+     * @throws VmException if that saved machine is damaged
      */
     public boolean restarts() {
         RamFile ram = board.memory.file();
@@ -183,10 +185,10 @@ public final class VirtualMachine implements AutoCloseable {
     }
 
     /**
-     * Reads the state that it is to go on from, if there is one, and needs the files no more.
-     * {@link #start} does it else.
+     * Reads the state to restore, if any; the files are not needed afterwards. {@link #start} does
+     * this if it has not been done.
      *
-     * @throws VmException if it cannot be restored
+     * @throws VmException if the state cannot be restored
      */
     public synchronized void restore() {
         SavedMachine from = origin;
@@ -210,7 +212,7 @@ public final class VirtualMachine implements AutoCloseable {
         // Who saves it already has seen that its devices stand.
         saver.undisturbed(() -> {
             if (saved) {
-                // Others may go on from there, too.
+                // Other machines may be restored from this snapshot too.
                 board.renew.run();
             }
             vcpus.forEach(VcpuThread::start);
@@ -226,12 +228,12 @@ public final class VirtualMachine implements AutoCloseable {
         start();
     }
 
-    /** Whether somebody has paused it, a debugger included. */
+    /** Whether the user or a debugger has paused the VM. */
     public boolean paused() {
         return holds.by(Holder.USER, Holder.DEBUGGER);
     }
 
-    /** Whether only a debugger can let it go on. */
+    /** Whether only a debugger can resume the VM. */
     public boolean debugged() {
         return holds.by(Holder.DEBUGGER);
     }
@@ -242,16 +244,16 @@ public final class VirtualMachine implements AutoCloseable {
     }
 
     /**
-     * Lets time and vCPUs go on; if a disk waits for room, once it has that, and if a debugger has
-     * stopped them, once that says so.
+     * Resumes the clock and the vCPUs. If a disk is waiting for space, they resume once it has
+     * space; if a debugger has stopped them, once the debugger continues.
      */
     public void resume() {
         holds.release(Holder.USER);
     }
 
     /**
-     * Has the VM stand until the result is closed, whoever else pauses and resumes it meanwhile.
-     * Returns when it stands.
+     * Pauses the VM until the result is closed, regardless of other pauses and resumes. Returns
+     * once the VM is paused.
      */
     public Hold hold() throws InterruptedException {
         Hold hold = new Hold();
@@ -265,12 +267,15 @@ public final class VirtualMachine implements AutoCloseable {
 
         private Hold() {}
 
-        /** How many nanoseconds the guest has stood. Until it does, it runs on. */
+        /**
+         * Returns how many nanoseconds the guest has been paused, not counting the time it took to
+         * pause.
+         */
         long nanos() {
             return System.nanoTime() - since;
         }
 
-        /** The VM goes on, unless others want it to stand. */
+        /** Resumes the VM, unless it has other holders. */
         @Override
         public void close() {
             holds.release(this);
@@ -278,24 +283,25 @@ public final class VirtualMachine implements AutoCloseable {
     }
 
     /**
-     * Saves the machine with its disks as it is now. It stands for some milliseconds, again and
-     * again, not until the files are written; only one thread saves at a time.
+     * Saves the current state of the machine and its disks. The machine is paused repeatedly for a
+     * few milliseconds, not for as long as the files are written; only one thread saves at a time.
      *
-     * @param folder made here, for {@link SavedMachine}; it must not exist
-     * @return how many nanoseconds it stood at once, at most
-     * @throws IOException if the host cannot take it, or the machine is stopped meanwhile
-     * @throws VmException if the machine has ended, has a disk that cannot be saved, or a device is
-     *     at a request that takes too long
+     * @param folder created here, for {@link SavedMachine}; it must not exist
+     * @return the longest single pause, in nanoseconds
+     * @throws IOException if the host cannot store it, or the machine is stopped during the save
+     * @throws VmException if the machine has ended, has a disk that cannot be saved, or a device
+     *     request takes too long
      */
     public long save(Path folder) throws IOException, InterruptedException {
         return saver.save(() -> SavedMachine.write(folder, true), board.disks, () -> {}, false);
     }
 
     /**
-     * The same, in a row of them: each can hold only what has changed since the one before.
+     * Saves one snapshot of a series, each of which can hold only the changes since the previous
+     * one.
      *
-     * @param earlier the one that this method has saved last; before that, what the machine has
-     *     gone on from. Null to save all of it.
+     * @param earlier the snapshot that this method saved last or, for the first call, the one that
+     *     the machine was restored from; null to save everything
      */
     public long save(Path folder, @Nullable SavedMachine earlier)
             throws IOException, InterruptedException {
@@ -310,36 +316,34 @@ public final class VirtualMachine implements AutoCloseable {
     }
 
     /**
-     * The same as {@link #save(Path)} for files that can be made anew: they are not waited for
-     * until they are on the disk, and given up if the thread is interrupted. Disks are left out:
-     * for a guest that has not looked at them, so that it can go on with others.
+     * Like {@link #save(Path)}, for files that can be recreated: they are not synced to disk, and
+     * the save is abandoned if the thread is interrupted. Disks are omitted, so that a guest that
+     * has not accessed them can be restored with other disks.
      *
-     * @param taken run once what is saved does not change any more, while the files are written
+     * @param taken run once the saved state is fixed, while the files are being written
      */
     public void keep(Path folder, Runnable taken) throws IOException, InterruptedException {
         saver.save(() -> SavedMachine.write(folder, false), List.of(), taken, false);
     }
 
-    /** The same with its disks. */
+    /** Like {@link #keep}, but includes the disks. */
     public void keepWithDisks(Path folder, Runnable taken)
             throws IOException, InterruptedException {
         saver.save(() -> SavedMachine.write(folder, false), board.disks, taken, false);
     }
 
-    /**
-     * Runs what {@link #save} needs once, so that the machine stands for less when it is called.
-     */
+    /** Warms up the code that {@link #save} uses, to shorten the pause when it is called. */
     public void prepareSaving() {
         saver.prepare();
     }
 
     /**
-     * Begins to build a copy of this machine, which goes on from where that is now; this one runs
-     * on. They share memory until one of them writes. What only one machine can have, such as a
-     * socket, the copy's configuration must not name.
+     * Starts building a copy of this machine that resumes from the current state; this machine
+     * keeps running. The two share memory copy-on-write. The copy's configuration must not name
+     * resources that only one machine can have, such as a socket.
      *
-     * @param folder made here; it may be deleted once the copy is built
-     * @return for the copy, whose streams are still to be said
+     * @param folder created here; it may be deleted once the copy is built
+     * @return the copy's builder, whose streams are not set yet
      * @throws VmException as {@link #save(Path)}
      */
     public MachineBuilder fork(Path folder) throws IOException, InterruptedException {
@@ -348,8 +352,8 @@ public final class VirtualMachine implements AutoCloseable {
     }
 
     /**
-     * Gives pages of the guest that hold nothing but zeros back to the host. The machine stands for
-     * that, some milliseconds at a time; if it cannot stand soon, nothing happens.
+     * Returns all-zero guest pages to the host. The machine is paused for this, a few milliseconds
+     * at a time; if it cannot be paused quickly, nothing happens.
      */
     public void trim() throws InterruptedException {
         saver.trim();
@@ -363,7 +367,7 @@ public final class VirtualMachine implements AutoCloseable {
         }
     }
 
-    /** The VM stands while a debugger looks at it. */
+    /** Pauses the VM while a debugger inspects it. */
     private final class ForDebugger implements GdbServer.Machine {
         @Override
         public void stand() {
@@ -385,7 +389,7 @@ public final class VirtualMachine implements AutoCloseable {
         }
     }
 
-    /** The VM stands while a disk waits for room on the host. */
+    /** Pauses the VM while a disk waits for space on the host. */
     private final class ForDisks implements DiskWatch.Machine {
         @Override
         public void stand() {
@@ -519,11 +523,11 @@ public final class VirtualMachine implements AutoCloseable {
     }
 
     /**
-     * Makes a disk larger while the guest uses it; its driver is told.
+     * Grows a disk while the guest uses it, and notifies the guest's driver.
      *
-     * @param index of the disk, in the order of the configuration, from 0 on
+     * @param index of the disk in configuration order, starting at 0
      * @param bytes the new size
-     * @throws VmException if there is no such disk, or it cannot get this size
+     * @throws VmException if there is no such disk, or it cannot be given this size
      */
     public void resizeDisk(int index, long bytes) {
         List<VirtioBlock> disks = devices(VirtioBlock.class);
@@ -553,20 +557,22 @@ public final class VirtualMachine implements AutoCloseable {
     }
 
     /**
-     * Waits until what the guest has printed is written: as long as it takes, but only shortly if
-     * the VM was stopped from outside, because then whoever reads may be gone.
+     * Waits until the guest's output is written: as long as it takes, but only briefly if the VM
+     * was stopped from outside, because the reader may then be gone.
      */
     public void flush() {
         flush(stopped() ? STOPPED_FLUSH_MILLIS : FLUSH_MILLIS);
     }
 
-    /** Whether it was ended from outside, so that nobody wants to wait for it. */
+    /**
+     * Whether the VM was ended from outside, in which case the caller should not be kept waiting.
+     */
     private boolean stopped() {
         Outcome outcome = board.exit.getNow(null);
         return outcome instanceof Outcome.Stopped || outcome instanceof Outcome.NoRoom;
     }
 
-    /** The same, for at most so long. */
+    /** Waits until the guest's output is written, with a timeout. */
     void flush(long millis) {
         for (OutputBuffer output : board.peripherals.outputs()) {
             output.flush(millis);
@@ -583,7 +589,7 @@ public final class VirtualMachine implements AutoCloseable {
         saver.close(stopped());
     }
 
-    /** Ends the VM and waits for its vCPUs: what they count stands still from then on. */
+    /** Ends the VM and waits for its vCPUs; their counters do not change afterwards. */
     public void finish() {
         stop();
         for (VcpuThread vcpu : vcpus) {

@@ -49,11 +49,11 @@ public final class VmNetworks {
     }
 
     /**
-     * Has a VM that was made for nobody in particular be somebody's, in these networks. Its guest
-     * has to ask for its address once more, if there are any.
+     * Assigns a generic, unclaimed VM to a client and joins it to these networks. If there are any,
+     * the guest must request its address again.
      *
-     * @param other leads to them, and to those that it joins later
-     * @throws VmException if it cannot be there
+     * @param other finds these networks, and those that the VM joins later
+     * @throws VmException if the VM cannot join them
      */
     public synchronized void join(NetworkFinder other, List<Membership> wanted) {
         finder = other;

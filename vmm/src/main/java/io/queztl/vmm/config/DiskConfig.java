@@ -11,16 +11,16 @@ import org.jspecify.annotations.Nullable;
 /**
  * A disk of a VM.
  *
- * @param location the file that holds it, or the URI of an NBD export
- * @param format how it is kept; stated, never guessed from content that a guest can write
+ * @param location the image file, or the URI of an NBD export
+ * @param format the image format; stated, never guessed from content that a guest can write
  * @param readOnly the guest cannot write it
  * @param serial its serial number for the guest, at most 20 printable ASCII characters
- * @param writeThrough each write is durable before the guest hears that it is done, not only after
- *     a flush
- * @param overlay it may name another file that it reads as until it is written; only for images
- *     that Queztl has made itself or the user trusts, since such a name may be any
- * @param snapshot what is written is to be forgotten with the VM: whoever builds it puts an overlay
- *     in place of the disk, by {@link #overlaid}
+ * @param writeThrough each write is durable before the guest sees it complete, not only after a
+ *     flush
+ * @param overlay the image may name a backing file; only for images that Queztl created or the user
+ *     trusts, since that name can refer to any file
+ * @param snapshot writes are discarded when the VM ends: the code that builds the VM replaces the
+ *     disk with an overlay, by {@link #overlaid}
  */
 public record DiskConfig(
         String location,
@@ -140,7 +140,7 @@ public record DiskConfig(
         return format;
     }
 
-    /** The same disk as an image that Queztl has made over it. */
+    /** Returns this disk with its image replaced by an overlay that Queztl created over it. */
     public DiskConfig overlaid(String file) {
         return new DiskConfig(file, ImageFormat.QCOW2, readOnly, serial, writeThrough, true, false);
     }

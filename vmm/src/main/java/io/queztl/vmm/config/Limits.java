@@ -1,14 +1,13 @@
 package io.queztl.vmm.config;
 
 /**
- * The most that a VM takes of its host; 0 for no limit.
+ * The limits on a VM's use of host resources; 0 for no limit.
  *
  * @param cpuPercent CPU time of its process, where 100 is one core
- * @param diskBytes read and written a second, on all disks together
- * @param diskOperations the same in requests
- * @param netBytes a second, each way
- * @param cpuShares its weight where others want the CPU, too; 1,024 is that of other programs,
- *     which 0 means
+ * @param diskBytes bytes read and written per second, on all disks together
+ * @param diskOperations requests per second, on all disks together
+ * @param netBytes bytes per second in each direction
+ * @param cpuShares its weight under CPU contention; 0 means 1,024, the weight of other programs
  */
 public record Limits(
         long cpuPercent, long diskBytes, long diskOperations, long netBytes, long cpuShares) {
@@ -67,12 +66,12 @@ public record Limits(
         return now;
     }
 
-    /** The same with another limit for the CPU. */
+    /** Returns a copy with another CPU limit. */
     public Limits withCpu(long percent) {
         return new Limits(percent, diskBytes, diskOperations, netBytes, cpuShares);
     }
 
-    /** The same with another weight. */
+    /** Returns a copy with another CPU weight. */
     public Limits withShares(long shares) {
         return new Limits(cpuPercent, diskBytes, diskOperations, netBytes, shares);
     }

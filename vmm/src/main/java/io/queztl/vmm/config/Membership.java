@@ -42,7 +42,7 @@ public record Membership(
         this(network, aliases, address, Map.of());
     }
 
-    /** The same place at any address. */
+    /** Returns this membership without a fixed address. */
     public Membership anywhere() {
         return new Membership(network, aliases, null, links);
     }

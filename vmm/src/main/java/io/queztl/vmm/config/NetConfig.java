@@ -31,7 +31,7 @@ public record NetConfig(Link link, @Nullable MacAddress mac, int mtu, @Nullable 
             "user[,OPTIONS]|tap[,name=NAME][,bridge=NAME][,queues=N]|passt,socket=PATH"
                     + "|switch[,name=NAME]|none[,mac=MAC][,mtu=BYTES][,pcap=FILE]";
 
-    /** The same with {@link #named}. */
+    /** The syntax of {@link #KINDS}, extended by that of {@link #named}. */
     public static final String SYNTAX = "NETWORK[,alias=NAME][,ip=ADDRESS][,OPTIONS]|" + KINDS;
 
     private static final String USER = "user";
@@ -167,7 +167,7 @@ public record NetConfig(Link link, @Nullable MacAddress mac, int mtu, @Nullable 
         return plain.in(List.of(new Membership(parts[0], aliases, address)));
     }
 
-    /** The same interface in these named networks, if it is one of user mode. */
+    /** Returns a copy that is in these named networks, if this is a user-mode interface. */
     public NetConfig in(List<Membership> networks) {
         return link instanceof UserLink user
                 ? new NetConfig(new UserLink(user.options(), networks), mac, mtu, capture)
@@ -184,12 +184,12 @@ public record NetConfig(Link link, @Nullable MacAddress mac, int mtu, @Nullable 
         }
     }
 
-    /** The same interface with this address. */
+    /** Returns a copy with this MAC address. */
     public NetConfig of(MacAddress address) {
         return new NetConfig(link, address, mtu, capture);
     }
 
-    /** The same interface with ports of the host that lead to it, if it is one of user mode. */
+    /** Returns a copy with these host ports forwarded to it, if this is a user-mode interface. */
     public NetConfig forwarding(List<PortForward> forwards) {
         return link instanceof UserLink user
                 ? new NetConfig(
@@ -201,8 +201,8 @@ public record NetConfig(Link link, @Nullable MacAddress mac, int mtu, @Nullable 
     }
 
     /**
-     * The same interface with the host's own services at the gateway's address, if it is one of
-     * user mode.
+     * Returns a copy that exposes the host's own services at the gateway's address, if this is a
+     * user-mode interface.
      */
     public NetConfig leadingToHost() {
         return link instanceof UserLink user
@@ -215,9 +215,9 @@ public record NetConfig(Link link, @Nullable MacAddress mac, int mtu, @Nullable 
     }
 
     /**
-     * The same interface for a guest that may go to these places only.
+     * Returns a copy that lets the guest reach only these destinations.
      *
-     * @throws VmException if it is not one of user mode, or a place is written differently
+     * @throws VmException if this is not a user-mode interface, or a destination is malformed
      */
     public NetConfig reaching(List<String> places) {
         if (!(link instanceof UserLink user)) {

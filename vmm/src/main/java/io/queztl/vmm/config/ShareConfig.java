@@ -8,17 +8,17 @@ import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A folder of the host for the guest; or one file, in a folder that has nothing else.
+ * A host folder shared with the guest, or a single file shared in an otherwise empty folder.
  *
- * @param folder what is shared, with all that is beneath it; or the file
- * @param tag what the guest mounts: letters, digits, {@code _}, {@code -} and {@code .}
+ * @param folder the shared folder with its subtree, or the file
+ * @param tag the guest's mount tag: letters, digits, {@code _}, {@code -} and {@code .}
  * @param writable whether the guest may change it
- * @param user whom the guest sees as owner of the files of the user who runs the VM
- * @param group the same for the group
+ * @param user the owner that the guest sees for files of the user who runs the VM
+ * @param group the group that the guest sees for those files
  * @param subpath the folder or file beneath {@code folder} that is shared instead; null for all
- * @param fill whether the guest copies its own files into it first; null to decide that when the VM
+ * @param fill whether the guest first copies its own files into it; null to decide when the VM
  *     starts, by whether it is an empty volume
- * @param protocol the kind of device; null for the best that the guest is known to have
+ * @param protocol the kind of device; null for the best that the guest is known to support
  */
 public record ShareConfig(
         Path folder,
@@ -93,17 +93,17 @@ public record ShareConfig(
         return Files.isRegularFile(target());
     }
 
-    /** The same for a guest whose program runs as another user than root. */
+    /** Returns a copy for a guest whose program runs as a user other than root. */
     public ShareConfig ownedBy(int newUser, int newGroup) {
         return new ShareConfig(folder, tag, writable, newUser, newGroup, subpath, fill, protocol);
     }
 
-    /** The same with another path to its folder. */
+    /** Returns a copy with another folder path. */
     public ShareConfig at(Path path) {
         return new ShareConfig(path, tag, writable, user, group, subpath, fill, protocol);
     }
 
-    /** The same with what is decided when a VM starts. */
+    /** Returns a copy with the settings that are decided when a VM starts. */
     public ShareConfig with(@Nullable Fill newFill, Protocol newProtocol) {
         return new ShareConfig(folder, tag, writable, user, group, subpath, newFill, newProtocol);
     }

@@ -91,52 +91,52 @@ public record VmConfig(
         return new Fields(null, firmware).config();
     }
 
-    /** The same with another number of vCPUs. */
+    /** Returns a copy with another number of vCPUs. */
     public VmConfig withCpus(int count) {
         return change(b -> b.cpus = count);
     }
 
-    /** The same with another size of memory, in bytes. */
+    /** Returns a copy with another memory size, in bytes. */
     public VmConfig withMemory(long bytes) {
         return change(b -> b.memoryBytes = bytes);
     }
 
-    /** The same with another CPU model. */
+    /** Returns a copy with another CPU model. */
     public VmConfig withCpuModel(String name) {
         return change(b -> b.cpuModel = name);
     }
 
-    /** The same with another kernel. */
+    /** Returns a copy with another kernel. */
     public VmConfig withKernel(Path file) {
         return change(b -> b.kernel = file);
     }
 
-    /** The same with another initrd. */
+    /** Returns a copy with another initrd. */
     public VmConfig withInitrd(@Nullable Path file) {
         return change(b -> b.initrd = file);
     }
 
-    /** The same with another command line. */
+    /** Returns a copy with another command line. */
     public VmConfig withCommandLine(String text) {
         return change(b -> b.commandLine = text);
     }
 
-    /** The same with an initrd that the VMM unpacks, or not. */
+    /** Returns a copy that sets whether the VMM unpacks the initrd. */
     public VmConfig withUnpackInitrd(boolean on) {
         return change(b -> b.unpackInitrd = on);
     }
 
-    /** The same with isa-debug-exit at port 0xf4, or without. */
+    /** Returns a copy with or without isa-debug-exit at port 0xf4. */
     public VmConfig withDebugExit(boolean on) {
         return change(b -> b.debugExit = on);
     }
 
-    /** The same with the debug console at port 0xe9, or without. */
+    /** Returns a copy with or without the debug console at port 0xe9. */
     public VmConfig withDebugConsole(boolean on) {
         return change(b -> b.debugConsole = on);
     }
 
-    /** The same with these devices. */
+    /** Returns a copy with these devices. */
     public VmConfig withDevices(List<DeviceConfig> list) {
         return change(b -> b.devices = list);
     }

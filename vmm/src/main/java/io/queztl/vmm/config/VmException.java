@@ -1,8 +1,8 @@
 package io.queztl.vmm.config;
 
 /**
- * A VM cannot be made or go on, for a reason that lies with its configuration or the host. The
- * message is one sentence that says what is wrong and what to do.
+ * A VM cannot be created or cannot continue because of its configuration or the host. The message
+ * is one sentence that says what is wrong and what to do.
  */
 public final class VmException extends RuntimeException {
     private static final long serialVersionUID = 1L;
@@ -23,7 +23,7 @@ public final class VmException extends RuntimeException {
         this.code = code;
     }
 
-    /** The same with what led to it. */
+    /** Creates the exception with a cause. */
     public VmException(Code code, String message, Throwable cause) {
         super(message, cause);
         this.code = code;

@@ -42,9 +42,10 @@ public final class GdbServer implements AutoCloseable {
         void stand();
 
         /**
-         * Lets these vCPUs go on.
+         * Resumes these vCPUs.
          *
-         * @param asked whether the debugger says so, whoever has paused the VM, or has only left
+         * @param asked true if the debugger requested it, which also ends a pause by the user;
+         *     false if the debugger only disconnected
          */
         void goOn(List<VcpuThread> vcpus, boolean asked);
 

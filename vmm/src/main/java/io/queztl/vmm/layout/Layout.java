@@ -28,7 +28,7 @@ public final class Layout {
     /** End of RAM below 4 GiB, at most. */
     public static final long LOW_RAM_LIMIT = GuestMemory.LOW_RAM_LIMIT;
 
-    /** Where RAM goes on when there is more than {@link #LOW_RAM_LIMIT}. */
+    /** The address where RAM beyond {@link #LOW_RAM_LIMIT} continues. */
     public static final long HIGH_RAM_START = 0x1_0000_0000L;
 
     /** The least RAM a guest can boot with: the first MiB and one for a kernel. */
@@ -103,9 +103,7 @@ public final class Layout {
     /** PCI Express configuration space (ECAM), 1 MiB a bus. */
     public static final long ECAM = 0xe000_0000L;
 
-    /**
-     * Bytes of ECAM: the only bus. Guests look for 32 devices on each bus that they are told of.
-     */
+    /** The size of ECAM, for a single bus: guests probe 32 devices on each advertised bus. */
     public static final long ECAM_BYTES = 0x10_0000L;
 
     /** Highest bus number, where there is no ECAM. */

@@ -6,10 +6,10 @@ import java.util.LinkedHashMap;
 import java.util.SequencedMap;
 
 /**
- * All of a machine but its memory.
+ * A machine's complete state except its memory.
  *
- * @param nanos where its clock stands
- * @param parts the state of each part by its name, in the order in which they are restored
+ * @param nanos the time on its clock
+ * @param parts the state of each part by name, in restore order
  */
 public record MachineState(long nanos, SequencedMap<String, Record> parts) {
     /** Keeps its own copy of the map. */

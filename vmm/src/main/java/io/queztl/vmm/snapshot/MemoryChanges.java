@@ -17,8 +17,8 @@ import java.util.function.BooleanSupplier;
 import java.util.zip.CRC32C;
 
 /**
- * The pages that a machine's memory has otherwise than that of an earlier snapshot, in a file.
- * Numbers are big-endian:
+ * A file with the pages of a machine's memory that differ from an earlier snapshot. Numbers are
+ * big-endian:
  *
  * <pre>
  *   8 bytes     "QZPAGES" and 0
@@ -30,8 +30,8 @@ import java.util.zip.CRC32C;
  *   8 each      the runs, see PageRuns
  * </pre>
  *
- * <p>The file is written once and never changed: whoever restores it maps long runs. Short ones are
- * copied, since a process can have only so many mappings.
+ * <p>The file is written once and never changed: a restore maps long runs. Short ones are copied,
+ * since a process has a limited number of mappings.
  */
 final class MemoryChanges implements Backing.Changes {
     private static final long MAGIC = 0x515a_5041_4745_5300L;
@@ -56,13 +56,13 @@ final class MemoryChanges implements Backing.Changes {
     // ---- writing
 
     /**
-     * Writes a file that does not exist yet, and has it on the disk.
+     * Writes a new file and syncs it to disk.
      *
-     * @param memory does not change meanwhile
-     * @param earlier what it is compared with
-     * @param givenUp whether nobody needs it any more, which is asked again and again
-     * @return the {@link MemoryChecksum} of all of the memory
-     * @throws IOException if the host has no room for it
+     * @param memory must not change during the call
+     * @param earlier the memory to compare with
+     * @param givenUp polled to learn whether the save was abandoned
+     * @return the {@link MemoryChecksum} of the whole memory
+     * @throws IOException if the host is out of space
      */
     static int write(Path path, HostFile memory, SavedMemory earlier, BooleanSupplier givenUp)
             throws IOException {
@@ -149,9 +149,10 @@ final class MemoryChanges implements Backing.Changes {
     // ---- reading
 
     /**
-     * Opens a file that may have been in anybody's hands.
+     * Opens an untrusted file.
      *
-     * @throws IOException if it cannot be used: the end of a sentence that says why
+     * @throws IOException if it cannot be used; the message is the end of an error message that
+     *     says why
      */
     static MemoryChanges open(Path path) throws IOException {
         HostFile file = null;

@@ -6,8 +6,8 @@ import java.nio.ByteBuffer;
 import java.util.zip.CRC32C;
 
 /**
- * The CRC32C of a memory's pages that are not zero, each with its number before it (eight bytes,
- * big-endian). Holes and pages of zeros are the same.
+ * The CRC32C of a memory's non-zero pages, each preceded by its number (eight bytes, big-endian).
+ * Holes and all-zero pages are equivalent.
  */
 final class MemoryChecksum implements SparseCopy.Pages {
     private static final int PAGE = 4096;

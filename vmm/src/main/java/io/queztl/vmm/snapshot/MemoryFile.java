@@ -11,9 +11,9 @@ import java.nio.file.Path;
 import java.util.function.BooleanSupplier;
 
 /**
- * The file with a machine's memory: RAM, and the firmware's ROM behind it, as {@link
- * io.queztl.machine.memory.GuestMemory#ram} has them. Pages of zeros are holes, so that it takes as
- * much of the disk as the guest has used. Whoever restores it maps it: it is written once and never
+ * The file with a machine's memory: RAM followed by the firmware's ROM, laid out as in {@link
+ * io.queztl.machine.memory.GuestMemory#ram}. All-zero pages are holes, so the file takes only as
+ * much disk space as the guest has used. A restore maps the file, so it is written once and never
  * changed.
  */
 final class MemoryFile {
@@ -37,9 +37,9 @@ final class MemoryFile {
     }
 
     /**
-     * The same.
+     * Writes the memory file from a host file; the write can be abandoned.
      *
-     * @param givenUp whether nobody needs it any more, which is asked again and again
+     * @param givenUp polled to learn whether the save was abandoned
      */
     static int write(Path file, HostFile memory, boolean durable, BooleanSupplier givenUp)
             throws IOException {
@@ -54,7 +54,7 @@ final class MemoryFile {
         return new InterruptedIOException("it was cancelled");
     }
 
-    /** The same with what was saved already. */
+    /** Writes the memory file from memory that is already saved. */
     static int write(Path file, SavedMemory memory) throws IOException {
         return write(file, memory.length(), memory::read, true, () -> false);
     }

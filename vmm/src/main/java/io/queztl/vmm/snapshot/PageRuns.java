@@ -101,7 +101,7 @@ final class PageRuns {
     }
 
     /**
-     * Adds what {@link #write} has written, or somebody else.
+     * Adds runs in the format of {@link #write}; the input is untrusted.
      *
      * @throws IllegalArgumentException if they are not in order
      */

@@ -40,7 +40,7 @@ public final class SavedMachine {
      * @param durable have the files on the disk when it is complete, whatever happens to the host
      */
     public static Draft write(Path folder, boolean durable) throws IOException {
-        // What a guest has in its memory is nobody else's business.
+        // Guest memory is private, so other users get no access.
         Files.createDirectory(
                 folder,
                 PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rwx------")));
@@ -73,11 +73,11 @@ public final class SavedMachine {
     }
 
     /**
-     * Saves the same machine again, with all changes in one: its memory, and what each disk has
-     * over the lowest file below it.
+     * Saves this machine again with all incremental changes merged: its memory, and each disk's
+     * changes relative to its lowest backing file.
      *
-     * @param to made here; it must not exist
-     * @throws IOException if something is missing or damaged, or the host has no room
+     * @param to created here; it must not exist
+     * @throws IOException if something is missing or damaged, or the host is out of space
      */
     public void merge(Path to) throws IOException, InterruptedException {
         int changes = changes();
@@ -144,7 +144,7 @@ public final class SavedMachine {
             }
         }
 
-        /** Nobody needs it any more: who writes its memory ends soon. Any thread may call. */
+        /** Abandons the save: the thread that writes the memory stops soon. Any thread may call. */
         public void giveUp() {
             givenUp = true;
         }
@@ -216,16 +216,16 @@ public final class SavedMachine {
     }
 
     /**
-     * Opens the memory, for the machine that goes on from here.
+     * Opens the memory for the machine that is restored from this snapshot.
      *
-     * @throws IOException if it cannot be used, with the end of a sentence
+     * @throws IOException if it cannot be used; the message is the end of an error message
      */
     public Backing memory() throws IOException {
         opened = identity();
         return SavedMemory.open(folder, changes()).backing();
     }
 
-    /** Null if it is gone, or nobody can tell. */
+    /** Returns the folder's identity; null if the folder is gone or cannot be identified. */
     private @Nullable Object identity() {
         try {
             BasicFileAttributes found = Files.readAttributes(folder, BasicFileAttributes.class);
@@ -237,10 +237,10 @@ public final class SavedMachine {
     }
 
     /**
-     * The files of its memory, from the lowest to the one that is its own: those below it have been
-     * written for earlier ones.
+     * Returns the memory files, from the lowest to this snapshot's own; the lower ones were written
+     * for earlier snapshots.
      *
-     * @throws IOException if nobody can tell, with the end of a sentence
+     * @throws IOException if they cannot be determined; the message is the end of an error message
      */
     public List<Path> memoryFiles() throws IOException {
         return IntStream.rangeClosed(0, changes())
@@ -285,13 +285,15 @@ public final class SavedMachine {
     }
 
     /**
-     * A disk for one machine that goes on from here. It reads as the saved one until it is written.
+     * Creates a disk for one machine that is restored from this snapshot, as an overlay of the
+     * saved disk.
      *
-     * @param index of the disk, in the order of the configuration, from 0 on
-     * @param disk what it was in the machine that was saved
-     * @param file made here; it may be deleted once the machine is built
-     * @return for the configuration, in place of {@code disk}
-     * @throws IOException if there can be none, with a sentence if the saved disk is damaged
+     * @param index of the disk in configuration order, starting at 0
+     * @param disk its configuration in the saved machine
+     * @param file created here; it may be deleted once the machine is built
+     * @return the configuration to use in place of {@code disk}
+     * @throws IOException if it cannot be created, with a message for the user if the saved disk is
+     *     damaged
      */
     public DiskConfig disk(int index, DiskConfig disk, Path file) throws IOException {
         if (!has(disk)) {
@@ -308,10 +310,10 @@ public final class SavedMachine {
     }
 
     /**
-     * What a disk was then, a qcow2.
+     * Returns the qcow2 file with a disk's saved content.
      *
-     * @param index of the disk, in the order of the configuration, from 0 on
-     * @throws IOException if nobody can tell, with the end of a sentence
+     * @param index of the disk in configuration order, starting at 0
+     * @throws IOException if it cannot be determined; the message is the end of an error message
      */
     public Path diskFile(int index) throws IOException {
         return folder.resolve(diskName(index, changes()));
@@ -331,12 +333,13 @@ public final class SavedMachine {
     }
 
     /**
-     * The devices of one machine that goes on from here, each disk as {@link #disk} has it.
+     * Returns the devices for one machine that is restored from this snapshot, with each disk
+     * replaced by {@link #disk}.
      *
-     * @param devices those of the machine that was saved
-     * @param overlays a folder for what the machine writes to its disks; it may be deleted once the
-     *     machine is built
-     * @throws IOException if a disk cannot be used, with a sentence if it is damaged
+     * @param devices those of the saved machine
+     * @param overlays a folder for the machine's disk writes; it may be deleted once the machine is
+     *     built
+     * @throws IOException if a disk cannot be used, with a message for the user if it is damaged
      */
     public List<DeviceConfig> devices(List<DeviceConfig> devices, Path overlays)
             throws IOException {

@@ -57,7 +57,7 @@ final class SavedMemory implements AutoCloseable {
         }
     }
 
-    /** For a machine that goes on from here; takes over the files. */
+    /** Returns the backing for a restored machine, which takes ownership of the files. */
     Backing backing() {
         return new Backing.Copy(file, changes);
     }

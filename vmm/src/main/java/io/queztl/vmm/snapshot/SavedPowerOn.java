@@ -9,9 +9,9 @@ import java.nio.file.Path;
 import java.util.Map;
 
 /**
- * What a saved machine was when it was switched on, for one that starts again when its guest resets
- * it: the file {@code power-on} with the states, and {@code power-on.memory} with what boots it.
- * All snapshots of a machine have the same.
+ * The power-on state of a saved machine that restarts when its guest resets it: the file {@code
+ * power-on} with the states, and {@code power-on.memory} with the memory that boots it. It is
+ * identical in all snapshots of a machine.
  */
 public final class SavedPowerOn {
     /** What both files begin with. */
@@ -46,7 +46,7 @@ public final class SavedPowerOn {
         StateFile.write(states, state, checksum, 0, durable);
     }
 
-    /** Writes the same into another folder. */
+    /** Copies the power-on state into another folder. */
     void copyTo(Path folder) throws IOException {
         SavedPowerOn copy = new SavedPowerOn(folder);
         try (HostFile content = HostFile.open(memory.toString(), true)) {

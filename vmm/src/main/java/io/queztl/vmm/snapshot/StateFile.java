@@ -17,14 +17,14 @@ import java.util.SequencedMap;
 import java.util.zip.CRC32C;
 
 /**
- * The file with all of a machine but its memory. Numbers are big-endian:
+ * The file with a machine's complete state except its memory. Numbers are big-endian:
  *
  * <pre>
  *   8 bytes  "QZSTATE" and 0
  *   4        version of this frame: 1, or 2 if it has the next number
  *   4        how many files of changes the memory has, and each disk
  *   4        number of parts
- *   8        where the machine's clock stands, in nanoseconds
+ *   8        the time on the machine's clock, in nanoseconds
  *   4        the checksum of its memory, which is in another file
  *   for each part, in the order in which they are restored:
  *     2 + n  its name, its length in UTF-8 first
@@ -93,9 +93,9 @@ final class StateFile {
     }
 
     /**
-     * Writes the same states for a memory and disks that have no files of changes any more.
+     * Copies the states for a snapshot whose memory and disks no longer have incremental files.
      *
-     * @throws IOException if the file is damaged, or the other one cannot be written
+     * @throws IOException if the source is damaged, or the target cannot be written
      */
     static void merge(Path file, Path to) throws IOException {
         ByteBuffer rest = open(file);
@@ -120,7 +120,7 @@ final class StateFile {
         try {
             int count = in.getInt();
             long nanos = in.getLong();
-            in.getInt(); // whoever maps the memory does not read it
+            in.getInt(); // a restore maps the memory without reading it
             SequencedMap<String, Record> parts = new LinkedHashMap<>();
             for (int i = 0; i < count; i++) {
                 String name = name(in);

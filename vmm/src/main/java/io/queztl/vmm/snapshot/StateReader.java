@@ -12,9 +12,9 @@ import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Reads what {@link StateWriter} has written, whoever has written it in truth: whatever is wrong
- * with the bytes is an {@link IllegalArgumentException}, and they never make it take more memory
- * than a multiple of their number. Records become maps by component name, for {@link StateBinder}.
+ * Reads the format of {@link StateWriter} from untrusted input: any malformed input causes an
+ * {@link IllegalArgumentException}, and memory use is bounded by a multiple of the input's size.
+ * Records become maps by component name, for {@link StateBinder}.
  */
 final class StateReader {
     private static final int MAX_DEPTH = 32;

@@ -11,7 +11,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Writes state records as bytes that name their own components, so that a version which has other
- * components can read them, too. Each value is a byte that says what it is, and its content:
+ * components can read them, too. Each value is a type byte followed by its content:
  *
  * <pre>
  *   NULL, FALSE, TRUE
@@ -19,7 +19,7 @@ import org.jspecify.annotations.Nullable;
  *   STRING   number of bytes, UTF-8
  *   BYTES    number of bytes, the bytes
  *   LIST     number of elements, the elements
- *   NUMBERS  the same for a list of numbers alone, without the byte before each
+ *   NUMBERS  like LIST, for numbers only, without the type byte before each
  *   MAP      number of entries, for each its key and its value
  *   RECORD   number of its shape, [a new shape: number of components, their names as strings], the
  *            components

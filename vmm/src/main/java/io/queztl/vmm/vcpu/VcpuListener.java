@@ -8,7 +8,7 @@ public interface VcpuListener {
     /** The vCPU shut down after a triple fault; it is paused now. */
     void tripleFault(int vcpu, String reason);
 
-    /** The accelerator cannot go on; the vCPU is paused now. */
+    /** The accelerator cannot continue; the vCPU is now paused. */
     void failed(int vcpu, String reason);
 
     /**

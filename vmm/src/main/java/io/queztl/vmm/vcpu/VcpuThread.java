@@ -30,8 +30,9 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>It starts PAUSED. Only the thread itself changes the state and touches the {@link Vcpu}, apart
  * from the methods that any thread may call. Other threads put commands into a queue, and then kick
- * the vCPU and unpark the thread; the accelerator does the same for what ends a halt. There is no
- * lock; a signal that comes between the look and the park is kept by the thread's permit.
+ * the vCPU and unpark the thread; the accelerator does likewise for events that end a halt. There
+ * is no lock; a signal that arrives between the check and the park is preserved by the thread's
+ * permit.
  */
 public final class VcpuThread {
     /** What the vCPU is doing. */
@@ -68,10 +69,10 @@ public final class VcpuThread {
     private @Nullable Consumer<Vcpu> tracer;
 
     /**
-     * Makes the thread; {@link #start} starts it.
+     * Creates the thread; {@link #start} starts it.
      *
-     * @param vcpu the vCPU that nothing else runs
-     * @param listener hears of what the vCPU cannot deal with
+     * @param vcpu the vCPU, which no other thread runs
+     * @param listener is notified of events that the vCPU cannot handle
      */
     public VcpuThread(Vcpu vcpu, VcpuListener listener) {
         this.vcpu = vcpu;
@@ -147,7 +148,7 @@ public final class VcpuThread {
                     } catch (RuntimeException e) {
                         result.completeExceptionally(e);
                     } catch (Error e) {
-                        // The thread ends; nobody may wait for it.
+                        // The thread is ending; do not leave the caller waiting.
                         result.completeExceptionally(e);
                         throw e;
                     }
