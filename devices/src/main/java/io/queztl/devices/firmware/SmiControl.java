@@ -4,8 +4,8 @@ import io.queztl.machine.bus.BusDevice;
 
 /**
  * The register SMI_EN of the ICH9's power management block (ICH9 data sheet, 13.8.3.10), four
- * ports. This machine has no system management mode: the register says that it is taken already,
- * which is how firmware is told to leave it alone. No state.
+ * ports. This machine has no system management mode: the register reports it as already in use,
+ * which makes firmware leave it alone. Stateless.
  */
 public final class SmiControl implements BusDevice {
     /** Number of ports. */

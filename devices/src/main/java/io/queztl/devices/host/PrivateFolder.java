@@ -21,10 +21,10 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A folder that only this user can look into, with sockets that his processes find each other by. A
- * process that was killed leaves its socket behind; nobody listens there any more, which is how it
- * is recognized. Sockets are made and removed with the folder's lock held, so that none is taken
- * for such a one before somebody listens.
+ * A folder that only this user can access, with the sockets by which the user's processes find each
+ * other. A killed process leaves a stale socket behind, which is recognized by having no listener.
+ * Sockets are created and removed under the folder's lock, so that a new one is not mistaken for
+ * stale before its owner listens.
  */
 public final class PrivateFolder {
     /** File locks belong to processes: between threads this one counts. */
@@ -52,7 +52,7 @@ public final class PrivateFolder {
                         PosixFilePermissions.asFileAttribute(
                                 PosixFilePermissions.fromString("rwx------")));
             } catch (FileAlreadyExistsException e) {
-                // Somebody was quicker; who it was is checked now.
+                // Another process created it first; its owner is checked below.
             }
         }
         Map<String, Object> found =
@@ -83,7 +83,7 @@ public final class PrivateFolder {
         T run() throws IOException;
     }
 
-    /** Does something while nobody else does such a thing. */
+    /** Runs a task under the folder's lock, which excludes other threads and processes. */
     public <T> T locked(Work<T> work) throws IOException {
         synchronized (THREADS) {
             try (FileChannel channel =
@@ -98,7 +98,7 @@ public final class PrivateFolder {
         }
     }
 
-    /** The sockets whose names end so, sorted; also those that nobody listens on. */
+    /** Returns the sockets whose names have this suffix, sorted, including stale ones. */
     public List<Path> sockets(String suffix) throws IOException {
         try (Stream<Path> files = Files.list(path)) {
             return files.filter(file -> file.toString().endsWith(suffix)).sorted().toList();
@@ -121,10 +121,10 @@ public final class PrivateFolder {
     }
 
     /**
-     * Connects without waiting, and removes a socket that nobody listens on.
+     * Connects without blocking, and removes the socket if it is stale.
      *
-     * @return null if it has removed it
-     * @throws IOException if somebody listens who does not accept now
+     * @return null if the socket was removed
+     * @throws IOException if a process is listening but does not accept now
      */
     public static @Nullable SocketChannel connect(Path socket) throws IOException {
         SocketChannel channel = SocketChannel.open(StandardProtocolFamily.UNIX);
@@ -144,7 +144,7 @@ public final class PrivateFolder {
         }
     }
 
-    /** Whether somebody listens, too busy to accept or not; removes a socket without. */
+    /** Whether a process is listening, even if too busy to accept; removes a stale socket. */
     public static boolean answers(Path socket) {
         try (SocketChannel channel = connect(socket)) {
             return channel != null;

@@ -53,7 +53,8 @@ public final class PrivateListener implements Closeable {
         if (Files.exists(path, LinkOption.NOFOLLOW_LINKS)) {
             removeDead(path);
         }
-        // Made where nobody else comes in, so that it is never open to others, then given its name.
+        // Create the socket in a private folder and then link it to its name, so that it is never
+        // accessible to other users.
         Path made =
                 Files.createTempDirectory(
                         folder,
@@ -68,7 +69,7 @@ public final class PrivateListener implements Closeable {
             Path permitted =
                     Files.setPosixFilePermissions(
                             socket, PosixFilePermissions.fromString("rw-------"));
-            // Fails if somebody else has taken the name meanwhile.
+            // Fails if another process has taken the name in the meantime.
             Path linked = Files.createLink(path, permitted);
             Object key = key(linked);
             Files.delete(socket);
@@ -100,7 +101,7 @@ public final class PrivateListener implements Closeable {
             probe.configureBlocking(false);
             probe.connect(UnixDomainSocketAddress.of(path));
         } catch (ConnectException e) {
-            Files.delete(path); // refused: nobody listens
+            Files.delete(path); // refused: the socket is stale
             return;
         }
         throw new IOException("another process is listening on it");

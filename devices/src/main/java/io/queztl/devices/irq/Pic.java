@@ -20,7 +20,7 @@ public final class Pic implements ExternalInterrupts, Snapshottable<PicState> {
     private volatile boolean output;
 
     /**
-     * @param outputChanged told, without a lock of this device held, when INTR has changed
+     * @param outputChanged called when INTR has changed, with no lock of this device held
      */
     public Pic(Runnable outputChanged) {
         this.outputChanged = outputChanged;

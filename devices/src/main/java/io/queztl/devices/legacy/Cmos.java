@@ -51,7 +51,7 @@ public final class Cmos implements BusDevice, Snapshottable<CmosState> {
     private static final int B_BINARY = 0x04;
     private static final int B_24_HOURS = 0x02;
 
-    /** The same bits are enables in register B and flags in C. */
+    /** These bits are enables in register B and flags in register C. */
     private static final int PERIODIC = 0x40;
 
     private static final int ALARM = 0x20;
@@ -88,8 +88,8 @@ public final class Cmos implements BusDevice, Snapshottable<CmosState> {
     }
 
     /**
-     * Has {@code listener} run when the alarm's interrupt comes, which the power management hears
-     * of by a wire of its own. It is called with this device's lock held.
+     * Registers {@code listener} to run on the alarm interrupt, which power management receives on
+     * a separate line. It is called with this device's lock held.
      */
     public void onAlarm(Runnable listener) {
         alarm = listener;

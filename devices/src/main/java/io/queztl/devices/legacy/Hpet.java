@@ -396,7 +396,7 @@ public final class Hpet implements BusDevice, Snapshottable<HpetState> {
         }
     }
 
-    /** Replaces the registers. The VM's clock must go on from where the state was taken. */
+    /** Replaces the registers. The VM's clock must resume from the time the state was saved. */
     @Override
     public void restore(HpetState state) {
         synchronized (lock) {

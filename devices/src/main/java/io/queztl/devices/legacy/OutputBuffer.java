@@ -76,10 +76,10 @@ public final class OutputBuffer implements AutoCloseable {
     }
 
     /**
-     * Takes bytes as long as it is not full; never blocks. If it takes fewer than given, whoever
-     * set {@link #onDrained} is told when it takes more.
+     * Accepts bytes until the buffer is full; never blocks. If it accepts fewer than offered, the
+     * {@link #onDrained} listener is called when there is space again.
      *
-     * @return how many were taken
+     * @return how many bytes were accepted
      */
     public int offer(byte[] bytes, int start, int length) {
         synchronized (lock) {

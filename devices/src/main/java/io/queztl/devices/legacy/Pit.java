@@ -157,7 +157,7 @@ public final class Pit implements BusDevice, Snapshottable<PitState> {
         }
     }
 
-    /** Replaces the registers. The VM's clock must go on from where the state was taken. */
+    /** Replaces the registers. The VM's clock must resume from the time the state was saved. */
     @Override
     public void restore(PitState state) {
         synchronized (lock) {

@@ -16,9 +16,9 @@ public record PitState(List<Channel> channels, boolean speaker) {
      * @param bcd counts in BCD
      * @param access 1 low byte, 2 high byte, 3 low then high
      * @param reload the count register, 1–65536; 0 if none was written since the control word
-     * @param nextReload what modes 2 and 3 load at the end of the period, 0 if the same
+     * @param nextReload what modes 2 and 3 load at the end of the period, 0 if unchanged
      * @param started the count was loaded, for modes 1 and 5 by a trigger
-     * @param startNanos when counting began or went on
+     * @param startNanos when counting began or resumed
      * @param ticksBefore ticks counted before that, while the gate stopped the counter
      * @param gate level of the gate
      * @param writeLow the first byte of a 16-bit count, or -1 if none is waiting

@@ -117,7 +117,7 @@ public final class Watchdog implements BusDevice, Snapshottable<WatchdogState> {
         }
     }
 
-    /** Replaces the registers. The VM's clock must go on from where the state was taken. */
+    /** Replaces the registers. The VM's clock must resume from the time the state was saved. */
     @Override
     public void restore(WatchdogState state) {
         synchronized (lock) {

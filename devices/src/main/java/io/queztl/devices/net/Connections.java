@@ -10,14 +10,15 @@ import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 
 /**
- * The TCP connections that a guest has with other VMs of a network.
+ * The TCP connections between a guest and other VMs of a network.
  *
- * <p>One that goes on from a snapshot takes those for open that it had then. The others are ahead
- * of it, and would take what it says next for the end of what they have heard already. So these
- * connections are lost: nothing crosses before the guest has heard that.
+ * <p>A guest restored from a snapshot considers the connections it had then to be open. Its peers
+ * are further along in the stream, and would take its next data as the continuation of what they
+ * have already received. These connections are therefore lost: no packet crosses until the guest
+ * has been notified.
  */
 final class Connections {
-    /** Those that nobody has ended in order are forgotten some day. */
+    /** Connections that were never closed properly are evicted eventually. */
     private static final int MOST = 1 << 14;
 
     private static final int TCP = 6;
@@ -40,7 +41,7 @@ final class Connections {
         }
     }
 
-    /** The guest goes on from a snapshot, and takes these for open. */
+    /** The guest is restored from a snapshot and considers these connections open. */
     void restore(List<VmConnection> before) {
         synchronized (open) {
             open.clear();
@@ -50,10 +51,10 @@ final class Connections {
     }
 
     /**
-     * The guest sends a packet.
+     * Tracks a packet that the guest sends.
      *
-     * @param at where the header of IPv4 begins, which was checked
-     * @return false if it is of a connection that is lost, and somebody has to say so
+     * @param at the offset of the IPv4 header, which has been validated
+     * @return false if it belongs to a lost connection, which the caller must report to the guest
      */
     boolean send(ByteBuffer packet, int at) {
         int flags = flags(packet, at);
@@ -92,9 +93,9 @@ final class Connections {
     }
 
     /**
-     * The same for one that the guest gets; false if it must not.
+     * Tracks a packet for the guest; returns false if it must not be delivered.
      *
-     * @param at where the header of IPv4 begins, which was checked
+     * @param at the offset of the IPv4 header, which has been validated
      */
     boolean receive(ByteBuffer packet, int at) {
         int flags = flags(packet, at);

@@ -15,16 +15,16 @@ import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
- * One VM's place in a {@link NamedNetwork}: an address that no other has, names, and a connection
- * to each other member ({@link PortMesh}). The socket that it listens on is called like its
- * address, and so is the claim to it: whoever dies gives it back.
+ * One VM's attachment to a {@link NamedNetwork}: a unique address, names, and a connection to each
+ * other member ({@link PortMesh}). Its listening socket is named after the address and serves as
+ * the claim to it, so a process that dies releases the address.
  *
- * <p>Packets of IPv4 cross, nothing else. Each is looked at twice, by the process of the VM that
- * sends it and by that of the one that gets it: it comes from the sender's own address, and does
- * not play the DHCP server. What the guests' Ethernet addresses are, the others never see.
+ * <p>Only IPv4 packets cross. The sending and the receiving VM's process both check each packet: it
+ * must come from the sender's own address and must not impersonate the DHCP server. Members never
+ * see each other's Ethernet addresses.
  *
- * <p>The guest may believe that it has another address, since it goes on from a snapshot or got one
- * on another network: that is translated.
+ * <p>The guest may be using another address, because it was restored from a snapshot or got one on
+ * another network; that address is translated.
  */
 public final class Endpoint implements AutoCloseable {
     /** "QZNW" and a version. */
@@ -75,7 +75,7 @@ public final class Endpoint implements AutoCloseable {
     public static Endpoint join(NamedNetwork network, @Nullable String wanted, List<String> names)
             throws IOException {
         try {
-            // Refused before anybody hears of it.
+            // Reject invalid names before other members learn of them.
             NetworkMember named = new NetworkMember(0, names);
             SwitchFolder folder = SwitchFolder.open(network.folder());
             SwitchFolder.Port port =
@@ -184,7 +184,10 @@ public final class Endpoint implements AutoCloseable {
         return found;
     }
 
-    /** The first name of who has an address, with the network's; null if nobody has. */
+    /**
+     * Returns the first name of the member with this address, qualified by the network's name; null
+     * if there is no such member.
+     */
     public @Nullable String nameOf(int address) {
         NetworkMember member = address == inside ? self : null;
         Other other = find(address);
@@ -252,7 +255,7 @@ public final class Endpoint implements AutoCloseable {
         return connections.open();
     }
 
-    /** It has none, and takes these for open, since it goes on from a snapshot. */
+    /** Records connections that the restored guest considers open but that no longer exist. */
     public void restore(List<VmConnection> before) {
         connections.restore(before);
     }

@@ -43,7 +43,7 @@ public final class Endpoints {
         return false;
     }
 
-    /** The name of who has an address on one of the networks; null if nobody has. */
+    /** Returns the name of the member with this address on any of the networks, or null. */
     public @Nullable String nameOf(int address) {
         for (Endpoint each : all) {
             String name = each.nameOf(address);

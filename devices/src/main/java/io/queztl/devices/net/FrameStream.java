@@ -22,7 +22,7 @@ final class FrameStream implements AutoCloseable {
 
     private static final int IN_BYTES = RESERVE + 2 * (LENGTH + NetworkBackend.MAX_PACKET_BYTES);
 
-    /** Who has many streams hears little on most of them. */
+    /** A process with many streams receives little on most of them. */
     private static final int FIRST_BYTES = 4096;
 
     private final SocketChannel channel;

@@ -7,8 +7,9 @@ import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Delivery to a guest that may be slow, by one thread: waits for its buffers for a while, and then
- * drops what it does not take, so that a guest that has stopped keeps nobody.
+ * Delivers packets to a possibly slow guest, from one thread. It waits a limited time for the
+ * guest's buffers and then drops what the guest does not accept, so that a stalled guest blocks no
+ * sender.
  */
 final class GuestPort {
     private static final int STEP_MILLIS = 5;

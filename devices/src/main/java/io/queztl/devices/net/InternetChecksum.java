@@ -47,7 +47,7 @@ public final class InternetChecksum {
         return ~fold(sum) & 0xffff;
     }
 
-    /** The same for TCP and UDP, where 0 means that there is none (RFC 768). */
+    /** Finishes a TCP or UDP checksum, where 0 would mean no checksum (RFC 768). */
     public static int finishTransport(long sum) {
         int field = finish(sum);
         return field == 0 ? 0xffff : field;

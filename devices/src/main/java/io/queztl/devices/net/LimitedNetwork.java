@@ -9,9 +9,9 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicLong;
 
 /**
- * A network that is no faster than it may be. A guest that has too much to send waits; who has too
- * much for the guest is told that it has no room, since one thread may serve both directions. Each
- * packet is counted, with the time from when somebody had it until it was through.
+ * A rate-limited network. A guest that sends too much is blocked; a backend that delivers too much
+ * sees the guest as having no buffer space, since one thread may serve both directions. Each packet
+ * is counted, with the time from when it was offered until it was through.
  */
 public final class LimitedNetwork extends DelegatingNetwork {
     private final TokenBucket out;
@@ -28,10 +28,10 @@ public final class LimitedNetwork extends DelegatingNetwork {
     /**
      * Closes {@code inner} when it is closed.
      *
-     * @param out bytes of frames that the guest sends
-     * @param in the same of what it gets
+     * @param out limits the bytes of frames that the guest sends
+     * @param in limits the bytes of frames that the guest receives
      * @param sent counts what it sends
-     * @param received counts what it gets
+     * @param received counts what it receives
      */
     public LimitedNetwork(
             NetworkBackend inner,

@@ -207,7 +207,7 @@ public final class OffloadFinisher {
                 segment.put(i, (byte) 0);
             }
             int kept = flags;
-            kept &= done == 0 ? ~0 : ~CWR; // RFC 3168: told once
+            kept &= done == 0 ? ~0 : ~CWR; // RFC 3168: signalled once
             kept &= done + bytes == left ? ~0 : ~FIN_PSH;
             segment.putInt(transport - start + 4, sequence + done);
             segment.put(transport - start + 13, (byte) kept);

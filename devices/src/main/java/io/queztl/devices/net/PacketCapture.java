@@ -24,7 +24,7 @@ import java.util.Set;
  *
  * <p>Frames are those that the guest sees: with segmentation offload larger than the MTU, and with
  * checksums that are not filled in. When the file cannot be written, the capture ends and the
- * network goes on.
+ * network keeps running.
  */
 public final class PacketCapture implements AutoCloseable {
     private static final System.Logger LOG = System.getLogger(PacketCapture.class.getName());

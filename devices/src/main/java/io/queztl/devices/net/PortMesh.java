@@ -27,7 +27,7 @@ final class PortMesh implements AutoCloseable {
 
     /** What comes from the others, by one thread. */
     interface Owner {
-        /** Another port has come; nothing was heard of it yet. */
+        /** Another port has joined; nothing has been received from it yet. */
         default void joined(Peer peer) throws IOException {}
 
         /**
@@ -212,7 +212,8 @@ final class PortMesh implements AutoCloseable {
     private void remove(Peer peer) {
         peer.stream.close();
         pending.remove(peer);
-        // First, so that nobody who sees that it has left still sends to it alone.
+        // Notify the owner first, so that a thread that sees the peer gone no longer unicasts to
+        // it.
         owner.left(peer);
         List<Peer> fewer = new ArrayList<>(peers);
         if (fewer.remove(peer)) {

@@ -7,8 +7,8 @@ import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Behind which port of a switch a station was last heard (IEEE 802.1D, 7.8). Bounded: a port that
- * invents stations only forgets its own. Any thread.
+ * Records the switch port on which each station was last seen (IEEE 802.1D, 7.8). Bounded: a port
+ * that invents stations evicts only its own entries. Any thread may call.
  *
  * @param <P> a port
  */
@@ -62,7 +62,7 @@ final class StationTable<P> {
         }
     }
 
-    /** The port to an address, or null if it was not heard of lately. */
+    /** Returns the port for an address, or null if the address was not seen recently. */
     @Nullable P find(long mac) {
         Station<P> station = stations.get(mac);
         return station != null && clock.getAsLong() - station.time() < AGE_NANOS

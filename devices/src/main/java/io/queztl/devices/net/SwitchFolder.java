@@ -69,9 +69,9 @@ final class SwitchFolder {
     @FunctionalInterface
     interface Naming {
         /**
-         * A name that nobody has.
+         * Chooses an unused name.
          *
-         * @param taken whether somebody has one
+         * @param taken tests whether a name is in use
          */
         String choose(Predicate<String> taken) throws IOException;
     }

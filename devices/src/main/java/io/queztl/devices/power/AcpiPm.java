@@ -251,7 +251,7 @@ public final class AcpiPm implements BusDevice, Snapshottable<AcpiPmState> {
         }
     }
 
-    /** Replaces the registers. The VM's clock must go on from where the state was taken. */
+    /** Replaces the registers. The VM's clock must resume from the time the state was saved. */
     @Override
     public void restore(AcpiPmState state) {
         synchronized (lock) {

@@ -6,11 +6,11 @@ import java.security.SecureRandom;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Microsoft's "virtual machine generation ID": {@link #BYTES} random bytes that are others in each
- * machine that goes on from a saved one, and an event that says so. A guest's kernel draws new
- * random numbers then. They are registers, so that no firmware has to find a place in memory for
- * them. The bytes are no part of the machine's state: they stay the same for as long as it is one
- * machine, reboots included.
+ * Microsoft's "virtual machine generation ID": {@link #BYTES} random bytes that differ in each
+ * machine restored from a snapshot, and an event that announces the change. The guest's kernel then
+ * reseeds its random number generator. The bytes are registers, so firmware does not have to
+ * allocate memory for them. They are not part of the machine's state, and are constant for the life
+ * of one machine, including reboots.
  */
 public final class GenerationId implements BusDevice {
     /** Bytes of the range that the guest reads. */

@@ -96,8 +96,8 @@ public final class Notes {
 
     /**
      * @param home the device of the shared folder
-     * @param owner whom the guest sees as owner of the files of the user who runs the VM
-     * @param ownerGroup the same for the group
+     * @param owner the owner that the guest sees for files of the user who runs the VM
+     * @param ownerGroup the group that the guest sees for those files
      */
     Notes(long home, int owner, int ownerGroup) {
         this.home = home;
@@ -223,7 +223,7 @@ public final class Notes {
         }
     }
 
-    /** The note of a file that somebody in the guest has just made; -1 is an unknown maker. */
+    /** Records the note for a file that a guest user has just created; -1 is an unknown creator. */
     public void made(Inode inode, FileStatus s, int maker, int makerGroup, int mode, long device) {
         int by = maker == -1 ? owner : maker;
         put(inode, s, new Note(by, makerGroup, mode, device));

@@ -30,7 +30,7 @@ public final class PathTree {
     private static final int FIRST_ROWS = 64;
     private static final byte[] NO_NAME = {};
 
-    /** So that nobody can name files that all end up in one chain. */
+    /** A random seed, so that a guest cannot choose file names that all hash to one chain. */
     private final int seed = ThreadLocalRandom.current().nextInt();
 
     private final long mostBytes;

@@ -53,10 +53,10 @@ public final class Share implements AutoCloseable {
     /**
      * @param folder closed by its owner, after this
      * @param readOnly whether everything that changes a file is refused
-     * @param owner whom the guest sees as owner of the files of the user who runs the VM
-     * @param ownerGroup the same for the group
+     * @param owner the owner that the guest sees for files of the user who runs the VM
+     * @param ownerGroup the group that the guest sees for those files
      * @param fill whether the guest's first mount is to fill the folder
-     * @param warnings receives sentences for the user, without their full stop
+     * @param warnings receives messages for the user, without a final full stop
      */
     public Share(
             HostFolder folder,

@@ -223,7 +223,7 @@ public final class DescriptorChain {
         return done;
     }
 
-    /** Goes on behind writable bytes that were written by way of {@link #scatter}. */
+    /** Advances past writable bytes that were written through {@link #scatter}. */
     public void wrote(long bytes) {
         long left = Math.min(bytes, writable);
         while (left > 0) {

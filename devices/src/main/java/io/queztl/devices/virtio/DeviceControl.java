@@ -54,7 +54,7 @@ final class DeviceControl {
         return (driverFeatures & mask) == mask;
     }
 
-    /** Sets DEVICE_NEEDS_RESET; true if the device was live, so that its driver has to be told. */
+    /** Sets DEVICE_NEEDS_RESET; true if the device was live, so its driver must be notified. */
     boolean needReset() {
         boolean tell;
         synchronized (leaf) {
@@ -378,7 +378,7 @@ final class DeviceControl {
                 if (!resetWaits()) {
                     return true;
                 }
-                // Whoever finishes the reset needs the locks that we have just given back.
+                // The thread that finishes the reset needs the locks that were just released.
                 LockSupport.parkNanos(TimeUnit.MILLISECONDS.toNanos(1));
             }
         } finally {

@@ -72,7 +72,7 @@ final class DeviceQueues {
         return true;
     }
 
-    /** Waits until none has a request in flight, and holds up nobody by it; false if too long. */
+    /** Waits until no queue has a request in flight, without blocking others; false on timeout. */
     boolean awaitIdle(long nanos) {
         long deadline = System.nanoTime() + nanos;
         for (DeviceQueue q : all) {

@@ -2,9 +2,7 @@ package io.queztl.devices.virtio;
 
 import org.jspecify.annotations.Nullable;
 
-/**
- * What a driver has done wrong: counted, and the first few logged, for a guest may go on forever.
- */
+/** Counts a driver's errors and logs only the first few, since a guest can repeat them forever. */
 final class GuestErrors {
     private static final System.Logger LOG = System.getLogger(GuestErrors.class.getName());
     private static final int LOGGED = 10;

@@ -8,10 +8,10 @@ import java.util.function.IntConsumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A thread that serves queues of one device. {@link #kick} only sets a bit and wakes it, so a vCPU
- * that notifies never waits; kicks of a queue that is not served yet become one. The thread starts
- * with the first kick. Once somebody has asked for its {@link #doorbell}, that is what it waits
- * for.
+ * A thread that serves queues of one device. {@link #kick} only sets a bit and wakes it, so a
+ * notifying vCPU never blocks; kicks of a queue that has not been served yet are coalesced. The
+ * thread starts on the first kick. Once its {@link #doorbell} has been requested, the thread waits
+ * on that.
  */
 final class QueueWorker {
     /** The most queues a device can have. */

@@ -136,7 +136,7 @@ public abstract class VirtioDevice implements AutoCloseable {
     /** The driver has set DRIVER_OK. */
     protected void activated() {}
 
-    /** The device is reset: forgets what the driver has told it. All queues' locks are held. */
+    /** Resets the device, clearing what the driver configured. All queues' locks are held. */
     protected void deviceReset() {}
 
     /** One queue is reset; its lock is held. */
@@ -311,7 +311,7 @@ public abstract class VirtioDevice implements AutoCloseable {
 
     private boolean serveNow(int index) {
         DeviceQueue q = queues.get(index);
-        // A vCPU waits for nobody.
+        // A vCPU must never block.
         if (!live() || !quick(index) || !q.lock.tryLock()) {
             return false;
         }
@@ -335,7 +335,7 @@ public abstract class VirtioDevice implements AutoCloseable {
         }
     }
 
-    /** Stands until the driver has reset it. */
+    /** Stops the device until the driver resets it. */
     final void broken(String message) {
         guestError(message);
         boolean tell = control.needReset();
@@ -359,7 +359,7 @@ public abstract class VirtioDevice implements AutoCloseable {
         return control;
     }
 
-    /** The device and its bus forget what the driver has told them. All queues' locks are held. */
+    /** Clears the driver's configuration of the device and its bus. All queues' locks are held. */
     final void forgetDriver() {
         deviceReset();
         VirtioTransport t = transport;
@@ -371,28 +371,28 @@ public abstract class VirtioDevice implements AutoCloseable {
     // ---- pause, snapshot, end
 
     /**
-     * Takes nothing new from its queues, and waits for what is in flight. The guest may run
-     * meanwhile: that it does is what this is for, before {@link #pause}.
+     * Stops taking requests from the queues and waits for those in flight. It is called before
+     * {@link #pause} so that the guest can keep running during the wait.
      *
-     * @param nanos how long that may take
-     * @return false if it took longer; it takes nothing new all the same, until {@link #resume}
+     * @param nanos the timeout
+     * @return false on timeout; the device still takes no new requests until {@link #resume}
      */
     public final boolean drain(long nanos) {
         return control.drain(nanos);
     }
 
     /**
-     * Has the device stand: what is in flight ends, and from then on neither the guest's memory nor
-     * the device's state changes by itself, until {@link #resume}. The vCPUs must stand already.
+     * Pauses the device: in-flight requests complete, and then the device changes neither guest
+     * memory nor its own state until {@link #resume}. The vCPUs must already be paused.
      *
-     * @param nanos how long that may take
-     * @return false if it took longer; then the device goes on
+     * @param nanos the timeout
+     * @return false on timeout; the device then resumes
      */
     public final boolean pause(long nanos) {
         return control.pause(nanos);
     }
 
-    /** Goes on after {@link #pause} or a restore, and serves what waits in the queues. */
+    /** Resumes after {@link #pause} or a restore, and serves the requests waiting in the queues. */
     public final void resume() {
         control.resume();
     }
@@ -403,7 +403,8 @@ public abstract class VirtioDevice implements AutoCloseable {
     }
 
     /**
-     * Replaces it; for {@link #atRest}. A live device goes on where it was after {@link #resume}.
+     * Replaces the common state; for {@link #atRest}. A live device continues where it left off
+     * after {@link #resume}.
      *
      * @throws IllegalArgumentException if the state is not of a device with these queues
      */

@@ -5,7 +5,7 @@ public final class VirtioFeatures {
     /** VIRTIO_F_INDIRECT_DESC: a descriptor may point to a table of descriptors. */
     public static final long INDIRECT_DESCRIPTORS = 1L << 28;
 
-    /** VIRTIO_F_EVENT_IDX: both sides say from which position on they want to be told. */
+    /** VIRTIO_F_EVENT_IDX: each side specifies the ring position at which to be notified. */
     public static final long EVENT_INDEX = 1L << 29;
 
     /** VIRTIO_F_VERSION_1: not the legacy interface. */

@@ -14,7 +14,7 @@ public final class VirtioStatus {
     /** Negotiation has ended and the device agrees. */
     public static final int FEATURES_OK = 8;
 
-    /** The device cannot go on before a reset. */
+    /** The device cannot continue until it is reset. */
     public static final int NEEDS_RESET = 64;
 
     /** The guest has given up on the device. */

@@ -63,7 +63,7 @@ public abstract sealed class Virtqueue permits SplitVirtqueue, PackedVirtqueue {
     /**
      * Takes the next available chain.
      *
-     * @return false if there is none, or the queue was told to stop
+     * @return false if there is none, or the queue was asked to stop
      * @throws MalformedRingException if ring or chain is broken
      */
     public abstract boolean pop(DescriptorChain chain);

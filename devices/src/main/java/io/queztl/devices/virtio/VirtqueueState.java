@@ -1,7 +1,7 @@
 package io.queztl.devices.virtio;
 
 /**
- * A virtqueue at rest: its registers and where the device stands in its ring.
+ * A virtqueue at rest: its registers and the device's position in its ring.
  *
  * @param size entries
  * @param enabled the driver has enabled it
@@ -9,10 +9,10 @@ package io.queztl.devices.virtio;
  * @param driver guest-physical address of the driver area (split: available ring)
  * @param device guest-physical address of the device area (split: used ring)
  * @param available position of the next chain to take
- * @param used position of the next chain to give back
+ * @param used position of the next chain to return
  * @param availableWrap packed: the device's wrap counter for available descriptors
  * @param usedWrap packed: the device's wrap counter for used descriptors
- * @param unsignalled chains (packed: descriptors) given back since the driver was last interrupted,
+ * @param unsignalled chains (packed: descriptors) returned since the driver was last interrupted,
  *     or -1 if it never was
  */
 public record VirtqueueState(
@@ -41,7 +41,7 @@ public record VirtqueueState(
         return atStart(size, false, descriptorArea, driverArea, deviceArea);
     }
 
-    /** The same queue, enabled. */
+    /** Returns a copy of this queue's state, enabled. */
     VirtqueueState enable() {
         return atStart(size, true, descriptors, driver, device);
     }

@@ -20,7 +20,7 @@ final class Destinations {
 
     private static final int MOST_NAMES = 20;
 
-    /** What is refused is told once, and no more than this. */
+    /** Each refused destination is reported once, up to this many in total. */
     private static final int MOST_TOLD = 200;
 
     private final List<Destination> all;
@@ -38,7 +38,7 @@ final class Destinations {
         this.domains = domains;
     }
 
-    /** Who hears what was refused, in words without an end. */
+    /** Sets the listener for refusals, which receives messages without a final full stop. */
     void listener(Consumer<String> told) {
         listener = told;
     }
@@ -60,7 +60,7 @@ final class Destinations {
         return names.containsKey(address) || all.stream().anyMatch(each -> each.contains(address));
     }
 
-    /** Whether somebody has named this very address, and so means it, whatever is there. */
+    /** Whether the user listed this exact address, and so allows it whatever is there. */
     boolean isNamed(IpAddress address, int port) {
         return all.stream().anyMatch(each -> each.has(port) && each.is(address));
     }

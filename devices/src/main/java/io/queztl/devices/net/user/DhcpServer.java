@@ -6,8 +6,8 @@ import java.util.List;
 import java.util.function.Supplier;
 
 /**
- * The DHCP server of the guest's network (RFC 2131, RFC 2132): one address, for whoever asks, with
- * gateway, DNS server, search domains (RFC 3397), name and MTU. Guarded by the stack's lock.
+ * The DHCP server of the guest's network (RFC 2131, RFC 2132). It offers one address to any client,
+ * with gateway, DNS server, search domains (RFC 3397), name and MTU. Guarded by the stack's lock.
  */
 final class DhcpServer {
     static final int SERVER_PORT = 67;

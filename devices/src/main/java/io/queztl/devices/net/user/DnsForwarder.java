@@ -88,7 +88,7 @@ final class DnsForwarder {
                 }
             } catch (IOException e) {
                 b.clear();
-                again(this, loop.now()); // nobody listens there
+                again(this, loop.now()); // no server is listening there
                 return;
             }
             int bytes = b.position() - at;

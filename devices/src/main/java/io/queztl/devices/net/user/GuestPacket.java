@@ -172,7 +172,7 @@ final class GuestPacket {
         return false;
     }
 
-    /** Goes on with what a series of fragments was put together to. */
+    /** Replaces the content with the packet reassembled from a series of fragments. */
     void reassembled(ByteBuffer whole) {
         data = whole;
         at = 0;

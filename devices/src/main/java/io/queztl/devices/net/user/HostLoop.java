@@ -66,7 +66,7 @@ final class HostLoop {
         }
     }
 
-    /** Forgets what {@link #wakeAt} was told. */
+    /** Clears the deadline set by {@link #wakeAt}. */
     void clearDeadline() {
         deadline = NEVER;
     }
@@ -178,9 +178,7 @@ final class HostLoop {
         }
     }
 
-    /**
-     * Something that should not have happened: the packet or event is lost, the network goes on.
-     */
+    /** Handles an internal error: the packet or event is lost, and the network keeps running. */
     void fault(RuntimeException e) {
         if (faults++ == 0) {
             LOG.log(System.Logger.Level.WARNING, "Internal error in the user-mode network.", e);

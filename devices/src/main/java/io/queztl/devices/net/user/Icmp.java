@@ -148,7 +148,9 @@ final class Icmp {
         unreachable(p.sourceMac, p.source, quote, reason);
     }
 
-    /** The same for a UDP datagram that was passed on and came to nothing. */
+    /**
+     * Sends the guest an "unreachable" error for a forwarded UDP datagram that was not delivered.
+     */
     void unreachable(long mac, Flow flow, Reason reason) {
         boolean v4 = flow.guest().isV4();
         ByteBuffer b = writer.buffer;

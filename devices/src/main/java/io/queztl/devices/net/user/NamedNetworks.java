@@ -13,9 +13,10 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The named networks behind one interface: what the guest sends to their members goes there, and
- * never through a socket of the host's. Of one of them the guest may have its address; it hears
- * that one's groups, too. Any thread, but for the changes, which are guarded by the stack's lock.
+ * The named networks behind one interface. Packets from the guest to their members are sent
+ * directly, never through a host socket. The guest may have its address from one of the networks,
+ * and then also receives that network's group traffic. Any thread may call; changes are guarded by
+ * the stack's lock.
  */
 final class NamedNetworks {
     private static final int NETWORK = NetworkBackend.HEADER_BYTES + GuestPacket.ETHER_HEADER;
@@ -128,7 +129,7 @@ final class NamedNetworks {
                 .toList();
     }
 
-    /** The guest goes on from a snapshot, and takes these for open. */
+    /** The guest is restored from a snapshot and considers these connections open. */
     void restore(List<UserConnectionState> before) {
         List<VmConnection> others =
                 before.stream()

@@ -9,9 +9,10 @@ final class PseudoHeader {
     private PseudoHeader() {}
 
     /**
-     * Its sum, to go on with by {@link InternetChecksum#add} (RFC 9293 3.1, RFC 8200 8.1).
+     * Returns the pseudo-header's sum, to be continued with {@link InternetChecksum#add} (RFC 9293
+     * 3.1, RFC 8200 8.1).
      *
-     * @param bytes of the packet behind it
+     * @param bytes the length of the packet that follows it
      */
     static long sum(IpAddress source, IpAddress destination, int protocol, int bytes) {
         return sum(source) + sum(destination) + protocol + bytes;

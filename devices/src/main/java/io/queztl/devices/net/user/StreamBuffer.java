@@ -173,7 +173,7 @@ final class StreamBuffer {
         releaseEmpty();
     }
 
-    /** Forgets bytes at the head; where there are fewer, the stream goes on behind them. */
+    /** Discards bytes at the head; if fewer are buffered, the head still advances that far. */
     void discard(int bytes) {
         long to = head + bytes;
         for (long p = head; p / CHUNK < to / CHUNK; p += CHUNK) {

@@ -7,9 +7,9 @@ import java.nio.channels.SocketChannel;
 import org.jspecify.annotations.Nullable;
 
 /**
- * One TCP connection of the guest, ended here, and the host's socket that it is continued by. Each
- * side's end of data is passed on when all before it has been (half close); a reset of either is
- * the other's reset.
+ * One TCP connection of the guest, terminated here, and the host socket that continues it. Each
+ * side's end of data is forwarded after all preceding data (half close); a reset of either side
+ * resets the other.
  *
  * <pre>
  *   guest's SYN ──▶ CONNECTING ──host connected──▶ SYN_RECEIVED ──ACK──┐
@@ -18,8 +18,8 @@ import org.jspecify.annotations.Nullable;
  *   any ──reset, timeout──▶ CLOSED
  * </pre>
  *
- * <p>RFC 9293's states from ESTABLISHED to LAST-ACK are OPEN here, told apart by which of the two
- * streams has ended. Guarded by the stack's lock.
+ * <p>RFC 9293's states from ESTABLISHED to LAST-ACK are OPEN here, distinguished by which of the
+ * two streams has ended. Guarded by the stack's lock.
  */
 final class TcpConnection implements HostLoop.Handler, HostStream.Segments {
     enum State {

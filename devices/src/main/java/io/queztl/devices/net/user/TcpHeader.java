@@ -15,7 +15,7 @@ final class TcpHeader {
     /** As on the wire, after scaling. */
     int window;
 
-    /** Nobody would repeat it: it waits, if need be, until the guest has room. */
+    /** The segment is never retransmitted, so it waits until the guest has buffer space. */
     boolean kept;
 
     /** True if a sequence number comes before another one. */

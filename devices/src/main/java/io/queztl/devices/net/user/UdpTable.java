@@ -16,10 +16,10 @@ import java.util.function.UnaryOperator;
 import org.jspecify.annotations.Nullable;
 
 /**
- * UDP between the guest and the outside: for each pair of endpoints a connected socket of the host,
- * so that the host's kernel lets only answers in and tells when nobody listens. A flow ends when it
- * is idle, or when it is the one idle for longest and another one is wanted. Datagrams without data
- * are not passed on: Java's connected sockets send none. Guarded by the stack's lock.
+ * UDP between the guest and the outside. Each pair of endpoints has a connected host socket, so the
+ * host's kernel admits only replies and reports closed ports. A flow ends when it is idle, or when
+ * a new flow is needed and it has been idle longest. Empty datagrams are not forwarded, because
+ * Java's connected sockets do not send them. Guarded by the stack's lock.
  */
 final class UdpTable {
     private static final long IDLE_NANOS = 120_000_000_000L; // RFC 4787 REQ-5
@@ -237,7 +237,7 @@ final class UdpTable {
                     n = b.position() - at;
                 } catch (IOException e) {
                     b.clear();
-                    return; // an error of an earlier answer; the port goes on listening
+                    return; // an error from an earlier reply; the port keeps listening
                 }
                 b.clear();
                 if (client == null) {

@@ -3,14 +3,14 @@ package io.queztl.devices.net.user;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A TCP connection of the guest's that a snapshot does not keep, so that the guest can be told: who
- * only waits for data would never hear that nobody is there any more.
+ * A guest TCP connection that does not survive a snapshot, recorded so that the guest can be
+ * notified: a guest that only waits for data would never learn that the peer is gone.
  *
- * @param guest its address
- * @param guestPort its port
- * @param remote the address at the other end
- * @param remotePort the port there
- * @param sequence number of what the guest would get next; null if only the guest knows that
+ * @param guest the guest's address
+ * @param guestPort the guest's port
+ * @param remote the peer's address
+ * @param remotePort the peer's port
+ * @param sequence the next sequence number that the guest expects; null if only the guest knows it
  */
 public record UserConnectionState(
         String guest, int guestPort, String remote, int remotePort, @Nullable Integer sequence) {

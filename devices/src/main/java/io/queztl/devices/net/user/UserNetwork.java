@@ -20,14 +20,14 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A network of one guest in user mode: the guest's connections end here and are continued by
- * sockets of this process, so it takes no privileges and no configuration of the host. We are the
- * guest's gateway, DHCP and DNS server; the addresses are those of {@link NetworkAddresses}.
+ * A user-mode network for one guest: the guest's connections terminate here and are continued by
+ * sockets of this process, so it needs no privileges and no host configuration. It acts as the
+ * guest's gateway, DHCP and DNS server, with the addresses of {@link NetworkAddresses}.
  *
- * <p>Threads: {@link #send} works through a packet at once if nobody else is at work, else it
- * leaves a copy for {@link #flush}; it never delivers to the guest and never waits, because its
- * caller holds the lock of a queue. {@link #flush} and the thread of {@link HostLoop} deliver.
- * Everything else is guarded by the loop's lock.
+ * <p>Threads: {@link #send} processes a packet immediately if no other thread is in the stack, and
+ * otherwise queues a copy for {@link #flush}; it never delivers to the guest and never blocks,
+ * because its caller holds a queue's lock. {@link #flush} and the thread of {@link HostLoop}
+ * deliver. Everything else is guarded by the loop's lock.
  */
 public final class UserNetwork implements NetworkBackend, Snapshottable<UserNetworkState> {
     private static final int MAX_INBOUND = 1024;
@@ -74,11 +74,11 @@ public final class UserNetwork implements NetworkBackend, Snapshottable<UserNetw
     }
 
     /**
-     * The same for a guest in named networks.
+     * Creates the network for a guest in named networks.
      *
-     * @param home the one of which it has its address, closed with this; null for an address of the
-     *     options' subnet
-     * @param everywhere the networks of all its interfaces
+     * @param home the endpoint that provides the guest's address, closed with this network; null
+     *     for an address in the options' subnet
+     * @param everywhere the networks of all the guest's interfaces
      */
     public UserNetwork(UserNetworkOptions options, @Nullable Endpoint home, Endpoints everywhere)
             throws IOException {
@@ -91,7 +91,7 @@ public final class UserNetwork implements NetworkBackend, Snapshottable<UserNetw
                 Path.of("/etc/hosts"));
     }
 
-    /** The same with other limits and files of the host. */
+    /** Creates the network with other limits and host files. */
     UserNetwork(
             UserNetworkOptions options,
             @Nullable Endpoint home,
@@ -205,8 +205,8 @@ public final class UserNetwork implements NetworkBackend, Snapshottable<UserNetw
 
     @Override
     public void guestOffloads(Offloads offloads) {
-        // Whoever has the device reset holds its queues, for which a delivery may wait that has our
-        // lock.
+        // The thread that resets the device holds its queues, and a delivery that holds our lock
+        // may be waiting for them.
         writer.offloads(offloads);
         networks.guestOffloads(offloads);
     }
@@ -423,7 +423,7 @@ public final class UserNetwork implements NetworkBackend, Snapshottable<UserNetw
 
     // ---- for the owner
 
-    /** Who hears, once each, of places that the guest wanted to reach and may not. */
+    /** Sets the listener that is notified once for each destination refused to the guest. */
     public void onRefused(Consumer<String> listener) {
         // Who prints may wait, and the stack's lock is held.
         destinations.listener(line -> executor.execute(() -> listener.accept(line)));
@@ -555,7 +555,7 @@ public final class UserNetwork implements NetworkBackend, Snapshottable<UserNetw
         }
     }
 
-    /** Goes on from a snapshot: connections of before are reset, once the guest is there. */
+    /** Restores from a snapshot; earlier connections are reset once the guest is present. */
     @Override
     public void restore(UserNetworkState state) {
         loop.lock.lock();

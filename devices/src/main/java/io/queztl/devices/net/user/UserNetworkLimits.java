@@ -1,15 +1,15 @@
 package io.queztl.devices.net.user;
 
 /**
- * How much of the host one guest may use through its network.
+ * The limits on the host resources that one guest may use through its network.
  *
- * @param connections TCP connections, in whatever state
+ * @param connections TCP connections, in any state
  * @param halfOpen TCP connections that one side has not accepted yet
  * @param udpFlows pairs of UDP endpoints
- * @param queries DNS questions under way
- * @param pings echo requests to the outside under way
- * @param bufferBytes memory for TCP data on its way, in both directions
- * @param streamBytes the same for one direction of one connection
+ * @param queries outstanding DNS queries
+ * @param pings outstanding echo requests to the outside
+ * @param bufferBytes memory for TCP data in transit, in both directions
+ * @param streamBytes memory for one direction of one connection
  */
 public record UserNetworkLimits(
         int connections,
@@ -20,7 +20,7 @@ public record UserNetworkLimits(
         int bufferBytes,
         int streamBytes) {
 
-    /** What a guest gets unless told otherwise. */
+    /** The default limits for a guest. */
     public static final UserNetworkLimits DEFAULT =
             new UserNetworkLimits(4096, 1024, 2048, 512, 64, 64 << 20, 512 << 10);
 }

@@ -160,17 +160,17 @@ public record UserNetworkOptions(
                 DEFAULT.destinations);
     }
 
-    /** The same with these ports of the host. */
+    /** Returns a copy with these forwarded host ports. */
     public UserNetworkOptions withForwards(List<PortForward> ports) {
         return change(hostLoopback, ports, destinations);
     }
 
-    /** The same for a guest that may go nowhere else, if there are any places. */
+    /** Returns a copy that restricts the guest to these destinations, if there are any. */
     public UserNetworkOptions withDestinations(List<String> places) {
         return change(hostLoopback, forwards, places);
     }
 
-    /** The same for a guest that finds the host's own services at the gateway's address. */
+    /** Returns a copy that exposes the host's own services at the gateway's address. */
     public UserNetworkOptions withHostLoopback() {
         return change(true, forwards, destinations);
     }
@@ -197,10 +197,11 @@ public record UserNetworkOptions(
         return NetworkAddresses.of(Cidr.parse(subnet)).gateway().inet().getHostAddress();
     }
 
-    /** The same for a guest in a named network. */
+    /** Returns a copy for a guest in a named network. */
     UserNetworkOptions in(NamedNetwork network) {
         List<String> unreachable = new ArrayList<>(denied);
-        // They would lead to machines of the host's world that have the same addresses.
+        // Packets to these subnets would reach machines on the host's networks that use those
+        // addresses.
         network.others().forEach(other -> unreachable.add(other.toString()));
         return new UserNetworkOptions(
                 subnet,

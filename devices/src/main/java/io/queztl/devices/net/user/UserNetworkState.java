@@ -4,15 +4,15 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What a user network keeps in a snapshot. Connections end with that: after a restore the guest
- * hears that they were reset.
+ * The snapshot state of a user-mode network. Connections do not survive a snapshot: after a restore
+ * the guest receives resets for them.
  *
  * @param guestMac the guest's MAC address as last seen, 0 if none
  * @param leasedTo the MAC address that has the DHCP lease, 0 if none
- * @param address the one that was leased, 0 if none was, or the only one that there could be
- * @param names addresses that the guest has learnt, each with a blank and its name behind it, where
- *     it may go to some places only
- * @param connections those that the guest takes for open
+ * @param address the leased address; 0 if none was leased, or if it was the only possible one
+ * @param names for a guest with restricted destinations, the addresses it has resolved, each
+ *     followed by a space and its name
+ * @param connections those that the guest considers open
  */
 public record UserNetworkState(
         long guestMac,

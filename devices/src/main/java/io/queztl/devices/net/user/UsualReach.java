@@ -5,8 +5,8 @@ import java.net.InetAddress;
 import java.util.List;
 
 /**
- * What guests reach through the host's sockets unless their user says otherwise, for whoever
- * fetches something for one.
+ * The default policy for what guests may reach through host sockets, for code that fetches
+ * something on a guest's behalf.
  */
 public final class UsualReach {
     private final AccessPolicy policy;

@@ -14,11 +14,11 @@ import java.util.concurrent.locks.ReentrantLock;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The memory balloon (VirtIO 1.2, 5.5): the guest gives up pages, and the host has them back at
- * once. What is in the balloon reads as zero; a page that the guest uses again, having told us or
- * not, is simply there. Free pages that the guest reports go back to the host too, without being in
- * the balloon. Free page hints are offered, so that old and new drivers agree on the numbers of the
- * queues, but never asked for.
+ * The memory balloon (VirtIO 1.2, 5.5): the guest gives up pages, and the host reclaims them
+ * immediately. Pages in the balloon read as zero; the guest can reuse a page with or without
+ * notifying the device. Free pages that the guest reports are also returned to the host, without
+ * entering the balloon. Free page hints are offered, so that old and new drivers agree on the queue
+ * numbers, but never requested.
  */
 public final class VirtioBalloon extends VirtioDevice implements Snapshottable<VirtioBalloonState> {
     /** VirtIO device type. */

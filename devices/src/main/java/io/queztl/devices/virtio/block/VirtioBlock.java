@@ -191,7 +191,8 @@ public final class VirtioBlock extends VirtioDevice implements Snapshottable<Vir
                 while (ring.pop(request.chain)) {
                     request.begin();
                     if (unsignalled > 0 && (lane.slow() || request.waits())) {
-                        // What is done is not told only after a flush behind it.
+                        // Signal completed requests now, so that they do not wait for a later
+                        // flush.
                         complete(queue, ring);
                         unsignalled = 0;
                     }

@@ -9,15 +9,16 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * One port of a {@link VirtioConsole}: bytes both ways between the guest and a host that comes and
- * goes. Towards the guest at most {@link #INPUT_BYTES} wait here; towards the host nothing does, a
- * guest's buffer stays in its queue until the host has taken it.
+ * One port of a {@link VirtioConsole}: a two-way byte stream between the guest and a host side that
+ * connects and disconnects. At most {@link #INPUT_BYTES} are buffered towards the guest; nothing is
+ * buffered towards the host, since a guest's buffer stays in its queue until the host has consumed
+ * it.
  *
- * <p>With several ports the guest hears of the host: opened, then its bytes, then closed once they
- * are read; a host that comes back before that drops what was left. What the guest writes while no
- * host is there is lost.
+ * <p>With multiple ports the guest receives the host's events in order: opened, its bytes, and
+ * closed once they are read; if the host reconnects before that, the remaining bytes are dropped.
+ * What the guest writes while no host is connected is lost.
  *
- * <p>The host's side may be called by any thread. The lock is taken last of all.
+ * <p>Any thread may call the host's side. The lock comes last in the lock order.
  */
 public final class ConsolePort {
     /** Bytes that wait for the guest at most. */
@@ -158,7 +159,7 @@ public final class ConsolePort {
         return true;
     }
 
-    /** True if somebody in the guest has opened the port; for named ports. */
+    /** True if a guest process has opened the port; for named ports. */
     public synchronized boolean guestOpen() {
         return guestOpen;
     }

@@ -5,12 +5,12 @@ import java.util.List;
 /**
  * A {@link ConsolePort} at rest.
  *
- * @param ready the driver has said that it uses the port
- * @param guestOpen somebody in the guest has opened the port
- * @param openTold the guest was told that the host has opened the port
- * @param closing the guest is still to be told that the host has closed it
- * @param messages control messages that are still to be sent, a bit each
- * @param consumed bytes of the guest's next chain that the host has taken already
+ * @param ready the driver has reported that it uses the port
+ * @param guestOpen a guest process has opened the port
+ * @param openTold the guest was notified that the host has opened the port
+ * @param closing the guest has yet to be notified that the host has closed it
+ * @param messages control messages that are still to be sent, one bit each
+ * @param consumed bytes of the guest's next chain that the host has already consumed
  * @param input bytes for the guest
  */
 public record ConsolePortState(

@@ -15,8 +15,8 @@ public interface PortOutput {
     int write(byte[] bytes, int start, int length);
 
     /**
-     * Somebody in the guest has opened the port; what {@link #write} is given from now on may be
-     * what an earlier one has left, and then theirs. On the device's thread, which must not wait.
+     * A guest process has opened the port; later calls of {@link #write} may carry data left by an
+     * earlier process, followed by this one's. Called on the device's thread, which must not block.
      */
     default void guestOpened() {}
 }

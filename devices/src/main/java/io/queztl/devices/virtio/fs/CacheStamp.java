@@ -15,7 +15,7 @@ final class CacheStamp {
     /** More than a tick of the clock that the host's kernel takes file times from. */
     private static final long TICK_MILLIS = 20;
 
-    /** The same for file systems that keep whole seconds, or every other. */
+    /** The tick for file systems whose timestamps have a resolution of one or two seconds. */
     private static final long COARSE_TICK_MILLIS = 2_000;
 
     private static final int SECOND = 1_000_000_000;
@@ -42,7 +42,7 @@ final class CacheStamp {
         return (status.modifiedNanos() + offset) % SECOND;
     }
 
-    /** The guest was told the true time, so that it may keep the pages that it reads next. */
+    /** The guest was sent the true time, so it may cache the pages that it reads next. */
     void toldTruth() {
         offset = 0;
     }

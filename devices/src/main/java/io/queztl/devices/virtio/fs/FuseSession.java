@@ -14,14 +14,14 @@ import io.queztl.linux.HostFolder.OpenFile;
 import io.queztl.linux.LinuxException;
 
 /**
- * What the guest has in one mount, and how its nodes lead to the host's files.
+ * The guest's state for one mount, and the mapping from its nodes to host files.
  *
- * <p>A node is a path, looked up beneath the folder for each request, except that a regular file
- * stays the same file while the guest has it open. If the path leads to nothing or to another type
- * of file, the reply is ESTALE, on which Linux looks the path up again.
+ * <p>A node is a path, resolved beneath the folder for each request, except that a regular file
+ * keeps its identity while the guest has it open. If the path no longer exists or names another
+ * type of file, the reply is ESTALE, which makes Linux look the path up again.
  *
- * <p>The guest may cache no attributes, and no names but those of directories. It asks for the
- * attributes of each directory on a path, so it notices at once when one is gone.
+ * <p>The guest may cache no attributes, and no names except those of directories. It requests the
+ * attributes of each directory on a path, so it notices immediately when one is gone.
  */
 final class FuseSession {
     private static final int DIRECTORY_NAME_SECONDS = 1;

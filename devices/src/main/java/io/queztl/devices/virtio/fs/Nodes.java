@@ -48,7 +48,7 @@ final class Nodes {
         return node < ids.length ? ids[node] : 0;
     }
 
-    /** The type of file that the guest was told a node is. */
+    /** Returns the file type that was reported to the guest for a node. */
     int type(int node) {
         return types[node] << TYPE_SHIFT;
     }

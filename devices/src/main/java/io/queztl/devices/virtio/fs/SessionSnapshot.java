@@ -17,9 +17,9 @@ import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Saves the open files of a session by their paths, and opens and locks them again. A file that is
- * gone is stale for the guest. So is one whose lock cannot be had again, as in a fork whose
- * original runs: the guest would write to it in the belief that nobody else does.
+ * Saves a session's open files by path, and reopens and relocks them on restore. A file that is
+ * gone is stale for the guest. So is one whose lock cannot be reacquired, as in a fork whose
+ * original is running: the guest would write to it assuming exclusive access.
  */
 final class SessionSnapshot {
     private SessionSnapshot() {}

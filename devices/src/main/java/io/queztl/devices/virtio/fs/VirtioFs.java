@@ -194,7 +194,7 @@ public final class VirtioFs extends VirtioDevice implements Snapshottable<Virtio
     public void close() {
         super.close();
         retry.close();
-        // A request that the host does not end keeps its files: nobody may wait for it for ever.
+        // A request that hangs on the host keeps its files, so that close does not block forever.
         if (!busy) {
             server.reset();
             share.close();

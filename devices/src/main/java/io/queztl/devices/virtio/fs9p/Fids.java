@@ -83,7 +83,7 @@ final class Fids {
         return file;
     }
 
-    /** What a fid stands for: by its path, or, if that was removed, by a file that is open. */
+    /** Finds a fid's file by its path or, if that was removed, through an open file. */
     Entry find(Fid fid) {
         if (fid.node != PathTree.ROOT && !tree.alive(fid.node)) {
             for (Fid other : open.values()) {
@@ -112,7 +112,7 @@ final class Fids {
         try {
             return folder.find(path.isEmpty() ? name : path + "/" + name);
         } catch (LinuxException e) {
-            // Over a symbolic link, which is no directory for whoever looks a name up in it.
+            // The path crosses a symbolic link, which does not count as a directory in a lookup.
             throw e.errno() == ELOOP ? new ShareException(ENOTDIR) : e;
         }
     }

@@ -1,16 +1,16 @@
 package io.queztl.devices.virtio.fs9p;
 
 /**
- * The numbers of 9P2000.L: the messages of Plan 9's protocol (Plan 9 manual, section 5) and those
+ * The constants of 9P2000.L: the messages of Plan 9's protocol (Plan 9 manual, section 5) and those
  * that Linux adds. A message begins with
  *
  * <pre>
  *   size[4] type[1] tag[2]
  * </pre>
  *
- * and goes on with the fields of its type, all little-endian; a string is its length[2] and bytes.
- * A qid, which names a file, is type[1] version[4] path[8]. An answer's type is the request's and
- * one more; or {@link #R_ERROR} with the error number of Linux [4].
+ * and continues with the fields of its type, all little-endian; a string is its length[2] and
+ * bytes. A qid, which names a file, is type[1] version[4] path[8]. A reply's type is the request's
+ * plus one, or {@link #R_ERROR} with the Linux error number [4].
  */
 final class NinePLayout {
     static final int HEADER = 7;

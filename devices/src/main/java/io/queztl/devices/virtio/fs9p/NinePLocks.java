@@ -66,7 +66,7 @@ final class NinePLocks {
             if (e.errno() != EBADF) {
                 throw e;
             }
-            // The same for a file that the host does not let us write.
+            // Fall back to a read lock for a file that the host does not let us write.
             return ranges.lock(
                     target,
                     new RangeLock(l.handle(), l.owner(), l.process(), false, l.start(), l.end()));

@@ -66,9 +66,9 @@ final class NinePReply {
     }
 
     /**
-     * The qid of a file.
+     * Appends the qid of a file.
      *
-     * @param home the device of the shared folder: files of others must not have the same qid
+     * @param home the device of the shared folder: files on other devices must get distinct qids
      */
     NinePReply qid(FileStatus status, long home) {
         int qidType =

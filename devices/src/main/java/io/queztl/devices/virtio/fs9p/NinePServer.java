@@ -153,7 +153,7 @@ final class NinePServer {
     private void attach(NinePRequest r) {
         int number = r.u32();
         if (r.u32() != NO_FID) {
-            throw new ShareException(EINVAL); // there is nobody to say who the client is
+            throw new ShareException(EINVAL); // there is no authentication service
         }
         String ignoredName = r.string();
         String ignoredTree = r.string();

@@ -42,11 +42,11 @@ public final class Virtio9p extends VirtioDevice implements Snapshottable<Virtio
 
     /**
      * @param name for threads and messages
-     * @param folder what is shared, closed by its owner after this device
-     * @param tag what the guest mounts, at most {@link #MAX_TAG} ASCII characters
+     * @param folder the shared folder, closed by its owner after this device
+     * @param tag the guest's mount tag, at most {@link #MAX_TAG} ASCII characters
      * @param readOnly whether everything that changes a file is refused
-     * @param owner whom the guest sees as owner of the files of the user who runs the VM
-     * @param ownerGroup the same for the group
+     * @param owner the owner that the guest sees for files of the user who runs the VM
+     * @param ownerGroup the group that the guest sees for those files
      */
     public Virtio9p(
             String name,
@@ -59,7 +59,7 @@ public final class Virtio9p extends VirtioDevice implements Snapshottable<Virtio
         this(name, memory, new Share(folder, readOnly, owner, ownerGroup, false, line -> {}), tag);
     }
 
-    /** The same for a share that this device closes. */
+    /** Creates the device for a share, which the device closes. */
     public Virtio9p(String name, GuestMemory memory, Share share, String tag) {
         super(name, DEVICE_ID, memory, 2 + tag.length(), 1, QUEUE_SIZE);
         this.share = share;
@@ -136,7 +136,7 @@ public final class Virtio9p extends VirtioDevice implements Snapshottable<Virtio
     public void close() {
         super.close();
         retry.close();
-        // A request that the host does not end keeps its files: nobody may wait for it for ever.
+        // A request that hangs on the host keeps its files, so that close does not block forever.
         if (!busy) {
             server.reset();
             share.close();

@@ -44,7 +44,7 @@ final class NetLayout {
     static final long F_MQ = 1L << 22;
     static final long F_CTRL_MAC_ADDR = 1L << 23;
 
-    /** The features that say what the driver takes undone; the same bits as in a command. */
+    /** The features for the offloads that the driver accepts; commands use these bits too. */
     static final long GUEST_OFFLOADS = F_GUEST_CSUM | F_GUEST_TSO4 | F_GUEST_TSO6 | F_GUEST_ECN;
 
     static final int NUM_BUFFERS = 10;

@@ -27,7 +27,7 @@ public record ReceiveFilter(
     /** The driver named more unicast addresses than are kept: all are taken. */
     static final int MANY_UNICAST = 1 << 6;
 
-    /** The same for groups. */
+    /** The driver set more multicast addresses than the list holds: all are accepted. */
     static final int MANY_MULTICAST = 1 << 7;
 
     /** The most addresses that each list holds. */
@@ -59,7 +59,7 @@ public record ReceiveFilter(
         return new ReceiveFilter(mac, modes, unicast, multicast, none);
     }
 
-    /** The same with a VLAN put in or taken out. */
+    /** Returns a copy with a VLAN added or removed. */
     ReceiveFilter withVlan(int vlan, boolean in) {
         List<Long> words = new ArrayList<>(vlans.isEmpty() ? withoutVlans().vlans : vlans);
         int word = vlan / Long.SIZE;
@@ -68,21 +68,21 @@ public record ReceiveFilter(
         return new ReceiveFilter(mac, modes, unicast, multicast, words);
     }
 
-    /** The same with a receive mode on or off. */
+    /** Returns a copy with a receive mode on or off. */
     ReceiveFilter withMode(int mode, boolean on) {
         int bit = 1 << mode;
         return new ReceiveFilter(mac, on ? modes | bit : modes & ~bit, unicast, multicast, vlans);
     }
 
-    /** The same for a station with another address. */
+    /** Returns a copy with another station address. */
     ReceiveFilter withMac(long address) {
         return new ReceiveFilter(address, modes, unicast, multicast, vlans);
     }
 
     /**
-     * The same with other lists of addresses.
+     * Returns a copy with other address lists.
      *
-     * @param many {@link #MANY_UNICAST} and {@link #MANY_MULTICAST}, for lists that are not whole
+     * @param many {@link #MANY_UNICAST} and {@link #MANY_MULTICAST}, for incomplete lists
      */
     ReceiveFilter withAddresses(List<Long> single, List<Long> groups, int many) {
         int other = modes & ~(MANY_UNICAST | MANY_MULTICAST);

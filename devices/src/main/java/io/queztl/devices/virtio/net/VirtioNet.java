@@ -17,11 +17,11 @@ import java.util.Arrays;
 import java.util.List;
 
 /**
- * A network interface (VirtIO 1.2, 5.1) in front of a {@link NetworkBackend}. Packets cross it with
- * one copy in either direction, so that nobody behind it sees memory that a guest can change.
+ * A network interface (VirtIO 1.2, 5.1) in front of a {@link NetworkBackend}. Packets are copied
+ * once in either direction, so the backend never sees memory that a guest can change.
  *
- * <p>Threads: worker 0 serves the control queue and tells the backend of new receive buffers, one
- * more for each pair of queues sends. The backend's own threads deliver.
+ * <p>Threads: worker 0 serves the control queue and notifies the backend of new receive buffers;
+ * one more worker per queue pair transmits. The backend's own threads deliver.
  *
  * <p>Lock order: a lane's monitor, then the lock of its queue.
  */
@@ -32,7 +32,7 @@ public final class VirtioNet extends VirtioDevice implements Snapshottable<Virti
     /** PCI class: Ethernet controller. */
     public static final int PCI_CLASS = 0x02_0000;
 
-    /** The smallest MTU that a driver can be told (5.1.4). */
+    /** The smallest MTU that may be advertised to a driver (5.1.4). */
     public static final int MIN_MTU = 68;
 
     /** The largest one. */
@@ -64,9 +64,9 @@ public final class VirtioNet extends VirtioDevice implements Snapshottable<Virti
 
     /**
      * @param name for threads and messages
-     * @param backend where its frames go, closed by its owner after this device
+     * @param backend receives its frames, closed by its owner after this device
      * @param mac its address unless the driver sets another
-     * @param mtu what the driver is told of the largest IP packet in bytes, 0 for nothing
+     * @param mtu the largest IP packet in bytes, as advertised to the driver; 0 to advertise none
      * @param pairs pairs of queues, 1–16; more than one if the backend can make use of them
      */
     public VirtioNet(
@@ -277,7 +277,7 @@ public final class VirtioNet extends VirtioDevice implements Snapshottable<Virti
     private void linkChanged() {
         boolean up = backend.linkUp();
         synchronized (linkLock) {
-            // Whoever has learnt where this station is may have forgotten it.
+            // Switches that had learnt this station's location may have forgotten it.
             announce = up && negotiated(F_GUEST_ANNOUNCE);
         }
         showStatus();

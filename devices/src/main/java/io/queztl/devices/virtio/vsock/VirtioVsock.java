@@ -18,13 +18,13 @@ import java.util.List;
 import java.util.Map;
 
 /**
- * The socket device (VirtIO 1.2, 5.10): streams between the guest and Unix sockets of the host, as
- * {@link VsockHost} has them. A packet that makes no sense where a connection stands resets it; one
- * for no connection is answered by a reset.
+ * The socket device (VirtIO 1.2, 5.10): streams between the guest and the host's Unix sockets, as
+ * defined by {@link VsockHost}. A packet that is invalid in a connection's current state resets it;
+ * a packet for an unknown connection is answered with a reset.
  *
- * <p>Threads: the device's worker serves the queues, the host's thread says which sockets are
- * ready. {@link #table} guards connections; it is taken after a queue's lock, and no socket blocks
- * under it.
+ * <p>Threads: the device's worker serves the queues, and the host's thread reports which sockets
+ * are ready. {@link #table} guards connections; it is taken after a queue's lock, and no socket
+ * blocks under it.
  */
 public final class VirtioVsock extends VirtioDevice implements Snapshottable<VirtioVsockState> {
     /** VirtIO device type. */

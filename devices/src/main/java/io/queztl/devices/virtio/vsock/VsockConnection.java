@@ -7,10 +7,10 @@ import java.nio.channels.SocketChannel;
 import java.util.Arrays;
 
 /**
- * One stream between a port of the guest and a socket of the host. Towards the host up to {@link
- * #WINDOW} bytes wait here, which is what the guest is told; towards the guest nothing waits, bytes
- * stay in the socket until the guest has room (5.10.6.3). Guarded by the lock of its {@link
- * VirtioVsock}.
+ * One stream between a guest port and a host socket. Up to {@link #WINDOW} bytes, the size
+ * advertised to the guest, are buffered towards the host; nothing is buffered towards the guest,
+ * since bytes stay in the socket until the guest has space (5.10.6.3). Guarded by the lock of its
+ * {@link VirtioVsock}.
  */
 final class VsockConnection {
     /** Bytes that the guest may send ahead of the host's reading. */

@@ -25,7 +25,7 @@ import java.util.regex.Pattern;
  * and a port once the guest has accepted.
  *
  * <p>One thread waits for all sockets, none of which blocks. It holds the device's lock while it
- * looks at what has come, so a program that sends nothing keeps nobody waiting.
+ * handles data that has arrived, so a program that sends nothing blocks no other.
  */
 final class VsockHost implements AutoCloseable {
     private static final int MAX_GREETING = 32;
@@ -82,7 +82,7 @@ final class VsockHost implements AutoCloseable {
     /**
      * Connects to the socket of a port.
      *
-     * @throws IOException if nobody listens there
+     * @throws IOException if no process is listening on it
      */
     SocketChannel connect(int port) throws IOException {
         Path target =
@@ -179,7 +179,7 @@ final class VsockHost implements AutoCloseable {
             key.attach(greeting);
             boolean ignoredNew = ungreeted.add(greeting);
         } catch (IOException e) {
-            // It is gone again, or the process has no descriptor left; others go on.
+            // The client is gone or descriptors ran out; other connections continue.
             close(channel);
         }
     }
