@@ -9,9 +9,9 @@ import java.util.Set;
 
 /**
  * Writes an initramfs: a cpio archive in the "newc" format (Linux documentation,
- * driver-api/early-userspace/buffer-format.rst). Everything belongs to root and has time 0, so the
- * same calls give the same bytes. Missing parent directories are added with mode 0755; nothing here
- * needs privileges, device nodes neither.
+ * driver-api/early-userspace/buffer-format.rst). Every entry is owned by root and has time 0, so
+ * the output is reproducible. Missing parent directories are added with mode 0755. No privileges
+ * are needed, even for device nodes.
  */
 public final class CpioWriter implements AutoCloseable {
     private static final int TYPE_DIRECTORY = 0040000;

@@ -13,9 +13,9 @@ import java.util.Map;
 import java.util.TreeMap;
 
 /**
- * Writes a few small files as an ISO 9660 file system (ECMA-119) with one directory; their names as
- * they are follow the Rock Ridge extensions (IEEE P1282). Nothing of it says when it was made: the
- * same files give the same bytes.
+ * Writes a few small files as an ISO 9660 file system (ECMA-119) with one directory; the original
+ * names are stored with the Rock Ridge extensions (IEEE P1282). The image has no creation time, so
+ * the output is reproducible.
  */
 public final class IsoWriter {
     private static final int SECTOR = 2048;

@@ -146,7 +146,7 @@ final class GrubLexer {
         }
         char c = text.charAt(at++);
         if (c == '\n') {
-            // The line goes on in the next one.
+            // A line continuation.
             line++;
             return;
         }

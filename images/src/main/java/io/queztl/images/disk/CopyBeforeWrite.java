@@ -23,7 +23,7 @@ public final class CopyBeforeWrite extends ForwardingImage {
     /** Units that have changed since the image was opened, or since the copy that was kept last. */
     private BitSet changed = new BitSet();
 
-    /** The same since the copy that has begun, which may be kept or not. */
+    /** Units that have changed since the current copy began; that copy may or may not be kept. */
     private BitSet later = new BitSet();
 
     private @Nullable OldContent begun;
@@ -48,11 +48,11 @@ public final class CopyBeforeWrite extends ForwardingImage {
     }
 
     /**
-     * Prepares a copy that is an overlay of an earlier one, and has only what has changed since.
+     * Prepares an incremental copy: an overlay of an earlier one with only the changes since.
      *
-     * @param file a new qcow2 image, made by then
-     * @param earlier a copy in the same folder: the one that was {@link MomentCopy#keep kept} last;
-     *     if there was none, what the image was when it was opened
+     * @param file a new qcow2 image, which exists by then
+     * @param earlier a copy in the same folder: the last one passed to {@link MomentCopy#keep keep}
+     *     or, if there was none, the image's content when it was opened
      */
     public MomentCopy copyTo(Path file, Path earlier) throws ImageException {
         CopyFiles files = CopyFiles.over(earlier, file);
@@ -74,7 +74,7 @@ public final class CopyBeforeWrite extends ForwardingImage {
         }
     }
 
-    /** Nobody needs it any more, if it ever was. */
+    /** Stops tracking this old content, if it was being tracked. */
     void forget(OldContent content) {
         synchronized (resizing) {
             if (old == content) {

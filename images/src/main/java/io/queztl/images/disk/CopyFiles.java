@@ -13,7 +13,7 @@ import org.jspecify.annotations.Nullable;
  * without a folder, so that the two can be moved together.
  */
 final class CopyFiles {
-    /** Of copies over each other: whoever goes on from there needs one more, and has 16. */
+    /** The longest chain of copies: a restore adds one more overlay, and the limit is 16. */
     private static final int MAX_DEPTH = 14;
 
     private final Path file;
@@ -37,9 +37,9 @@ final class CopyFiles {
     }
 
     /**
-     * Links what the image is an overlay of, or all of it if it is read-only. Nobody writes that
-     * while the image is open, and it need not keep its own name. What cannot be linked will be in
-     * the copy.
+     * Links the image's backing file, or the image itself if it is read-only. That file is not
+     * written while the image is open, and may later lose its own name. Whatever cannot be linked
+     * is included in the copy.
      *
      * @throws ImageException if such an image cannot be copied
      */
@@ -92,8 +92,8 @@ final class CopyFiles {
     }
 
     /**
-     * Has the host share all that the image holds, if it can: the copy is an overlay of that then.
-     * Nobody may write the image meanwhile.
+     * Clones the image's whole content on the host, if supported; the copy is then an overlay of
+     * the clone. The image must not be written during the call.
      */
     boolean share(DiskImage image) throws IOException {
         ImageFile whole = content;
@@ -147,15 +147,15 @@ final class CopyFiles {
                 Files.deleteIfExists(base);
             }
         } catch (IOException e) {
-            // Whoever made the folder deletes what is left in it.
+            // The folder's creator deletes any files left in it.
         }
     }
 
     /**
-     * Checks a copy that may have been in anybody's hands: it leads to no other files than those
-     * beside it, and they are what they were.
+     * Validates an untrusted copy: it must refer only to files beside it, and those must be
+     * unchanged.
      *
-     * @throws ImageException if not: a sentence without its full stop
+     * @throws ImageException if not, with an error message that has no final full stop
      */
     static void check(Path file) throws IOException {
         Path copy = file;

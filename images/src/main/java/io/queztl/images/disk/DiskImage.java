@@ -48,11 +48,11 @@ public interface DiskImage extends Closeable {
     }
 
     /**
-     * Fills all pieces if it is sure that nobody and nothing is waited for: not for a device of the
-     * host and not for another thread.
+     * Fills all pieces if that is certain not to block, either on a host device or on another
+     * thread.
      *
-     * @return false if that is not so, or something is wrong; the pieces may hold anything then,
-     *     and {@link #read} is to be called
+     * @return false if it might block or an error occurred; the pieces' content is then undefined,
+     *     and the caller must use {@link #read}
      */
     default boolean readNow(long offset, ScatterList target) {
         return false;
@@ -96,8 +96,8 @@ public interface DiskImage extends Closeable {
     }
 
     /**
-     * A sentence without its full stop if somebody has deleted or replaced the image while it is
-     * open; null if it is still where it was, or nobody can tell.
+     * Returns an error message without a final full stop if the open image has been deleted or
+     * replaced; null if it is still in place or that cannot be determined.
      */
     default @Nullable String deleted() {
         return null;

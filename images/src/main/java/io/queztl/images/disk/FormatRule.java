@@ -9,17 +9,17 @@ import java.util.Locale;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Which format an image has when nobody states it: the one that is recorded beside it, else the one
- * that its name ends with. Content never decides, for a guest can write it; where it speaks against
- * the name, the user is asked.
+ * Determines the format of an image when none is stated: the one recorded beside it, or else the
+ * one its extension implies. The content never decides, because a guest can write it; if it
+ * contradicts the name, the user is asked.
  */
 public final class FormatRule {
     private FormatRule() {}
 
     /**
-     * The format that the ending of a name stands for, null if it stands for none.
+     * Returns the format that a name's extension implies, or null if it implies none.
      *
-     * @throws ImageException if it is one that cannot be written
+     * @throws ImageException if that format cannot be written
      */
     public static @Nullable ImageFormat ofName(String name) throws ImageException {
         String ending =
@@ -58,10 +58,10 @@ public final class FormatRule {
     }
 
     /**
-     * What to tell somebody who states a format that the image does not seem to have.
+     * Returns a warning for a user who states a format that the image does not appear to have.
      *
-     * @param readOnly whether nobody writes to it
-     * @return a sentence without its full stop, null if all is well
+     * @param readOnly whether the image is only read
+     * @return a message without a final full stop, or null if the format is plausible
      */
     public static @Nullable String doubt(String location, ImageFormat stated, boolean readOnly) {
         if (stated == ImageFormat.NBD || Images.isNbd(location)) {

@@ -27,7 +27,7 @@ import org.jspecify.annotations.Nullable;
  * file, so all readers here share one channel, and a file in use is never opened a second time.
  */
 final class ImageFile implements Closeable {
-    /** The byte whose lock tells QEMU that nobody else may write. */
+    /** The byte whose lock signals to QEMU that no other process may write. */
     private static final long QEMU_NO_OTHER_WRITER = 201;
 
     private static final long CHUNK = 1 << 30;
@@ -39,12 +39,12 @@ final class ImageFile implements Closeable {
         final @Nullable HostFile host;
         final boolean readOnly;
 
-        /** Bytes that the file has, as far as we know: nobody else may make it shorter. */
+        /** The file's known length in bytes; no other process is allowed to truncate it. */
         final AtomicLong extent;
 
         int users = 1;
 
-        /** Somebody else has made it shorter all the same; what it would hold then is not known. */
+        /** Another process has truncated the file regardless, so its content is unknown. */
         volatile boolean cut;
 
         Shared(FileChannel channel, @Nullable HostFile host, boolean readOnly, long length) {
@@ -132,8 +132,8 @@ final class ImageFile implements Closeable {
     }
 
     /**
-     * The same file as a descriptor, null if the host has no such thing. It is closed with the
-     * channel and not before, because that ends the locks.
+     * Opens a descriptor for the file; null if the host lacks support. It is closed with the
+     * channel and no earlier, because closing it releases the locks.
      */
     private static @Nullable HostFile host(Path path, Object key, boolean readOnly)
             throws IOException {
@@ -194,9 +194,9 @@ final class ImageFile implements Closeable {
     }
 
     /**
-     * Makes a file that holds the same and shares the space, until one of them is written.
+     * Creates a copy-on-write clone of the file.
      *
-     * @return false if the host cannot do that there
+     * @return false if the host cannot clone to that location
      */
     boolean share(Path copy) throws IOException {
         HostFile host = shared.host;
@@ -481,8 +481,8 @@ final class ImageFile implements Closeable {
     }
 
     /**
-     * Length in bytes, at most {@code length}, of the hole at the offset; 0 if there is none or
-     * nobody can tell.
+     * Returns the length in bytes, at most {@code length}, of the hole at the offset; 0 if there is
+     * none or it cannot be determined.
      */
     long hole(long offset, long length) {
         HostFile host = shared.host;

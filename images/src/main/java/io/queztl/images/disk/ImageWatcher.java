@@ -2,7 +2,7 @@ package io.queztl.images.disk;
 
 import java.io.IOException;
 
-/** Hears of what the host could not do for a {@link WatchedImage}. Any thread may call. */
+/** Receives the host's failures on a {@link WatchedImage}. Any thread may call. */
 public interface ImageWatcher {
     /**
      * A write finds no room. Waits until it is worth trying again.
@@ -14,7 +14,7 @@ public interface ImageWatcher {
     /** A write for which {@link #awaitRoom} was called waits no more. */
     void roomAwaited();
 
-    /** A request has failed, and the guest hears of an error. */
+    /** A request has failed, and the guest receives an error. */
     void failed(IOException e);
 
     /**

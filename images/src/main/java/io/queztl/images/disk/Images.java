@@ -125,11 +125,11 @@ public final class Images {
     }
 
     /**
-     * Makes a qcow2 image that reads as a {@link MomentCopy} until it is written, for whoever goes
-     * on from there; the file must not exist. It is opened like any other overlay.
+     * Creates a qcow2 overlay of a {@link MomentCopy}, for a machine that is restored from it; the
+     * file must not exist. It is opened like any other overlay.
      *
-     * @param copy may have been in anybody's hands since it was made
-     * @throws ImageException if it leads elsewhere, or what it is based on has changed
+     * @param copy untrusted: it may have been modified since it was created
+     * @throws ImageException if it refers to files elsewhere, or its backing file has changed
      */
     public static void createOverlay(Path path, Path copy) throws IOException {
         CopyFiles.check(copy);
@@ -147,10 +147,10 @@ public final class Images {
     }
 
     /**
-     * Has an overlay find what it lies over beside it, wherever the two are then. Nobody may have
-     * it open.
+     * Makes an overlay look for its backing file beside itself, so that the two can be moved
+     * together. The overlay must not be open.
      *
-     * @param base the name of that file, no longer than the one that the overlay has for it
+     * @param base the backing file's name, no longer than the name that the overlay stores now
      */
     public static void rebase(Path overlay, String base) throws IOException {
         try (ImageFile file = ImageFile.open(overlay, false)) {
@@ -160,10 +160,9 @@ public final class Images {
     }
 
     /**
-     * Checks all of a {@link MomentCopy} that may have been in anybody's hands since it was made:
-     * where it leads, and its tables.
+     * Fully validates an untrusted {@link MomentCopy}: the files it refers to, and its tables.
      *
-     * @throws ImageException if something is wrong
+     * @throws ImageException if it is invalid
      */
     public static void checkCopy(Path copy) throws IOException {
         CopyFiles.check(copy);
@@ -176,10 +175,10 @@ public final class Images {
     }
 
     /**
-     * Writes a {@link MomentCopy} that lies over others, which may have been in anybody's hands, as
-     * one: an overlay of the lowest file below it, which is linked beside it.
+     * Merges an untrusted chain of {@link MomentCopy} files into one overlay of the lowest backing
+     * file, which is linked beside it.
      *
-     * @throws ImageException if it cannot be: the end of a sentence that says why
+     * @throws ImageException on failure; the message is the end of an error message that says why
      */
     public static void merge(Path copy, Path to) throws IOException, InterruptedException {
         CopyFiles.check(copy);
@@ -199,11 +198,11 @@ public final class Images {
     }
 
     /**
-     * Gives an image that is whole the name that it is to have, durably. Whoever has taken that
-     * name meanwhile keeps it.
+     * Durably gives a complete image its final name. A file that has taken that name in the
+     * meantime is not replaced.
      *
-     * @param part its name until now, which is free then; on the same file system
-     * @throws java.nio.file.FileAlreadyExistsException if there is a file of the new name
+     * @param part its current name, which is free afterwards; on the same file system
+     * @throws java.nio.file.FileAlreadyExistsException if a file with the new name exists
      */
     public static void place(Path part, Path name) throws IOException {
         try {

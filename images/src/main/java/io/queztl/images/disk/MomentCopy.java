@@ -4,18 +4,17 @@ import java.io.IOException;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A copy of an image as it was at one moment, written while the image changes.
+ * A point-in-time copy of an image, written while the image changes.
  *
  * <pre>
  *   prepared ──begin──▶ at work ──▶ whole
  *       └───────close───────┴──close, an error──▶ given up, its files deleted
  * </pre>
  *
- * <p>It is a qcow2. If the image is read-only or an overlay, the file that nobody writes is linked
- * beside the copy, which is an overlay of it. Where overlays lie on each other, the copy has what
- * all of them have. It can also be an overlay of an earlier copy. Where the host can have files
- * share their space, nothing is copied: whoever writes the image waits for that. One thread at a
- * time has a copy.
+ * <p>It is a qcow2. If the image is read-only or an overlay, the unchanging file is linked beside
+ * the copy, which is an overlay of it. For a chain of overlays, the copy has the content of all of
+ * them. It can also be an overlay of an earlier copy. Where the host can clone files, nothing is
+ * copied, and writers to the image wait for the clone. One thread at a time may use a copy.
  */
 public final class MomentCopy implements AutoCloseable {
     private final CopyBeforeWrite origin;
@@ -31,7 +30,7 @@ public final class MomentCopy implements AutoCloseable {
         if (files.shareable()) {
             content.hold();
         }
-        // It waits: to start a thread can take long, and at the moment nobody has time.
+        // Start the thread now and let it wait: starting can be slow, and begin() must be fast.
         thread = Thread.ofPlatform().daemon().name("queztl-disk-copy").start(this::run);
     }
 

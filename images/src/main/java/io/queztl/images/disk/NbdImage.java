@@ -20,13 +20,13 @@ import org.jspecify.annotations.Nullable;
 /**
  * An export of an NBD server (NetworkBlockDevice/nbd, doc/proto.md): fixed newstyle, simple
  * replies, any number of requests at once on one connection. A request whose connection breaks, or
- * whose server says nothing for too long, is sent again on a new connection, and fails when that
- * does not help within {@link Limits}. A server that restarts and loses what was not flushed is
- * like a disk that loses power.
+ * whose server is silent for too long, is sent again on a new connection, and fails when that does
+ * not help within {@link Limits}. A server that restarts and loses what was not flushed is like a
+ * disk that loses power.
  *
- * <p>Threads: callers send and wait; one of those that wait reads the replies of all. A watch
- * closes the connection under a server that is silent. Everything that changes is guarded by {@code
- * lock}, which nobody holds while sending or receiving.
+ * <p>Threads: callers send and wait; one waiting caller reads all replies. A watchdog closes the
+ * connection to a silent server. All mutable state is guarded by {@code lock}, which is never held
+ * while sending or receiving.
  */
 final class NbdImage implements DiskImage {
     private static final int CHUNK = 1 << 20;

@@ -17,8 +17,9 @@ import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 
 /**
- * Exports one image by NBD (NetworkBlockDevice/nbd, doc/proto.md): fixed newstyle, simple replies,
- * up to 16 clients, a thread each. It has no authentication: whoever reaches it has the disk.
+ * Exports one image over NBD (NetworkBlockDevice/nbd, doc/proto.md): fixed newstyle, simple
+ * replies, up to 16 clients with a thread each. There is no authentication: any client that can
+ * connect has access to the disk.
  */
 public final class NbdServer implements Closeable {
     private static final int MAX_CLIENTS = 16;
@@ -45,7 +46,7 @@ public final class NbdServer implements Closeable {
         try {
             server.bind(address);
             if (address instanceof UnixDomainSocketAddress unix) {
-                // Whoever may write to it has the disk.
+                // Write permission on the socket grants access to the disk.
                 Files.setPosixFilePermissions(
                         unix.getPath(), PosixFilePermissions.fromString("rw-------"));
             }
@@ -90,7 +91,7 @@ public final class NbdServer implements Closeable {
                 }
             }
         } catch (IOException e) {
-            // The client is gone or breaks the protocol: its connection ends, others go on.
+            // The client is gone or violated the protocol: only its connection ends.
         } finally {
             clients.remove(client);
         }

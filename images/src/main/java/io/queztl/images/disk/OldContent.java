@@ -9,9 +9,9 @@ import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What an image held at one moment, while it changes. Each unit of it is read once: by the one who
- * writes it elsewhere, or before that by whoever is about to change it. The latter leaves it here
- * and goes on, so that it waits for its own disk alone as long as the other keeps up.
+ * The content of an image at one moment, while the image changes. Each unit is read once: by the
+ * copier, or earlier by a writer that is about to change it. The writer buffers the unit here and
+ * continues, so it waits only for its own disk as long as the copier keeps up.
  */
 final class OldContent {
     /** Bytes of a unit: a cluster of the qcow2 that it goes to. */
@@ -23,7 +23,7 @@ final class OldContent {
     /** Pieces that wait to be written elsewhere, at most: 16 MiB. */
     private static final int MAX_KEPT = 256;
 
-    /** How long whoever changes the image waits for another disk that takes nothing. */
+    /** How long a writer to the image waits for a target disk that accepts no data. */
     private static final long PATIENCE_NANOS = TimeUnit.SECONDS.toNanos(20);
 
     private static final MemorySegment ZEROES = MemorySegment.ofArray(new byte[UNIT]);
@@ -50,7 +50,7 @@ final class OldContent {
     /** Units that have changed since the earlier moment; known from {@link #begin} on. */
     private BitSet changed = new BitSet();
 
-    /** Known from {@link #begin} on, which is before anybody keeps anything. */
+    /** Set by {@link #begin}, which runs before any content is buffered. */
     private long size;
 
     private int units;
@@ -87,7 +87,7 @@ final class OldContent {
         notifyAll();
     }
 
-    /** Nobody may change the image before {@link #release}. To be called before the moment. */
+    /** Blocks writes to the image until {@link #release}. Call before the copy begins. */
     synchronized void hold() {
         held = true;
     }
@@ -165,7 +165,7 @@ final class OldContent {
         notifyAll();
     }
 
-    /** From now on nobody waits for anything, and nothing is kept. */
+    /** Stops the copy: no thread waits any longer, and no content is buffered. */
     synchronized void stop(String why) {
         if (stopped == null) {
             stopped = why;
@@ -211,15 +211,15 @@ final class OldContent {
         try {
             TimeUnit.NANOSECONDS.timedWait(this, nanos);
         } catch (InterruptedException e) {
-            // It is for somebody else. One more look does no harm.
+            // Preserve the interrupt for the caller. An extra check does no harm.
             Thread.currentThread().interrupt();
         }
     }
 
     /**
-     * Takes the first of what is left in a range of units, as much as is alike.
+     * Takes the first remaining run of similar units in a range.
      *
-     * @return false if nothing is left, and nobody reads any of it
+     * @return false if no unit remains and no thread is reading one
      */
     private boolean take(int from, int to) {
         int start;
@@ -249,7 +249,7 @@ final class OldContent {
             int zeroes = same > 0 ? 0 : alike(start, count, image::zeroRun);
             done = Math.max(same, zeroes);
             if (done == 0) {
-                // Nobody else is to wait for what is read now.
+                // Release the other units, so that no thread waits for this read.
                 giveBack(start + 1, start + count);
                 count = 1;
                 done = 1;
@@ -258,7 +258,7 @@ final class OldContent {
                 piece = new Piece(offset(start), offset(start + done) - offset(start), null);
             }
         } catch (IOException | RuntimeException | OutOfMemoryError e) {
-            // Whoever calls is about to write to a disk, and is not to suffer.
+            // The caller is about to write to a disk; fail the copy, not that write.
             stop(reason(e));
         } finally {
             giveBack(start + done, start + count);

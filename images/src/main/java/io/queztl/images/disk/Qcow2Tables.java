@@ -283,7 +283,7 @@ final class Qcow2Tables {
         }
     }
 
-    /** A ticket for a request that goes on without the lock. */
+    /** Returns a ticket for a request that continues without the lock. */
     long takeTicket() {
         return tickets.take();
     }

@@ -33,7 +33,7 @@ final class Qcow2Tickets {
         }
     }
 
-    /** The clusters that nobody uses any more; each is given once. */
+    /** Returns the clusters that are no longer in use; each is returned once. */
     List<Long> unused() {
         if (freed.isEmpty()) {
             return List.of();

@@ -4,9 +4,9 @@ import java.io.IOException;
 import java.lang.foreign.MemorySegment;
 
 /**
- * The image of a disk that a guest uses. A write that the host has no room for waits and is tried
- * again, as long as the {@link ImageWatcher} wants; it hears of every request that fails. A new
- * size fails at once: whoever asks for it is no guest.
+ * The image of a disk that a guest uses. A write that runs out of host space waits and is retried
+ * for as long as the {@link ImageWatcher} allows; the watcher is notified of every failed request.
+ * A resize fails immediately, because it does not come from a guest.
  */
 public final class WatchedImage extends ForwardingImage {
     private interface Work {

@@ -22,11 +22,12 @@ import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Reads files of an ext2, ext3 or ext4 file system (Linux documentation, filesystems/ext4) that
- * nobody has mounted, and changes nothing. What a journal has that was not put into place counts.
+ * Reads files from an unmounted ext2, ext3 or ext4 file system (Linux documentation,
+ * filesystems/ext4) without changing it. Journal entries that were not replayed are taken into
+ * account.
  *
- * <p>The file system may be anybody's: each number is checked before it is used, and whatever is
- * wrong is a {@link DiskFormatException}. Checksums are not compared.
+ * <p>The file system is untrusted: each number is validated before use, and any corruption causes a
+ * {@link DiskFormatException}. Checksums are not verified.
  */
 public final class Ext4Reader implements DiskFiles {
     private static final int MAX_LINKS = 40;
@@ -136,11 +137,11 @@ public final class Ext4Reader implements DiskFiles {
     @FunctionalInterface
     public interface Visitor {
         /**
-         * Takes one.
+         * Visits one file.
          *
-         * @param path below the one where it begins, which is empty
-         * @param file all about it, without its content
-         * @param inode another name of the same file has the same one
+         * @param path relative to the starting point, whose own path is empty
+         * @param file its metadata, without its content
+         * @param inode equal for all hard links to one file
          * @param content of a regular file; empty for others
          */
         void visit(String path, FileNode file, long inode, Content content) throws IOException;

@@ -7,9 +7,9 @@ import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The files of a file system that nobody has mounted, to be read only. Paths have one character per
- * byte, begin at the root with or without a slash, and follow symbolic links inside the file system
- * only. What is wrong with the file system is a {@link DiskFormatException}.
+ * Read-only access to the files of an unmounted file system. Paths have one character per byte,
+ * start at the root with or without a slash, and follow symbolic links only inside the file system.
+ * Corruption causes a {@link DiskFormatException}.
  */
 public interface DiskFiles {
     /** The file system's identity. */

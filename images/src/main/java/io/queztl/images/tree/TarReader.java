@@ -326,7 +326,7 @@ public final class TarReader {
         return bytes == null ? null : new String(bytes, StandardCharsets.ISO_8859_1);
     }
 
-    /** Reads what fills a block: whoever counts or sums the stream is to see it. */
+    /** Reads a block's padding, so that code that counts or checksums the stream sees it. */
     private void skip(long bytes) throws IOException {
         if (in.readNBytes((int) bytes).length < bytes) {
             throw new IOException("the archive is truncated");
