@@ -74,7 +74,7 @@ final class Cpuid {
         if (deadlineTimer) {
             features.add(Feature.TSC_DEADLINE);
         }
-        // Where XSAVE puts it depends on the host, and guests are told one place for all.
+        // Its XSAVE offset depends on the host, but guests are given one offset on all hosts.
         int place = result(supported, 0xd, XsaveLayout.PKRU, Feature.Register.EBX);
         if (place != XsaveLayout.offset(XsaveLayout.PKRU)) {
             features.remove(Feature.PKU);

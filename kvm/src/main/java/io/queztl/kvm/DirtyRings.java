@@ -31,7 +31,7 @@ final class DirtyRings {
     private static final int PAGES_AN_ENTRY = 256;
     private static final VarHandle FLAGS = JAVA_INT.varHandle();
 
-    /** Told of a written page. */
+    /** Receives each written page. */
     interface Written {
         void page(int slot, long number);
     }
@@ -75,8 +75,8 @@ final class DirtyRings {
     }
 
     /**
-     * Empties all. A page is told when KVM watches it again: else somebody could copy it before a
-     * write that nobody notes.
+     * Drains all rings. A page is reported only once KVM tracks it again; otherwise it could be
+     * copied before a write that goes unrecorded.
      */
     void take(Written written) {
         for (Ring ring : rings) {

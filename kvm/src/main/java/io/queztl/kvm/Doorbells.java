@@ -51,7 +51,7 @@ final class Doorbells {
         known.clear();
     }
 
-    /** With a length of 0, which stands for writes of any length, and spares KVM their decoding. */
+    /** Uses a length of 0, which matches writes of any length and saves KVM from decoding them. */
     private void tell(long address, EventCounter counter, int flags) {
         try (Arena local = Arena.ofConfined()) {
             MemorySegment request = local.allocate(Request.IOEVENTFD.bytes, 8);

@@ -7,7 +7,7 @@ import java.util.Arrays;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
-/** Does what a vCPU has left KVM for. Used by its thread; anybody may read the counters. */
+/** Handles a vCPU's exits from KVM. Used by the vCPU's thread; any thread may read the counters. */
 final class Exits {
     /** Why KVM has returned, by its number in {@code struct kvm_run}. */
     private enum Reason {
@@ -74,7 +74,7 @@ final class Exits {
         }
     }
 
-    /** Returns what the caller of the vCPU must know of, or null if the guest goes on. */
+    /** Returns the exit to report to the vCPU's caller, or null if the guest continues. */
     @Nullable VcpuExit handle(KvmVcpu vcpu, GuestDebug debug) {
         Reason reason = Reason.of(page.exitReason());
         if (reason == null) {
@@ -99,7 +99,7 @@ final class Exits {
                 vm.ringIsFull();
                 yield null;
             }
-            // Whoever calls looks what there is to do.
+            // The caller checks for pending work.
             case HALT, INTERRUPT_WINDOW, SIGNAL, TASK_PRIORITY -> null;
             case DEBUG -> debug.stopped(page.longAt(8), page.longAt(16));
             case SHUTDOWN -> new VcpuExit.Shutdown("triple fault");

@@ -36,11 +36,11 @@ final class Fallback {
     }
 
     /**
-     * Runs the next instruction of a vCPU; its thread calls. One at a time: so whoever gathers
-     * written pages finds none that is noted, and written only later.
+     * Runs a vCPU's next instruction, on that vCPU's thread. Calls are serialized, so a thread that
+     * gathers written pages never finds one that is marked but not yet written.
      *
-     * @param trouble what to say if that is not possible
-     * @return null if the guest goes on
+     * @param trouble the error message if the instruction cannot be run
+     * @return null if the guest continues
      */
     synchronized @Nullable VcpuExit run(KvmVcpu vcpu, String trouble) {
         if (maker == null) {

@@ -35,7 +35,7 @@ final class GuestDebug {
     private List<Watch> watches = List.of();
     private boolean stepping;
 
-    /** Where the guest stands before a breakpoint that was told already. */
+    /** The address of an already reported breakpoint at which the guest is stopped. */
     private @Nullable Long told;
 
     private boolean active;
@@ -75,7 +75,7 @@ final class GuestDebug {
         stepping = on;
     }
 
-    /** To be called before the guest goes on, each time. */
+    /** Must be called each time before the guest resumes. */
     void arm(LongSupplier instruction) {
         boolean wanted = stepping || breakpoints.length != 0 || !watches.isEmpty();
         if (!wanted && !active) {
@@ -115,12 +115,14 @@ final class GuestDebug {
         return active;
     }
 
-    /** The vCPU has come to an instruction without KVM's help; null if the guest is to go on. */
+    /**
+     * The vCPU has reached an instruction outside KVM; returns null if the guest should continue.
+     */
     @Nullable VcpuExit stepped(long rip) {
         return active ? stopped(rip, 0) : null;
     }
 
-    /** The vCPU has stopped for this; null if the guest is to go on. */
+    /** Handles a debug stop of the vCPU; returns null if the guest should continue. */
     @Nullable VcpuExit stopped(long rip, long dr6) {
         for (int n = 0; n < watches.size(); n++) {
             if ((dr6 >>> n & 1) != 0) {

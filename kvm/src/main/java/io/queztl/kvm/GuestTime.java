@@ -12,15 +12,17 @@ import java.lang.foreign.MemorySegment;
 import java.util.List;
 
 /**
- * Has the time of a guest stand while its VM does. KVM's clocks go on meanwhile, so they are put
- * back when the VM goes on: the paravirtual clock to that of the VM, the time stamp counters to
- * where they would be.
+ * Stops a guest's time while its VM is paused. KVM's clocks keep running, so they are set back when
+ * the VM resumes: the paravirtual clock to the VM's clock, and the time stamp counters to the
+ * values they would have had.
  *
- * <p>A vCPU's counter is the host's, or that at another frequency, plus an offset. While the VM
- * runs, host and VM's clock advance together; so one {@link Moment} of both says what any counter
- * shows at any time. All counters are moved by the same number, which keeps them equal.
+ * <p>A vCPU's counter is the host's, possibly scaled to another frequency, plus an offset. While
+ * the VM runs, the host's and the VM's clocks advance together, so one {@link Moment} of both
+ * determines any counter's value at any time. All counters are moved by one amount, which keeps
+ * them equal.
  *
- * <p>Kernels before 5.16 do not tell offsets. There the counters go on while the VM stands.
+ * <p>Kernels before 5.16 do not expose offsets. On them, the counters keep running while the VM is
+ * paused.
  */
 final class GuestTime {
     private static final long SECOND = 1_000_000_000;
@@ -117,7 +119,7 @@ final class GuestTime {
         }
     }
 
-    /** The VM goes on; no vCPU runs yet. */
+    /** Called when the VM resumes, before any vCPU runs. */
     private void goOn() {
         try {
             if (offsets) {
@@ -129,7 +131,7 @@ final class GuestTime {
                 data.set(JAVA_LONG, 0, clock.nanos());
                 Request.SET_CLOCK.on(vm, data);
             }
-            // A guest with this clock learns that it stood; others have no such page.
+            // A guest with this clock learns that it was paused; others have no such page.
             vcpus.forEach(vcpu -> Request.KVMCLOCK_CTRL.attempt(vcpu, MemorySegment.NULL));
         } catch (LinuxException e) {
             if (!ended) {
@@ -138,7 +140,7 @@ final class GuestTime {
         }
     }
 
-    /** Moves the counters back by what they have counted while the VM stood. */
+    /** Moves the counters back by the ticks that elapsed while the VM was paused. */
     private void skip() {
         DeviceFile first = vcpus.getFirst();
         // In this order they are rather ahead, too.
@@ -188,9 +190,9 @@ final class GuestTime {
     }
 
     /**
-     * Has the counter of a vCPU go on from another's. No vCPU may run.
+     * Makes a vCPU's counter continue from another's value. No vCPU may be running.
      *
-     * @throws IllegalArgumentException if this host cannot count so fast, or so slowly
+     * @throws IllegalArgumentException if this host does not support the frequency
      */
     void counter(DeviceFile vcpu, TimeStampCounter tsc) {
         frequency(tsc.hertz());

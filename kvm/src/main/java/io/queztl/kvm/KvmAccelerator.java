@@ -28,18 +28,21 @@ final class KvmAccelerator implements Accelerator {
     private final @Nullable SpareCpu spare;
 
     /**
-     * Asks KVM what it can do.
+     * Queries KVM's capabilities.
      *
-     * @param portable what guests are offered at most, so that they can go on under another
-     *     accelerator
-     * @param spare runs instructions that KVM does not know; null if there is none
+     * @param portable the most features that guests are offered, so that they can be restored under
+     *     another accelerator
+     * @param spare runs instructions that KVM does not support; null if there is none
      * @throws LinuxException if there is no KVM, or this user may not use it
      */
     KvmAccelerator(Set<Feature> portable, @Nullable SpareCpu spare) {
         this(portable, spare, LARGE);
     }
 
-    /** The same, with {@link DirtyRings} for VMs that have at least so many bytes of memory. */
+    /**
+     * Creates an accelerator that uses {@link DirtyRings} for VMs with at least {@code ringsFrom}
+     * bytes of memory.
+     */
     KvmAccelerator(Set<Feature> portable, @Nullable SpareCpu spare, long ringsFrom) {
         this.ringsFrom = ringsFrom;
         this.spare = spare;

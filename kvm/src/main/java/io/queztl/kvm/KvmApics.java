@@ -141,7 +141,9 @@ final class KvmApics implements LocalApics {
         externalChanged();
     }
 
-    /** The ends of interrupts that a vCPU is at are to be told, too. */
+    /**
+     * Makes KVM also report the ends of a vCPU's pending and in-service level-triggered interrupts.
+     */
     private void announceOpen(int index, LocalApicState s) {
         for (int vector = 0; vector < 256; vector++) {
             int word = vector / Integer.SIZE;

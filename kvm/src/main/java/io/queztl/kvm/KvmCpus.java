@@ -204,7 +204,7 @@ final class KvmCpus implements VmCpus {
         fallback.gatherWrites();
     }
 
-    /** A vCPU cannot go on before its ring of written pages is emptied. */
+    /** A vCPU cannot continue until its dirty ring is drained. */
     void ringIsFull() {
         slots.gather();
     }

@@ -55,7 +55,7 @@ final class KvmProbe {
     private static final int KERNEL_CODE = 0x08, KERNEL_DATA = 0x10;
     private static final int STAR = 0xc000_0081, LSTAR = 0xc000_0082, FMASK = 0xc000_0084;
 
-    /** {@code mov ecx, 0x1100; mov r11d, 2; sysretq}: it goes on in user mode. */
+    /** {@code mov ecx, 0x1100; mov r11d, 2; sysretq}: execution continues in user mode. */
     private static final String LEAVE = "b90011000041bb02000000480f07";
 
     /** {@code syscall; l: jmp l} */
@@ -166,7 +166,7 @@ final class KvmProbe {
     private static void load(GuestMemory memory) {
         memory.write64(TABLES, TABLES + 0x1000 | 7);
         memory.write64(TABLES + 0x1000, TABLES + 0x2000 | 7);
-        memory.write64(TABLES + 0x2000, 0x87); // the first 2 MiB, for everybody
+        memory.write64(TABLES + 0x2000, 0x87); // the first 2 MiB, user-accessible
         memory.write(KERNEL, HexFormat.of().parseHex(LEAVE));
         memory.write(USER, HexFormat.of().parseHex(SYSTEM_CALL));
         memory.write(ENTRY, HexFormat.of().parseHex(ARRIVED));

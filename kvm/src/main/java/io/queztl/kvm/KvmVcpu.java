@@ -151,7 +151,7 @@ final class KvmVcpu implements Vcpu {
         request(LINT1);
     }
 
-    /** True until it stands outside the guest, which it is told to. */
+    /** Asks the vCPU to leave the guest; returns true as long as it is still inside. */
     boolean leaves() {
         if (!inside) {
             return false;
@@ -265,7 +265,7 @@ final class KvmVcpu implements Vcpu {
         }
     }
 
-    /** Where it stands; its thread may ask. */
+    /** Returns the vCPU's instruction pointer; for the vCPU's own thread. */
     long rip() {
         if (shared && asked) {
             return page.rip();
@@ -275,7 +275,7 @@ final class KvmVcpu implements Vcpu {
         }
     }
 
-    /** The next instruction, for somebody who looks for what is wrong with it. */
+    /** Describes the next instruction, for diagnostics. */
     String instruction() {
         try (Arena local = Arena.ofConfined()) {
             Registers registers = new Registers(file, local);

@@ -92,7 +92,7 @@ enum Request {
         return file.call("KVM_" + name(), number, argument);
     }
 
-    /** The same with a structure in native memory. */
+    /** Makes the request with a structure in native memory as its argument. */
     int on(DeviceFile file, MemorySegment argument) {
         return on(file, argument.address());
     }
