@@ -23,7 +23,7 @@ public enum ExecutionMode {
     /** Hot code becomes machine code of the host; where that cannot be, as {@link #MIXED}. */
     AUTO;
 
-    /** System property that names the mode where nobody else does. */
+    /** The system property that selects the mode when none is specified otherwise. */
     public static final String PROPERTY = "queztl.cpu.mode";
 
     /** The mode of {@link #PROPERTY}, or {@link #AUTO}. */

@@ -63,7 +63,7 @@ final class SoftwareVcpu implements Vcpu, VcpuSignals {
         cpu.attend(Cpu.ATTENTION_WRITES);
     }
 
-    /** True if no write from now on is one that {@link #noteWrites} should have been told of. */
+    /** True if {@link #noteWrites} has taken effect, so that no further write is missed. */
     boolean notesWrites() {
         return !runs || (cpu.attention & Cpu.ATTENTION_WRITES) == 0;
     }

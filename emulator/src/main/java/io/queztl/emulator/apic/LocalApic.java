@@ -15,9 +15,9 @@ import org.jspecify.annotations.Nullable;
  * A local APIC in xAPIC or x2APIC mode (SDM volume 3, chapter 11). On the bootstrap processor LINT0
  * is wired to the 8259 and left in ExtINT mode at reset, as firmware would leave it.
  *
- * <p>One lock guards the registers; nothing outside is called with it held but the timer. What the
- * vCPU asks before every interrupt window, {@link #pending()}, is a volatile field kept current by
- * whoever changes the registers. Lock order: device, wire, 8259 or I/O APIC, local APIC.
+ * <p>One lock guards the registers; only the timer is called with it held. The value that the vCPU
+ * checks before every interrupt window, {@link #pending()}, is a volatile field kept current by
+ * every thread that changes the registers. Lock order: device, wire, 8259 or I/O APIC, local APIC.
  */
 public final class LocalApic implements LocalInterrupts, Snapshottable<LocalApicState> {
     /** Physical address of the register page after reset. */
@@ -660,7 +660,7 @@ public final class LocalApic implements LocalInterrupts, Snapshottable<LocalApic
         }
     }
 
-    /** Replaces the registers. The VM's clock must go on from where the state was taken. */
+    /** Replaces the registers. The VM's clock must resume from the time the state was saved. */
     @Override
     public void restore(LocalApicState state) {
         synchronized (lock) {

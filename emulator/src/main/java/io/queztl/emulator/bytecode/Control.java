@@ -4,7 +4,7 @@ import io.queztl.emulator.decode.Insn;
 import io.queztl.emulator.decode.Row;
 import java.util.Set;
 
-/** Which instructions end a part, and how a region goes on after them. */
+/** Determines which instructions end a part, and how a region continues after them. */
 final class Control {
     // What a row does to the flow of control: bits of Row.flow.
     private static final int ASKED = 1,
@@ -15,8 +15,8 @@ final class Control {
             PASSING_ROW = 32;
 
     /**
-     * Instructions that end a block for the interpreter's sake, after which a region goes on if
-     * nothing needs attention and RIP is the next instruction.
+     * Instructions that end a block only for the interpreter's sake. A region continues after them
+     * if nothing needs attention and RIP is the next instruction.
      */
     private static final Set<String> PASSING =
             Set.of(
@@ -92,7 +92,7 @@ final class Control {
         return i.operandSize == whole && (conditionalJump(i) || (flow(i) & (JUMP | OTHER)) != 0);
     }
 
-    /** True for an {@code end} row after which a region may go on. */
+    /** True for an {@code end} row after which a region may continue. */
     static boolean passing(Insn i) {
         return (flow(i) & PASSING_ROW) != 0;
     }

@@ -660,7 +660,9 @@ abstract class Emitter {
     /** Runs an instruction as the interpreter does. */
     abstract void general(Insn i);
 
-    /** Runs one that ends a part, and goes on behind it, or leaves as the CPU is. */
+    /**
+     * Runs an instruction that ends a part, then continues after it or exits with the CPU as it is.
+     */
     abstract void generalOrLeave(Insn i);
 
     /** Runs one that ends a part, and goes to where RIP is then. */

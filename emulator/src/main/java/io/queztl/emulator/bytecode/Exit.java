@@ -6,9 +6,9 @@ import org.jspecify.annotations.Nullable;
 final class Exit {
     /** What becomes of the vCPU. */
     enum Kind {
-        /** It goes on with the region at the target, if there is one. */
+        /** The vCPU continues in the region at the target, if there is one. */
         LINKED,
-        /** Whoever runs it has a look. */
+        /** Control returns to the code that runs the vCPU, which checks its state. */
         LEFT,
         /** The interpreter runs the instruction at the target, and those behind it in its block. */
         UNUSUAL

@@ -19,13 +19,13 @@ import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The form that C2 makes good code of: registers, flags and vectors stay in locals from part to
- * part, and nothing is written to the CPU before somebody can see it. What is not as usual ends the
- * region ({@link #unusual}), and the interpreter does the instruction: in a loop with a call,
- * however seldom it is made, C2 keeps no register, and each call that writes registers back is the
- * end of many live ranges, over which it takes seconds or gives up. Memory is accessed by {@link
- * io.queztl.emulator.mmu.RawMemory}, in which there is nothing to inline: C2 stops inlining in long
- * methods.
+ * Emits the form that C2 compiles well: registers, flags and vectors stay in locals across parts,
+ * and nothing is written to the CPU until it can be observed. An unusual case ends the region
+ * ({@link #unusual}), and the interpreter runs the instruction. The reason is that C2 keeps no
+ * value in a register in a loop that contains a call, however rare, and each call that writes
+ * registers back ends many live ranges, on which C2 spends seconds or gives up. Memory is accessed
+ * through {@link io.queztl.emulator.mmu.RawMemory}, which has nothing to inline, because C2 stops
+ * inlining in long methods.
  */
 final class HotEmitter extends Emitter {
     private static final ClassDesc ENTRY_CLASS = ClassDesc.of(RegionEntry.class.getName());
@@ -58,7 +58,7 @@ final class HotEmitter extends Emitter {
     /** The local of the first lane of vector register 0; eight a register. */
     static final int LANES = FORM + 14;
 
-    /** Locals from here on are free for whoever needs some. */
+    /** Locals from this index on are available as scratch space. */
     static final int FREE = LANES + 16 * 8;
 
     /** How the carry word is had: it is in {@link #FLAG_CARRY}. */
@@ -634,7 +634,7 @@ final class HotEmitter extends Emitter {
         callRip(i);
     }
 
-    /** Calls the region at the address in {@link #RIP}, and goes on behind the call. */
+    /** Calls the region at the address in {@link #RIP}, and continues after the call. */
     private void callRip(Insn i) {
         int behind = part.distance + i.end;
         int n = calls.size();

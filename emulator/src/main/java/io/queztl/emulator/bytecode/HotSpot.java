@@ -13,7 +13,7 @@ import org.jspecify.annotations.Nullable;
  * them {@link #available} is false and regions are compiled as any method is.
  */
 public final class HotSpot {
-    /** C1 without profiling: for good, if nobody orders otherwise. */
+    /** C1 without profiling: final, unless a recompilation is requested. */
     public static final int SIMPLE = 1;
 
     /** C1, which counts calls and loops, so that others can follow. */

@@ -13,9 +13,9 @@ import java.lang.constant.ClassDesc;
 import java.lang.constant.MethodTypeDesc;
 
 /**
- * Integer instructions on registers in locals. The commonest are emitted by hand, with flags as
- * pure functions of locals, which HotSpot drops or moves out of the way where nobody looks; the
- * others call the interpreter's semantics.
+ * Integer instructions on registers held in locals. The most common are emitted directly, with
+ * flags as pure functions of locals, which HotSpot eliminates or moves off the hot path where they
+ * are not read; the others call the interpreter's semantics.
  */
 final class IntegerRows {
     private static final ClassDesc SHIFT_CLASS = ClassDesc.of(Shift.class.getName());
@@ -299,7 +299,7 @@ final class IntegerRows {
         b.lload(Emitter.SECOND).l2i().loadConstant(size * 8 - 1).iand();
     }
 
-    /** The tested bit into {@link Emitter#FIRST}, and into CF if somebody may look. */
+    /** Puts the tested bit into {@link Emitter#FIRST}, and into CF if CF may be read. */
     private void bitCarry(int size) {
         b.lload(Emitter.FIRST);
         bitIndex(size);

@@ -5,9 +5,9 @@ import io.queztl.emulator.cpu.Flags;
 import io.queztl.emulator.ops.Shift;
 
 /**
- * The arithmetic flags as plain regions leave them in the CPU: what they are a function of, since
- * hardly ever somebody looks. {@link Cpu#flagOp} says which function; 0 means that the two words
- * ({@link Flags}) hold, as they do wherever no region runs.
+ * The arithmetic flags as plain regions leave them in the CPU: only their inputs are stored, since
+ * the flags are rarely read. {@link Cpu#flagOp} selects the function; 0 means that the two words
+ * ({@link Flags}) are valid, as they are wherever no region runs.
  *
  * <pre>
  * bits 3:0    size of the operation in bytes

@@ -9,7 +9,7 @@ public final class Part {
     /** What {@link #target} returns where there is none. */
     public static final int UNKNOWN = Integer.MIN_VALUE;
 
-    /** {@link #carry} if no way to it has told. */
+    /** The value of {@link #carry} until a path into the part has set it. */
     static final int NOT_TOLD = -2;
 
     private static final int[] NOWHERE = {};
@@ -141,7 +141,7 @@ public final class Part {
         return Control.call(last());
     }
 
-    /** True if execution may go on behind it. */
+    /** True if execution may continue after this part. */
     public boolean fallsThrough() {
         return fallsThrough;
     }

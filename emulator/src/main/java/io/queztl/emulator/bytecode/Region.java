@@ -16,14 +16,14 @@ import org.jspecify.annotations.Nullable;
  * Translated guest code: several basic blocks of 64-bit mode, some of which are entries. It works
  * at any linear address: RIPs are computed from the one it was entered with.
  *
- * <p>Any vCPU runs it. Invalidation ends {@link #valid} and all entries, so that nobody enters it
- * again; vCPUs inside are asked to leave at their next back edge.
+ * <p>Any vCPU may run it. Invalidation clears {@link #valid} and all entries, so that no vCPU
+ * enters it again; vCPUs inside are asked to leave at their next back edge.
  */
 public abstract class Region implements Translated {
-    /** {@link #run} ended with RET: the caller goes on if RIP is where it expects it. */
+    /** {@link #run} ended with RET: the caller continues if RIP is the expected return address. */
     public static final int RETURNED = 0;
 
-    /** {@link #run} ended: whoever runs the vCPU must look at it. */
+    /** {@link #run} ended, and the code that runs the vCPU must check its state. */
     public static final int LEFT = 1;
 
     /** {@link #run} ended with a fault: {@link Cpu#faulted} and the CPU's exception have it. */
@@ -279,7 +279,7 @@ public abstract class Region implements Translated {
         }
     }
 
-    /** Makes everybody leave and nobody enter. */
+    /** Makes all vCPUs leave the region and prevents new entries. */
     public final void invalidate() {
         valid = false;
         for (RegionEntry e : entries) {
@@ -312,7 +312,7 @@ public abstract class Region implements Translated {
                 return false;
             }
         }
-        // The page that is left out is looked at by whoever asks, each time.
+        // The caller checks the skipped page itself each time.
         spanFirst = first;
         spanGeneration = m.fetchGeneration;
         return true;
@@ -400,9 +400,10 @@ public abstract class Region implements Translated {
     }
 
     /**
-     * CALL in a plain region.
+     * Runs a CALL in a plain region.
      *
-     * @return {@link #RETURNED} if it goes on behind the call, else what it ends with
+     * @return {@link #RETURNED} if the region continues after the call, else the result it ends
+     *     with
      */
     static int call(Cpu c, Region from, int site, long page) {
         CallSite s = from.calls[site];
@@ -528,7 +529,9 @@ public abstract class Region implements Translated {
         return jump(c, x, target);
     }
 
-    /** As {@link #generalAtEnd}, for one behind which execution goes on wherever RIP is. */
+    /**
+     * Like {@link #generalAtEnd}, for an instruction after which execution continues at any RIP.
+     */
     static int generalJump(Cpu c, Region from, int exit, long page) {
         generalAtEnd(c, from, from.exits[exit].at, page);
         return jumpToRip(c, from, exit);
@@ -569,15 +572,17 @@ public abstract class Region implements Translated {
     }
 
     /**
-     * Behind a CALL that did not simply return: runs what is at RIP until it returns, translated or
-     * not, through interrupts of the guest's own making, but not those that need attention.
+     * Handles a CALL that did not simply return: runs the code at RIP, translated or not, until it
+     * returns. It runs through interrupts that the guest raises itself, but not those that need
+     * attention.
      *
-     * @param t what was entered, or null
-     * @param result what it ended with
+     * @param t the entry that was called, or null
+     * @param result the result it ended with
      * @param stack the stack pointer at its start
      * @param expected the return address
      * @param page linear address of the caller's first page
-     * @return {@link #RETURNED} if the caller may go on at the return address, else what it returns
+     * @return {@link #RETURNED} if the caller may continue at the return address, else the result
+     *     that the caller returns
      */
     static int afterCall(
             Cpu c,

@@ -17,7 +17,7 @@ import org.jspecify.annotations.Nullable;
 
 /** Makes a region's class from basic blocks. Stateless; any thread. */
 public final class RegionCompiler {
-    /** HotSpot compiles no method that is longer, unless it was told to. */
+    /** HotSpot compiles no longer method unless it is configured to. */
     private static final int MAX_BYTECODE = HotSpot.available() ? 30_000 : 8000;
 
     /** Ways to the parts of a hot region bring along ever more until they agree. */
@@ -35,7 +35,7 @@ public final class RegionCompiler {
 
     private RegionCompiler() {}
 
-    /** As the other method, with nobody to look on. */
+    /** Translates basic blocks like the other overload, without writing a dump. */
     public static @Nullable Region compile(
             Part entry,
             List<Part> parts,
@@ -49,13 +49,13 @@ public final class RegionCompiler {
     /**
      * Translates basic blocks of 64-bit code.
      *
-     * @param entry the one that execution begins with
+     * @param entry the part where execution begins
      * @param parts all of them, the entry too
      * @param pages the pages that the parts lie in: guest-physical address by distance
      * @param memory guest RAM
      * @param smp whether memory accesses must keep their order: there are several vCPUs
-     * @param hot whether it is to be the form for the better of HotSpot's compilers, in which
-     *     nothing is written to the CPU before somebody can see it
+     * @param hot whether to emit the form for HotSpot's optimizing compiler, in which nothing is
+     *     written to the CPU until it can be observed
      * @param dump where to write it, or null
      * @param linear guest-linear address of the first page where it was found, for {@code dump}
      * @return null if the code would be too long for HotSpot

@@ -46,10 +46,10 @@ public final class RegionDump {
     }
 
     /**
-     * Writes a region if it is asked for.
+     * Dumps a region if that was requested.
      *
      * @param linear guest-linear address of the region's first page
-     * @param physical guest-physical address of the same
+     * @param physical guest-physical address of that page
      * @param bytes the class file
      */
     void region(Plan plan, long linear, long physical, byte[] bytes) {
@@ -68,12 +68,12 @@ public final class RegionDump {
     }
 
     /**
-     * Writes machine code of the host if it is asked for.
+     * Dumps host machine code if that was requested.
      *
      * @param linear guest-linear address of the region's page
-     * @param physical guest-physical address of the same
+     * @param physical guest-physical address of that page
      * @param code the bytes
-     * @param starts for each instruction of the parts where it begins in the code
+     * @param starts the offset in the code of each instruction of the parts
      */
     public void machineCode(
             List<Part> parts, long linear, long physical, byte[] code, int[] starts) {

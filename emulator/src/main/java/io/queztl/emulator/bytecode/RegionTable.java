@@ -41,7 +41,7 @@ public final class RegionTable {
         this.source = source;
     }
 
-    /** Says who goes on where no region is. */
+    /** Sets the dispatcher that continues execution where there is no region. */
     public void dispatcher(Dispatcher dispatcher) {
         this.dispatcher = dispatcher;
     }

@@ -8,6 +8,6 @@ public interface Translated {
     /** True until the code was written. */
     boolean valid();
 
-    /** Makes everybody leave and nobody enter, seen by those who look on. */
+    /** Makes all vCPUs leave, prevents new entries, and reports that to the instrumentation. */
     void invalidate(Instrumentation sight, InvalidationReason reason);
 }

@@ -253,10 +253,10 @@ public final class Cpu {
     /** x87 and MMX state. */
     public final X87 x87 = new X87();
 
-    /** The region that runs, or null: for whoever decides what deserves more compilation. */
+    /** The running region, or null; used to decide which regions deserve further compilation. */
     public @Nullable Region running;
 
-    /** Where translated code that ended with {@link Region#JUMPED} goes on. */
+    /** Where translated code that ended with {@link Region#JUMPED} continues. */
     public @Nullable RegionEntry next;
 
     // ---- SVM
@@ -359,7 +359,7 @@ public final class Cpu {
     /** What it has done so far. */
     public final Counters counters = new Counters();
 
-    /** What is counted of user code, if somebody has asked for that. */
+    /** The counters for user code, if they were requested. */
     public @Nullable UserMode userMode;
 
     /** Answers {@link #ATTENTION_SAMPLE}. */

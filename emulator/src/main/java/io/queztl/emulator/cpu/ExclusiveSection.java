@@ -10,15 +10,16 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Lets one vCPU run while all others of the VM stand still: for locked accesses no host instruction
- * can do, and for marking pages as code. Between {@link #enter} and {@link #leave} a vCPU runs
- * guest code; it calls {@link #pause} when it sees {@link Cpu#ATTENTION_EXCLUSIVE}. It stands still
- * between two instructions, or where its instruction begins or ends a section of its own.
+ * Lets one vCPU run while all others of the VM are paused: for locked accesses that no host
+ * instruction can perform, and for marking pages as code. A vCPU runs guest code between {@link
+ * #enter} and {@link #leave}, and calls {@link #pause} when it sees {@link
+ * Cpu#ATTENTION_EXCLUSIVE}. It pauses between two instructions, or where its instruction begins or
+ * ends a section of its own.
  *
- * <p>One word counts the running vCPUs and says whether any may start to run; going in and out of
- * guest code is one atomic operation on it. Sections queue up at a lock, and while one is queued
- * the others are not let go: many sections at once stop the VM once. None can starve a vCPU,
- * because each must itself wait for its next instruction until the queue is empty.
+ * <p>One word counts the running vCPUs and says whether any may start to run; entering or leaving
+ * guest code is one atomic operation on it. Sections queue at a lock, and the other vCPUs are not
+ * released while one is queued, so many concurrent sections stop the VM only once. No section can
+ * starve a vCPU, because its own vCPU cannot run its next instruction until the queue is empty.
  */
 public final class ExclusiveSection {
     /** Bit of {@link #state}: no vCPU may start to run. Below are the running vCPUs. */
@@ -125,7 +126,7 @@ public final class ExclusiveSection {
         enter(cpu);
     }
 
-    /** From running guest code: returns when every other vCPU stands still. Nests. */
+    /** Called from running guest code; returns once every other vCPU is paused. Calls may nest. */
     public void begin(Cpu cpu) {
         if (cpus.size() < 2) {
             return;

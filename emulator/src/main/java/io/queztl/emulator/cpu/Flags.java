@@ -117,7 +117,7 @@ public final class Flags {
         return (cf ? 1L << 63 : 0) | (cf != of ? 1L << 62 : 0) | (af ? 8 : 0);
     }
 
-    /** The carry word with another CF, 0 or 1, and the same OF. */
+    /** Returns the carry word with a new CF, 0 or 1, and OF unchanged. */
     public static long withCf(long before, long cf) {
         long of = (before ^ before << 1) >>> 63;
         return before & 0x3FFF_FFFF_FFFF_FFFFL | cf << 63 | (cf ^ of) << 62;

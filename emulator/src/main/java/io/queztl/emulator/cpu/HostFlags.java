@@ -9,8 +9,8 @@ import java.lang.foreign.ValueLayout;
 import java.util.HexFormat;
 
 /**
- * What the host's CPU leaves in flags that are documented as undefined, where CPUs differ. Machine
- * code has the host's own instructions, so everything else does the same on that host.
+ * The values that the host's CPU leaves in flags documented as undefined, where CPUs differ.
+ * Machine code uses the host's own instructions, so all other execution modes match that host.
  */
 public final class HostFlags {
     /**

@@ -40,7 +40,7 @@ public final class Msrs {
     /** The frequency of the TSC. */
     public long tscHertz = TSC_HERTZ;
 
-    /** What the TSC showed, or would have, when the VM's clock stood at 0. */
+    /** The TSC's actual or extrapolated value when the VM's clock was 0. */
     public long tscOffset;
 
     /** IA32_TSC_ADJUST. */

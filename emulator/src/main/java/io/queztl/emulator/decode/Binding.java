@@ -57,7 +57,7 @@ final class Binding {
         return MethodType.methodType(m.getReturnType(), m.getParameterTypes());
     }
 
-    /** The same by a class of its own. */
+    /** Binds the semantics through a generated lambda class. */
     static Object lambda(Row.Kind kind, MethodHandle target) {
         MethodHandles.Lookup lookup = Semantics.lookup();
         MethodType type = type(kind);

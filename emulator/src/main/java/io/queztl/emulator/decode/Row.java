@@ -68,7 +68,7 @@ public final class Row {
     /** Operands in Intel order. */
     public final List<Operand> operands;
 
-    /** The same, for loops that run often. */
+    /** The operands as an array, for hot loops. */
     public final Operand[] operandArray;
 
     /** Shape of the semantics. */
@@ -143,7 +143,7 @@ public final class Row {
     /** Condition code 0–15 of Jcc, SETcc and CMOVcc, or -1. */
     public final int condition;
 
-    /** What it does to the flow of control, as the translators cache it here; 0 if nobody asked. */
+    /** The row's effect on control flow, cached here by the translators; 0 if not yet computed. */
     public int flow;
 
     /** Of kind {@link Kind#INSN}, with an operand that can only be memory. */

@@ -139,7 +139,7 @@ public final class Float80 {
         return true;
     }
 
-    /** The same for the only operand. */
+    /** Like {@link #nan}, for an operation with one operand. */
     static boolean nanOnly(FloatStatus s) {
         Unpacked a = s.a;
         if (a.kind < QUIET) {

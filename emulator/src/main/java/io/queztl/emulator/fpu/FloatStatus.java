@@ -1,13 +1,13 @@
 package io.queztl.emulator.fpu;
 
 /**
- * What floating-point arithmetic is told (rounding, precision, masks, denormal handling) and what
- * it tells (exception flags, the direction of rounding, 80-bit results). One object serves one
- * vCPU's SSE unit, another its x87 unit; nothing here allocates after construction.
+ * The controls of floating-point arithmetic (rounding, precision, masks, denormal handling) and its
+ * outputs (exception flags, the direction of rounding, 80-bit results). One object serves a vCPU's
+ * SSE unit, another its x87 unit; nothing here allocates after construction.
  *
- * <p>For SSE: {@code begin(mxcsr)}, one or more operations, then {@code raised()} gives the flags
- * to add to MXCSR and {@code trapped()} says whether one of them is unmasked. For x87 the same with
- * {@code beginX87(control)}.
+ * <p>For SSE, call {@code begin(mxcsr)} and run one or more operations; then {@code raised()} gives
+ * the flags to add to MXCSR and {@code trapped()} says whether one of them is unmasked. For x87,
+ * start with {@code beginX87(control)} instead.
  */
 public final class FloatStatus {
     /** Exception flags, as bits 5:0 of MXCSR and of the x87 status word. */

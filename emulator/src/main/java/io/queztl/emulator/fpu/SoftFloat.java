@@ -5,9 +5,9 @@ import static io.queztl.emulator.fpu.Unpacked.INFINITE;
 import static io.queztl.emulator.fpu.Unpacked.ZERO;
 
 /**
- * IEEE 754 arithmetic on unpacked numbers, the same for all formats. Operands are {@code s.a},
- * {@code s.b} and {@code s.c}, which are no NaNs; the exact result, or one with its lowest bit
- * standing for all that is lost, goes to {@code s.r}; {@link #round} makes it fit a format.
+ * IEEE 754 arithmetic on unpacked numbers, shared by all formats. The operands are {@code s.a},
+ * {@code s.b} and {@code s.c}, which are not NaNs. The result goes to {@code s.r}, either exact or
+ * with its lowest bit as a sticky bit; {@link #round} fits it to a format.
  */
 final class SoftFloat {
     private static final long MSB = 1L << 63;

@@ -49,7 +49,7 @@ public final class Transcendental {
         Float80.pack(s, 64);
     }
 
-    /** Stores an exact result that CPUs report as rounded all the same. */
+    /** Stores an exact result that CPUs nevertheless report as inexact. */
     private static void calledInexact(FloatStatus s) {
         exact(s);
         s.raise(FloatStatus.PRECISION);

@@ -1,8 +1,8 @@
 package io.queztl.emulator.instrumentation;
 
 /**
- * What one vCPU has done so far. Plain fields that its thread alone writes, on slow paths; whoever
- * reads them while it runs may see old values.
+ * One vCPU's counters. They are plain fields that only its thread writes, on slow paths; other
+ * threads may read stale values while it runs.
  */
 public final class Counters {
     /** Instructions that the interpreter ran; all others were translated. */
@@ -48,7 +48,7 @@ public final class Counters {
         SHUTDOWN,
         /** Breakpoint or single step. */
         DEBUG,
-        /** The CPU could not go on. */
+        /** The CPU could not continue. */
         FAILURE
     }
 

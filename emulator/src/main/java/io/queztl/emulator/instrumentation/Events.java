@@ -5,8 +5,8 @@ import java.util.function.Supplier;
 import jdk.jfr.FlightRecorder;
 
 /**
- * Where JFR events begin. The event classes are only touched if the JVM has module {@code jdk.jfr}
- * and somebody has used its recorder: to register them takes time at each start.
+ * The entry points for JFR events. The event classes are touched only if the JVM has module {@code
+ * jdk.jfr} and its recorder has been used, because registering them slows every start.
  */
 public final class Events {
     private static final boolean AVAILABLE = available();

@@ -101,7 +101,7 @@ public final class Instrumentation {
         return new Translation(this, linear, physical, instructions);
     }
 
-    /** An error in the translator: the interpreter goes on with the code. */
+    /** Records an error in the translator; the interpreter continues to run the code. */
     public void failed(long linear, long physical) {
         translation(linear, physical, 0).end(Translation.Outcome.FAILED);
     }
@@ -143,7 +143,7 @@ public final class Instrumentation {
         }
     }
 
-    // ---- what everybody may ask
+    // ---- queries for any caller
 
     /**
      * All counters, by section and name, in the order in which they are to be shown; durations are

@@ -66,7 +66,7 @@ public final class Translation {
         sight.generated(this);
     }
 
-    /** The last thing that is heard of it. */
+    /** Ends the translation; this is its last event. */
     public void end(Outcome outcome) {
         long now = System.nanoTime() - begin;
         publishNanos = outcome == Outcome.PUBLISHED ? now : 0;

@@ -37,11 +37,12 @@ public final class UserMode {
     private int turn;
 
     /**
-     * The privilege may have changed.
+     * Called when the privilege level may have changed.
      *
      * @param user whether user code runs now
      * @param executed instructions so far
-     * @return whether the TLBs are to be emptied now, so that {@link #touches} hears of each page
+     * @return whether the TLBs must be flushed now, so that {@link #touches} is called for each
+     *     page
      */
     public boolean runs(boolean user, long executed) {
         if (user == inside) {

@@ -11,8 +11,8 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * A run of decoded instructions that starts at one guest-physical address and is left only at its
- * end or by a fault. Immutable but for its invalidation, which replaces every instruction by {@link
- * Forms#STOP}, so that whoever is inside leaves at the next instruction boundary.
+ * end or by a fault. Immutable except for its invalidation, which replaces every instruction by
+ * {@link Forms#STOP}, so that a vCPU inside the block leaves at the next instruction boundary.
  */
 final class Block {
     /** Thrown where an invalidated block is run instruction by instruction. */
@@ -26,7 +26,7 @@ final class Block {
         }
     }
 
-    /** As many as are told apart. */
+    /** The most jump targets that are distinguished. */
     private static final int MAX_TARGETS = 64;
 
     private static final int[] NOWHERE = {};
@@ -59,7 +59,7 @@ final class Block {
     /** Translated code that can be entered here. */
     @Nullable RegionEntry entry;
 
-    /** The same as machine code of the host. */
+    /** Host machine code that can be entered here. */
     @Nullable HostEntry host;
 
     /** All translated code that this block is part of. */
@@ -165,7 +165,7 @@ final class Block {
         }
     }
 
-    /** Has whoever is inside leave, and leads nowhere from now on. */
+    /** Makes any vCPU inside the block leave, and unlinks its successors. */
     private void stop() {
         // The second words stay: who has read a first one before must not see another's second.
         for (int k = 0; k < words.length; k += 2) {

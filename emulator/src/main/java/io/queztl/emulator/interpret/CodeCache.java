@@ -307,8 +307,8 @@ public final class CodeCache {
     }
 
     /**
-     * Drops the blocks that no translated code is made of. A boot leaves tens of thousands of them,
-     * and whoever comes by one later decodes it again. Any thread may call.
+     * Drops the blocks that are not part of any translated code. A boot leaves tens of thousands of
+     * them; one that is reached later is decoded again. Any thread may call.
      */
     public void dropCold() {
         for (CodePage page : pages.all()) {

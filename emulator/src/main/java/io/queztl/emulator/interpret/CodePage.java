@@ -8,7 +8,7 @@ import java.util.function.Consumer;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
-/** The decoded blocks of one guest-physical page. Whoever uses it holds its monitor. */
+/** The decoded blocks of one guest-physical page. Callers must hold its monitor. */
 final class CodePage {
     private static final int SIZE = SecondStage.PAGE_SIZE;
     private static final int FIRST_SLOTS = 16;

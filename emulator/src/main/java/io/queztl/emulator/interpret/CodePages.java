@@ -7,8 +7,8 @@ import java.util.concurrent.atomic.AtomicReferenceArray;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The pages of a VM that have decoded code, by guest-physical address: a hash table with chains
- * that nobody changes, so that a search takes no lock and allocates nothing.
+ * The pages of a VM that have decoded code, by guest-physical address: a hash table with immutable
+ * chains, so that a lookup takes no lock and allocates nothing.
  */
 final class CodePages {
     private static final int CHAINS = 1 << 15;
@@ -37,7 +37,7 @@ final class CodePages {
         return null;
     }
 
-    /** The same, a new one if there is none. */
+    /** Returns the page at this address, creating it if there is none. */
     CodePage obtain(long physical) {
         CodePage page = find(physical);
         return page != null ? page : obtainSlow(physical);

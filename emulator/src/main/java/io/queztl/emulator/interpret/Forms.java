@@ -4,9 +4,9 @@ import io.queztl.emulator.decode.Insn;
 import io.queztl.emulator.decode.Operand;
 
 /**
- * The forms of instructions that {@link BlockLoop} knows: moves, arithmetic and branches of 64-bit
- * code with plain 64-bit addresses, and what is the same in other code. {@link Insn#form} holds one
- * of these numbers.
+ * The instruction forms that {@link BlockLoop} handles: moves, arithmetic and branches of 64-bit
+ * code with plain 64-bit addresses, and instructions that behave identically in other modes. {@link
+ * Insn#form} holds one of these numbers.
  */
 final class Forms {
     /** Whatever has no form of its own. */

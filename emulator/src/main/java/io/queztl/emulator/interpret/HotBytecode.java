@@ -66,7 +66,7 @@ final class HotBytecode {
     /** Pages before and behind the hot block's that a region may reach into. */
     private static final int WINDOW = 16;
 
-    /** Bytes from a block to where it may lead in the same region. */
+    /** The maximum distance in bytes from a block to a successor in the same region. */
     static final int REACH = WINDOW * PAGE;
 
     /** Guest instructions in all regions together at most; one costs 1 to 2 KiB in the JVM. */
@@ -85,7 +85,7 @@ final class HotBytecode {
     /** Regions that vCPUs may enter, oldest first. */
     private final ArrayDeque<Made> kept = new ArrayDeque<>();
 
-    /** The same by region. */
+    /** The entries of {@link #kept}, by region. */
     private final Map<Region, Made> made = new IdentityHashMap<>();
 
     /** Their guest instructions. */
@@ -94,7 +94,7 @@ final class HotBytecode {
     /** No region gets the form for the better compiler. */
     private volatile boolean plain;
 
-    /** Somebody looks what vCPUs run. */
+    /** Whether the regions that vCPUs run are being sampled. */
     private boolean sampling;
 
     /** A region, the blocks in it by distance, and what it takes to make it once more. */
@@ -119,7 +119,7 @@ final class HotBytecode {
             return k < 0 || k >= pages.length ? -1 : pages[k];
         }
 
-        /** The same pages, seen from another block at a distance. */
+        /** Returns a request for these pages, relative to another block at a distance. */
         Request at(Block other, int distance) {
             long[] moved = new long[pages.length];
             for (int k = 0; k < moved.length; k++) {

@@ -37,11 +37,11 @@ final class HotMachineCode {
     private final Shared shared;
     private final HostCode code;
 
-    /** Nobody waits for it: a vCPU that does could not stand still for another. */
+    /** Never waited for: a vCPU blocked on it could not pause for another vCPU. */
     private final ReentrantLock lock = new ReentrantLock();
 
-    // The region that is being made, guarded by that lock: its blocks, the same as parts, where in
-    // the page they begin, and where they lead.
+    // The region under construction, guarded by that lock: its blocks, the corresponding parts,
+    // their offsets in the page, and their successors.
     private final List<Block> blocks = new ArrayList<>();
     private final List<Part> parts = new ArrayList<>();
     private final BitSet taken = new BitSet(PAGE);
@@ -122,9 +122,9 @@ final class HotMachineCode {
     }
 
     /**
-     * Takes the hot block and those it leads to in the same page.
+     * Collects the hot block and its successors in the same page.
      *
-     * @return how many instructions that are
+     * @return the number of instructions collected
      */
     private int gather(Block hot) {
         blocks.clear();
@@ -133,7 +133,7 @@ final class HotMachineCode {
         open.clear();
         int first = (int) hot.physical() & PAGE - 1;
         if (hot.secondPage >= 0) {
-            // Whoever comes here has looked where the second page lies.
+            // A vCPU that enters here has already checked the second page's location.
             return take(hot, first).size();
         }
         int count = follow(hot, first);

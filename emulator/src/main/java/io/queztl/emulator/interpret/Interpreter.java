@@ -497,7 +497,7 @@ public final class Interpreter {
         return (a & Cpu.ATTENTION_NMI) != 0 && !c.nmiBlocked && c.gif || c.acceptsInterrupt();
     }
 
-    /** Between two instructions: has the next write to each page noted, if somebody wants that. */
+    /** Between two instructions: arranges to record the next write to each page, if requested. */
     public void noteWrites() {
         if ((c.attention & Cpu.ATTENTION_WRITES) != 0) {
             c.mem.flushWrites();
@@ -576,7 +576,7 @@ public final class Interpreter {
         if (c.halted) {
             return HALTED;
         }
-        // An NMI that is held back stays latched in attention: go on by single instructions.
+        // A blocked NMI stays latched in attention, so continue by single instructions.
         if ((c.attention & (Cpu.ATTENTION_DEBUG | Cpu.ATTENTION_NMI)) != 0) {
             return step();
         }

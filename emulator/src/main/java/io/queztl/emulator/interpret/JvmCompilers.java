@@ -17,7 +17,10 @@ public final class JvmCompilers {
     /** A boot interprets 3.6 million instructions. */
     private static final long BOOT = 4_000_000;
 
-    /** All instructions of some seconds, whoever runs them: there may be others to do a lot. */
+    /**
+     * A few seconds of instructions in any execution mode; beyond that, C2 is enabled even if the
+     * interpreter had little to do.
+     */
     private static final long SECONDS = 2_000_000_000;
 
     /** Interpreted instructions of one vCPU from which on C2 pays for the interpreter's loop. */

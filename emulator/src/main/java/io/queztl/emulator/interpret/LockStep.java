@@ -178,10 +178,10 @@ public final class LockStep {
     }
 
     /**
-     * Compares the run just made with the interpreter's. Leaves the state after the instructions,
-     * whoever it comes from.
+     * Compares the run just made with the interpreter's. Leaves the CPU in the state after the
+     * instructions, taken from either run.
      *
-     * @return false if they differ; the state is the interpreter's then
+     * @return false if they differ; the state is then the interpreter's
      */
     private boolean compare() {
         translated.take(c);

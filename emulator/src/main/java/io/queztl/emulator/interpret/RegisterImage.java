@@ -184,7 +184,7 @@ final class RegisterImage {
         return words[INSTRUCTIONS];
     }
 
-    /** True if the two show the guest the same. */
+    /** True if the two images are indistinguishable to the guest. */
     boolean same(RegisterImage o) {
         for (int k = 0; k < words.length; k++) {
             if (words[k] != o.words[k] && ALL.get(k).compared) {

@@ -7,7 +7,7 @@ import java.util.Arrays;
  *
  * <p>An opcode is an int: the opcode byte, above it the map (0, {@link #MAP_0F}, {@link #MAP_0F38},
  * {@link #MAP_0F3A}), above that a mandatory prefix. Sizes are in bytes. Registers are numbers, 0
- * for rax to 15 for r15; {@link #NONE} stands for no base or index.
+ * for rax to 15 for r15; {@link #NONE} means no base or index.
  */
 final class Assembler {
     static final int RAX = 0, RCX = 1, RDX = 2, RBX = 3, RSP = 4, RBP = 5, RSI = 6, RDI = 7;
@@ -131,12 +131,12 @@ final class Assembler {
         operand(reg, base, index, scale, displacement);
     }
 
-    /** The same, with a base register only. */
+    /** Emits an instruction whose memory operand has a base register and no index. */
     void memory(int opcode, int size, int reg, int base, int displacement) {
         memory(opcode, size, reg, base, NONE, 0, displacement);
     }
 
-    /** The same, in the frame. */
+    /** Emits an instruction whose memory operand is in the frame. */
     void frame(int opcode, int size, int reg, int offset) {
         memory(opcode, size, reg, RSP, NONE, 0, offset);
     }

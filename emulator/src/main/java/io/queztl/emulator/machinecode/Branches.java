@@ -15,13 +15,13 @@ import io.queztl.emulator.decode.Insn;
 import java.util.ArrayDeque;
 
 /**
- * Writes the branches: jumps to parts of the region, and ways to other regions by the frame's table
- * of places to jump to. Between regions the flags are in the frame, and rax has the new RIP.
+ * Writes the branches: jumps to parts of the region, and jumps to other regions through the frame's
+ * jump table. Between regions the flags are in the frame, and rax has the new RIP.
  *
- * <p>Calls and returns go where that table says, too, but by the host's CALL and RET, since its CPU
- * foresees a return far better than a jump. It expects the code behind the CALL, so that stands
- * right before the entry that the guest will return to ({@link #hostCall}). Nothing stays on the
- * host's stack: a guest that returns elsewhere only has the CPU guess wrong.
+ * <p>Calls and returns also go through that table, but use the host's CALL and RET, since the
+ * host's CPU predicts a return far better than a jump. It predicts the code after the CALL, so the
+ * CALL is placed directly before the entry that the guest will return to ({@link #hostCall}).
+ * Nothing stays on the host's stack: a guest that returns elsewhere only causes a misprediction.
  */
 final class Branches {
     /** Length of what {@link #hostCall} writes before an entry, without its padding. */
@@ -185,7 +185,7 @@ final class Branches {
         return true;
     }
 
-    /** Goes on at a distance from the region's page. */
+    /** Continues execution at a distance from the region's page. */
     void goTo(int distance) {
         int label = targets.label(distance);
         if (label != NONE) {

@@ -15,13 +15,13 @@ import static io.queztl.emulator.machinecode.Assembler.STORE;
 import java.util.Arrays;
 
 /**
- * A region while it is written: the code so far, and what is known at its end.
+ * A region under construction: the code so far, and what is known at its end.
  *
- * <p>The guest's registers are those of the host, but for these: rax and rcx are free for the code
- * itself, and rsp points to the {@link Frame}. So the guest's rax, rcx and rsp are in r9, r10 and
- * r11, and its r9, r10 and r11 in the frame.
+ * <p>The guest's registers are those of the host, except for these: rax and rcx are free for the
+ * code itself, and rsp points to the {@link Frame}. So the guest's rax, rcx and rsp are in r9, r10
+ * and r11, and its r9, r10 and r11 in the frame.
  *
- * <p>The guest's arithmetic flags are in the CPU's, in the frame, in both, or nobody will see them.
+ * <p>The guest's arithmetic flags are in the CPU's, in the frame, in both, or dead.
  */
 final class Draft {
     /** The host's register for each of the guest's, or {@link Assembler#NONE}. */
@@ -48,13 +48,14 @@ final class Draft {
     /** Number of the region. */
     private int region;
 
-    /** Exits that are written behind the code: label, second word, where to go on or NONE. */
+    /** Exits that are emitted after the code: label, second word, where to continue or NONE. */
     private int[] exits = new int[256];
 
     private int exitCount;
 
     /**
-     * Searches that are written behind the code: label, where to go on, where if in vain, routine.
+     * Searches that are emitted after the code: label, where to continue, the target for a miss,
+     * routine.
      */
     private int[] searches = new int[256];
 
@@ -72,7 +73,7 @@ final class Draft {
     /** Number of the instruction that is written. */
     int number;
 
-    /** Whether somebody may see the flags from before it, and from after it. */
+    /** Whether the flags are live before the instruction, and after it. */
     boolean seenBefore, seenAfter;
 
     /** The address of its x87 operand is to be noted. */
@@ -305,15 +306,15 @@ final class Draft {
     }
 
     /**
-     * The same, but only what is to be added to the linear address is found, in rcx: it is there
-     * before the look at the page is over. The address in rax is lost.
+     * Like {@link #translate}, but computes only the offset to add to the linear address, in rcx,
+     * which is available before the page check completes. The address in rax is lost.
      */
     void distance(int size, boolean write, int alignment) {
         int tlb = lookUp(size, write, alignment, slow());
         a.memory(LOAD, 8, RCX, Assembler.RSP, RCX, 0, tlb + 8);
     }
 
-    /** The same, or goes to a label. */
+    /** Like {@link #distance}, but jumps to the given label if the lookup fails. */
     void distanceOr(int otherwise, int size, boolean write) {
         int tlb = lookUp(size, write, 1, otherwise);
         a.memory(LOAD, 8, RCX, Assembler.RSP, RCX, 0, tlb + 8);

@@ -8,7 +8,7 @@ import java.lang.foreign.Arena;
 import java.lang.foreign.MemorySegment;
 
 /**
- * What machine code knows of a vCPU in one context of its MMU: memory outside the JVM's heap that
+ * The machine code's view of a vCPU in one context of its MMU: memory outside the JVM's heap that
  * {@code rsp} points to while the code runs.
  *
  * <pre>
@@ -29,9 +29,9 @@ import java.lang.foreign.MemorySegment;
  * <p>Each vCPU has three, for what differs by context. What lies up to 4 KiB from {@code rsp} is
  * the same memory in all of them: code that changes the context only loads another {@code rsp}.
  *
- * <p>A way from region to region looks into the first table of code, then by the TLB of fetches
- * into the second, then leaves. The second survives all but the end of the code itself: a region
- * that is gone sends whoever enters it away.
+ * <p>A jump between regions searches the first table of code, then by the TLB of fetches into the
+ * second, then leaves. The second stays valid until the code itself is discarded: an invalidated
+ * region redirects any vCPU that enters it.
  */
 public final class Frame {
     static final int FLAGS = -16, BASE = -24, ATTENTION = -32, VECTORS = -28, COUNT = -40;
@@ -147,7 +147,10 @@ public final class Frame {
     /** Spreads addresses over the places. */
     static final int HASH = 0x9E3779B1;
 
-    /** The same for physical ones; with one factor, rivals in one table would be so in both. */
+    /**
+     * The hash factor for physical addresses; with a shared factor, collisions would hit both
+     * tables.
+     */
     static final int PHYSICAL_HASH = 0x85EBCA6B;
 
     private static final RawMemory HOST = RawMemory.HOST;
@@ -178,8 +181,8 @@ public final class Frame {
     private Frame[] all = {};
 
     /**
-     * Makes those of a vCPU, empty: for user mode, for supervisor mode without access to user
-     * pages, and with it. They live as long as somebody refers to them.
+     * Creates a vCPU's empty frames: for user mode, for supervisor mode without access to user
+     * pages, and with it. They live as long as they are referenced.
      */
     public static Frame[] ofVcpu() {
         try (Memfd state = Memfd.create("queztl-vcpu", 2 * PAGE)) {
@@ -242,7 +245,7 @@ public final class Frame {
         return all[1].codeSize + all[2].codeSize == 2 * 8;
     }
 
-    /** The same for that of user mode. */
+    /** Like {@link #isKernelWide}, for the frame of user mode. */
     boolean isUserWide() {
         return all[0].codeSize == 8;
     }
@@ -273,8 +276,9 @@ public final class Frame {
     }
 
     /**
-     * Says where code is by its guest-physical address. That of 32-bit code is noted as its
-     * complement: the same bytes mean something else there. A place holds the last two that came.
+     * Records the location of code by its guest-physical address. The address of 32-bit code is
+     * stored complemented, because the bytes decode differently in that mode. Each slot holds the
+     * two most recent entries.
      */
     void code(long physical, long code) {
         long key = codeSize == 4 ? ~physical : physical;
@@ -317,7 +321,9 @@ public final class Frame {
         unusual = false;
     }
 
-    /** The same for the code that has bytes in one page: an instruction may begin before it. */
+    /**
+     * Forgets the jumps to code with bytes in one page; an instruction may begin before that page.
+     */
     public void forgetJumps(long page) {
         if (!unusual && (user ? page < 0 : !upper(page))) {
             return;

@@ -182,7 +182,7 @@ public final class HostCode {
         return r;
     }
 
-    /** Has whoever enters a region go to the interpreter instead. */
+    /** Redirects a region's entries to the interpreter. */
     synchronized void close(HostRegion r) {
         if (!holds(r)) {
             return;
@@ -192,7 +192,7 @@ public final class HostCode {
         }
     }
 
-    /** Has whoever enters a part of a region enter one of another instead. */
+    /** Redirects the entry of a region's part to a part of another region. */
     public synchronized void replace(HostRegion old, int oldPart, HostRegion r, int part) {
         if (old.valid() && holds(old)) {
             redirect(old.address + old.entries[oldPart], r.address + r.entries[part]);

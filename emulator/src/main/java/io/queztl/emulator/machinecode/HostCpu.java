@@ -255,7 +255,7 @@ public final class HostCpu {
         }
     }
 
-    /** The same for the x87 instructions of a part that was left before its end. */
+    /** Updates the last-instruction state for the x87 instructions of a part that exited early. */
     private void x87Ran(Frame f, HostRegion r, int number, long block) {
         int last = r.x87[number];
         int memory = r.x87Memory(last);
@@ -339,7 +339,7 @@ public final class HostCpu {
         return v;
     }
 
-    /** Whether machine code may go on in another frame of the kernel's. */
+    /** Whether machine code may continue in another kernel frame. */
     private boolean switchesFrames(Frame f) {
         return c.mode64
                 && c.userMode == null

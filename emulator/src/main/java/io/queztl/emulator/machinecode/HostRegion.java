@@ -6,7 +6,7 @@ import io.queztl.emulator.instrumentation.Instrumentation;
 import io.queztl.emulator.instrumentation.InvalidationReason;
 
 /**
- * Machine code of some basic blocks of one guest page, and what it takes to go on in the
+ * The machine code for some basic blocks of one guest page, with the data needed to switch to the
  * interpreter at each of their instructions and to come back.
  */
 public final class HostRegion implements Translated {
@@ -21,7 +21,7 @@ public final class HostRegion implements Translated {
     /** For each instruction how many of its part come after it. */
     final int[] after;
 
-    /** For each instruction where the machine code goes on after it, from the region's start. */
+    /** For each instruction, the offset in the region where the machine code resumes after it. */
     final int[] resume;
 
     /**
@@ -39,7 +39,7 @@ public final class HostRegion implements Translated {
     /** Distance from the page of each part, in bytes. */
     final int[] entryDistance;
 
-    /** For each part whether a {@link Branches#hostCall} stands before its entry. */
+    /** For each part, whether a {@link Branches#hostCall} precedes its entry. */
     final boolean[] returnedTo;
 
     /** Farthest distances of where its branches lead. */

@@ -18,7 +18,7 @@ final class RegionWriter {
 
     private final Rule.Book rules;
 
-    /** Whether whoever interrupts the code finds the flags that nothing behind it reads, too. */
+    /** Whether even dead flags are exact when the code is interrupted. */
     private final boolean exactFlags;
 
     private final Draft d;
@@ -32,7 +32,7 @@ final class RegionWriter {
     /** The region's parts, by distance modulo a page. */
     private final @Nullable Section[] sections = new Section[PAGE];
 
-    /** The same in their order. */
+    /** The region's parts, in order. */
     private final List<Section> order = new ArrayList<>();
 
     private final List<Detour> detours = new ArrayList<>();
@@ -51,7 +51,7 @@ final class RegionWriter {
         /** For each instruction whether the flags before it can be seen; then those at the end. */
         final boolean[] seen;
 
-        /** For each instruction whether it may show the flags to somebody outside. */
+        /** For each instruction, whether it may expose the flags outside the region. */
         final boolean[] shows;
 
         /** Where it begins, for the region itself. */
@@ -252,9 +252,9 @@ final class RegionWriter {
     }
 
     /**
-     * Writes a part and those that it falls through to. Most that are entered from outside, such as
-     * functions and where calls return to, begin such a row: their way in stands before them, so
-     * that it takes neither a jump nor another line of the host's cache.
+     * Writes a part and those that it falls through to. Most parts that are entered from outside,
+     * such as functions and return targets, begin such a chain. Their entry code directly precedes
+     * them, so it needs neither a jump nor another host cache line.
      */
     private void chain(Section first, HostRegion region) {
         Section s = first;
@@ -399,12 +399,12 @@ final class RegionWriter {
     // ---- spans
 
     /**
-     * The instructions of a span one by one, for when what they reach is not in one known page.
+     * A span's instructions emitted one by one, for when their accesses are not in one known page.
      *
-     * @param label where it begins, {@code back} where the code goes on behind it
+     * @param label where it begins; {@code back} is where the code continues after it
      * @param vectors as {@link Draft#vectors}
-     * @param saved the flags were put into the frame before it
-     * @param inCpu where the flags are to be behind it; {@code inFrame} likewise
+     * @param saved the flags were stored in the frame before it
+     * @param inCpu where the flags must be after it; {@code inFrame} likewise
      */
     private record Detour(
             Section section,

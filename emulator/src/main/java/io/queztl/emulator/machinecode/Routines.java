@@ -27,7 +27,7 @@ final class Routines {
     /** Position of the routine that finds the code of the RIP in rax; the zero flag tells if. */
     final int search;
 
-    /** The same for 32-bit code. */
+    /** Position of the {@link #search} routine for 32-bit code. */
     final int search32;
 
     /** Position of the routine that reads the TSC. */

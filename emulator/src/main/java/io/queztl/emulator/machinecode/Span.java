@@ -187,11 +187,11 @@ final class Span {
     }
 
     /**
-     * Writes an instruction, with the distance to the host's memory in rcx; of RET only that the
-     * address is loaded into rax.
+     * Writes an instruction, with the offset to host memory in rcx; for RET, only loads the return
+     * address into rax.
      *
-     * @param ahead how far the guest's rsp is from what the host's register for it has
-     * @return the same after the instruction
+     * @param ahead the difference between the guest's rsp and the host register that holds it
+     * @return that difference after the instruction
      */
     int write(Draft d, Operations operations, int n, int ahead) {
         Insn i = insns[n];

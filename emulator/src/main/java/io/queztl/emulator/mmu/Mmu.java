@@ -223,7 +223,7 @@ public final class Mmu {
     private void changes() {
         fetchGeneration++;
         if (c.depth > 0) {
-            // Translated callers must not go on before somebody has looked what is there now.
+            // Translated callers must not continue until the new mapping has been checked.
             c.attend(Cpu.ATTENTION_CODE);
         }
     }
@@ -443,8 +443,8 @@ public final class Mmu {
     }
 
     /**
-     * Where a write would go that {@link #writeOffset} refuses only because somebody has decoded
-     * code of its page. Who has written there tells the {@code CodeCache} afterwards.
+     * Translates a write that {@link #writeOffset} refuses only because its page has decoded code.
+     * After writing, the caller must notify the {@code CodeCache}.
      *
      * @return the guest-physical address, or -1
      */

@@ -22,12 +22,12 @@ import java.lang.invoke.MethodHandles;
 import java.lang.reflect.Field;
 
 /**
- * Little-endian accesses to host memory by address. A memory segment's own take HotSpot's compilers
- * so long that compiling is most of what a short-lived guest waits for; these are one machine
- * instruction to both of them. Whoever calls has seen to it that the address is in guest RAM.
+ * Little-endian accesses to host memory by address. A memory segment's accessors take so long to
+ * compile that compilation dominates the run time of a short-lived guest; these are one machine
+ * instruction in both HotSpot compilers. The caller must ensure that the address is in guest RAM.
  *
- * <p>The one implementation is made at run time from {@code sun.misc.Unsafe}, which {@code javac}
- * does not let a program name without a warning.
+ * <p>The one implementation is generated at run time from {@code sun.misc.Unsafe}, which {@code
+ * javac} does not let a program name without a warning.
  */
 public abstract class RawMemory {
     /** Accesses to this process's own memory. */
@@ -72,7 +72,7 @@ public abstract class RawMemory {
     /** Writes eight bytes. */
     public abstract void putLong(long address, long value);
 
-    /** Reads an element of an array at an offset in bytes from the object, which nobody checks. */
+    /** Reads an array element at a byte offset from the object, without a bounds check. */
     public abstract long get(long[] array, long offset);
 
     private static RawMemory make() {

@@ -55,8 +55,8 @@ final class Tlb {
     private long largeHigh;
 
     /**
-     * Where machine code has the same translations, or 0: pairs of a page and what to add to its
-     * address to have the host's.
+     * The address of the machine code's copy of these translations, or 0: pairs of a page and the
+     * offset from its address to the host's.
      */
     private final long mirror;
 

@@ -128,7 +128,7 @@ final class Translations {
 
     /** Makes machine code of the host leave soon; any thread. */
     void attend() {
-        Frame f = frames[USER]; // the others have the same word
+        Frame f = frames[USER]; // all frames share this word
         if (f != null) {
             f.attend();
         }

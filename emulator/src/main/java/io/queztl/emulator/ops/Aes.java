@@ -13,7 +13,7 @@ public final class Aes {
     /** What a byte in row 0 adds to its column: S-box times (2, 1, 1, 3). */
     private static final int[] ENCRYPT = new int[256];
 
-    /** The same backwards: inverse S-box times (14, 9, 13, 11). */
+    /** The table for decryption: inverse S-box times (14, 9, 13, 11). */
     private static final int[] DECRYPT = new int[256];
 
     static {

@@ -1,12 +1,11 @@
 package io.queztl.emulator.ops;
 
 /**
- * RCPSS, RSQRTSS and their like: approximations of 12 bits, the same as those of AMD's CPUs of
- * family 1AH. They look at the upper 12 bits of the fraction, and take the result from two tables:
- * one tells it by the first eight of them, the other, by the first four and the last four, how much
- * it goes down from there.
+ * RCPSS, RSQRTSS and related instructions: 12-bit approximations that match AMD's CPUs of family
+ * 1AH. They use the upper 12 bits of the fraction and two tables: one gives a base value by the
+ * first eight bits, and the other gives the amount to subtract by the first four and the last four.
  *
- * <p>Neither looks at MXCSR nor raises anything; denormals count as zeros, both ways.
+ * <p>They neither read MXCSR nor raise exceptions; denormal inputs and results count as zero.
  */
 public final class Approximation {
     private static final String RECIPROCAL =

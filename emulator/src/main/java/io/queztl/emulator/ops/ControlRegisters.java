@@ -89,7 +89,8 @@ public final class ControlRegisters {
     }
 
     /**
-     * Whether no CPU in this mode takes a value, so that MOV faults whoever wants to know of it.
+     * Whether the value is invalid for a CPU in this mode, so that MOV faults regardless of
+     * intercepts.
      */
     public static boolean refuses(Cpu c, int register, long value) {
         return switch (register) {

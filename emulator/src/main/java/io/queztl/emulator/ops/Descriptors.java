@@ -230,8 +230,9 @@ final class Descriptors {
     }
 
     /**
-     * After a return to an outer level: data segments it may not use become null, those that are
-     * null already too. Their bases stay, which in 64-bit mode FS and GS go on having.
+     * After a return to an outer level, nulls the data segments that the level may not use,
+     * including those that are already null. Their bases are preserved, and FS and GS still use
+     * them in 64-bit mode.
      */
     static void dropInnerSegments(Cpu c, int cpl) {
         for (int s = 0; s < 6; s++) {

@@ -57,7 +57,7 @@ public final class Iret {
             throw c.gp(0);
         }
         if (virtual) {
-            // Virtual-8086 mode extensions: IF stands for VIF.
+            // Virtual-8086 mode extensions: IF represents VIF.
             if ((flags & Flags.TF) != 0
                     || ((flags & Flags.IF) != 0 && (c.systemFlags & Flags.VIP) != 0)) {
                 throw c.gp(0);

@@ -160,8 +160,8 @@ public final class Shift {
     }
 
     /**
-     * SHLD. 16-bit operands with a count above 16 go on with the second operand's bits again, as
-     * AMD's CPUs do; the manuals leave that open.
+     * SHLD. For 16-bit operands with a count above 16, the second operand's bits are shifted in
+     * again, as on AMD's CPUs; the manuals leave this undefined.
      */
     public static long shld(Cpu c, long a, long b, long count, int size) {
         int n = count(count, size);

@@ -65,7 +65,7 @@ public final class StateCheck {
                 }
             }
         }
-        // XSAVE areas in guest memory have the layout that the guest was told.
+        // XSAVE areas in guest memory have the layout that was reported to the guest.
         for (int n = 2; n < Long.SIZE; n++) {
             CpuidLeaf component = cpuid.find(0xd, n);
             boolean same = component == null || component.equals(OWN.find(0xd, n));

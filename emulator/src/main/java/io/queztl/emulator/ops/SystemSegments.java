@@ -137,7 +137,7 @@ public final class SystemSegments {
 
     // ---- inspection
 
-    /** Legacy types for which LAR and LSL succeed, then the same for long mode. */
+    /** The types for which LAR and LSL succeed, in legacy mode and in long mode. */
     private static final int LAR_TYPES = 0x1a3e, LAR_LONG_TYPES = 0x1a04;
 
     private static final int LSL_TYPES = 0x0a0e, LSL_LONG_TYPES = 0x0a04;

@@ -67,7 +67,7 @@ public final class TimeStamp {
         return new TimeStampCounter(at(c, nanos), nanos, c.msrs.tscHertz);
     }
 
-    /** Goes on counting where another CPU stopped. */
+    /** Resumes counting where another CPU stopped. */
     public static void restore(Cpu c, TimeStampCounter tsc) {
         c.msrs.tscHertz = tsc.hertz();
         set(c, tsc.value(), tsc.clock());

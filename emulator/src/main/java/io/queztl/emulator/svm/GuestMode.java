@@ -283,7 +283,7 @@ public final class GuestMode {
         c.mem.leaveGuest();
     }
 
-    /** Pages are found anew if somebody watches some of them. */
+    /** Forces pages to be translated again if debug registers watch any of them. */
     private static void lookAtBreakpoints(Cpu c) {
         if (DebugRegisters.enabled(c)) {
             DebugRegisters.changed(c);
@@ -409,7 +409,7 @@ public final class GuestMode {
         return (instructions >>> Intercepts.PUSHF & 1) == 0;
     }
 
-    /** Whether RDTSC and RDTSCP need nobody's leave. */
+    /** Whether neither RDTSC nor RDTSCP is intercepted. */
     public boolean readsTime() {
         return (instructions & (1L << Intercepts.RDTSC | 1L << Intercepts.RDTSCP)) == 0;
     }

@@ -2,7 +2,7 @@ package io.queztl.emulator.svm;
 
 import io.queztl.emulator.cpu.Cpu;
 
-/** What VMRUN keeps of the hypervisor, to go on behind it. Guests have no way to reach it. */
+/** The hypervisor state that VMRUN saves in order to resume after it. Guests cannot access it. */
 final class HostState {
     private static final int[] SEGMENTS = {Cpu.ES, Cpu.CS, Cpu.SS, Cpu.DS};
 

@@ -57,7 +57,7 @@ public final class Intercepts {
         CHECKS.put("ControlRegisters.movFromControl", (c, g, i) -> control(c, g, i, false));
         CHECKS.put("ControlRegisters.movToControl", (c, g, i) -> control(c, g, i, true));
         CHECKS.put("ControlRegisters.clts", (c, g, i) -> writeCr0(c, g, i, c.cr0 & ~8));
-        // What it loads may be in memory, at which nobody has looked yet.
+        // Its operand may be in memory, which has not been read yet.
         CHECKS.put("ControlRegisters.lmsw", (c, g, i) -> writeCr0(c, g, i, ~c.cr0));
         CHECKS.put("ControlRegisters.smsw", (c, g, i) -> access(c, g, i, g.controlReads, 0, 0));
         CHECKS.put("DebugRegisters.movFromDebug", (c, g, i) -> debug(c, g, i, false));
