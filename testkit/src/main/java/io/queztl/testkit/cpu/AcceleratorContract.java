@@ -35,9 +35,9 @@ import org.junit.jupiter.api.condition.EnabledOnOs;
 import org.junit.jupiter.api.condition.OS;
 
 /**
- * What every accelerator must do for a VMM: run guest code as the manuals say, give and take its
- * state, stop when it is told, interrupt, reach devices, and name the pages that were written.
- * Nothing here measures time; what would never end fails after some minutes.
+ * What every accelerator must do for a VMM: run guest code as the manuals specify, save and restore
+ * its state, stop on request, deliver interrupts, access devices, and report written pages. Nothing
+ * here measures time; a test that hangs fails after some minutes.
  */
 @Timeout(1800)
 public abstract class AcceleratorContract extends WrittenPagesContract {
@@ -165,7 +165,7 @@ public abstract class AcceleratorContract extends WrittenPagesContract {
         }
     }
 
-    /** Has a VM that counts go on in another one. */
+    /** Saves a VM that is counting and resumes it in another one. */
     private static void goesOn(TestMachine from, TestMachine to) throws InterruptedException {
         long before = from.memory.read64(COUNTER);
         VcpuRunner runner = from.run(0);
@@ -494,7 +494,7 @@ public abstract class AcceleratorContract extends WrittenPagesContract {
             m.handler(0x50, COUNT_AND_END);
             m.start(0, WAIT);
             m.run(0);
-            // Until the guest has enabled its APIC, nobody takes a message.
+            // Messages are not accepted until the guest has enabled its APIC.
             await(() -> m.cpus.apics().deliver(MESSAGES, 0x40));
             for (int n = 1; n < 100; n++) {
                 int before = n;
@@ -555,7 +555,7 @@ public abstract class AcceleratorContract extends WrittenPagesContract {
         runner.close();
     }
 
-    /** Interrupts a VM that stands, and has it go on in another one. */
+    /** Interrupts a paused VM and resumes it in another one. */
     private static void interruptMoves(TestMachine from, TestMachine to)
             throws InterruptedException {
         long before = from.memory.read64(COUNTER);

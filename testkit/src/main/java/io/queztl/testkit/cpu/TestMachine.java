@@ -64,7 +64,7 @@ final class TestMachine implements AutoCloseable {
         start(index, code, new long[GeneralRegisters.COUNT]);
     }
 
-    /** The same, with the general registers that are not 0. */
+    /** Starts a vCPU with initial values for the general registers that are not 0. */
     void start(int index, String code, long[] registers) {
         long address = FREE - (index + 1L) * CODE;
         memory.write(address, HexFormat.of().parseHex(code));

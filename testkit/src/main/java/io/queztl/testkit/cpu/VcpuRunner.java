@@ -5,7 +5,7 @@ import io.queztl.machine.cpu.VcpuExit;
 import java.util.concurrent.locks.LockSupport;
 import org.jspecify.annotations.Nullable;
 
-/** A thread that runs a vCPU as a VMM does, until it is closed or the guest cannot go on. */
+/** A thread that runs a vCPU as a VMM does, until it is closed or the guest cannot continue. */
 public final class VcpuRunner implements AutoCloseable {
     private final Vcpu vcpu;
     private final Thread thread;
@@ -32,12 +32,12 @@ public final class VcpuRunner implements AutoCloseable {
         }
     }
 
-    /** Why the guest could not go on, or null. */
+    /** Returns why the guest could not continue, or null. */
     public @Nullable VcpuExit end() {
         return end;
     }
 
-    /** Stops the vCPU between two instructions; returns when it stands. */
+    /** Stops the vCPU between two instructions; returns once it has stopped. */
     @Override
     public void close() {
         closed = true;

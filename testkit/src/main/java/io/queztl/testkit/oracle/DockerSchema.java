@@ -73,7 +73,9 @@ public final class DockerSchema {
         return fields(route + "\trequest\t");
     }
 
-    /** The fields of a route's answer with status 200, written in the same way. */
+    /**
+     * Returns the fields of a route's response with status 200, in the notation used for requests.
+     */
     public List<String> response(String route) {
         return fields(route + "\tresponse\t");
     }

@@ -222,7 +222,7 @@ public final class NativeOracle implements AutoCloseable {
     public void finish(int count) {
         try {
             while (answers == null || answers.readLine() == null) {
-                // The child died in a case: mark it and go on behind it with a new child.
+                // The child died in a case: mark it, and continue after it with a new child.
                 int bad = (int) file.get(ValueLayout.JAVA_LONG, 0);
                 kill();
                 crashes++;

@@ -24,13 +24,13 @@ public final class Segments {
     /** Data and stack of 16 bits at {@link CaseLayout#DATA_ADDRESS}. */
     public static final int DATA16 = 0x17;
 
-    /** The same with 32 bits; its limit is inside the memory window. */
+    /** Like {@link #DATA16}, but 32-bit; its limit is inside the memory window. */
     public static final int SHORT_DATA = 0x1f;
 
     /** The other half of the window: expand-down, of 16 bits. */
     public static final int DOWN16 = 0x27;
 
-    /** The same with 32 bits. */
+    /** Like {@link #DOWN16}, but 32-bit. */
     public static final int DOWN32 = 0x2f;
 
     /** Data that is not present. */
@@ -88,7 +88,7 @@ public final class Segments {
         return GLOBAL.clone();
     }
 
-    /** What a selector stands for; 0 if for nothing. */
+    /** Returns the descriptor that a selector refers to, or 0 if there is none. */
     public static long descriptor(int selector) {
         long[] table = (selector & 4) != 0 ? LOCAL : GLOBAL;
         int index = selector >> 3;

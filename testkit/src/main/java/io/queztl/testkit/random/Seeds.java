@@ -1,8 +1,8 @@
 package io.queztl.testkit.random;
 
 /**
- * Seeds of random tests. The tests that every change must pass always do the same; the long ones
- * ({@code -Dqueztl.test.all=true}) do something new each time. {@code -Dqueztl.seed=N} replays.
+ * Seeds for random tests. The tests that every change must pass use a fixed seed; the long ones
+ * ({@code -Dqueztl.test.all=true}) use a new one each time. {@code -Dqueztl.seed=N} replays a run.
  */
 public final class Seeds {
     private static final long USUAL = 1;

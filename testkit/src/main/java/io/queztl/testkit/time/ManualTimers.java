@@ -5,7 +5,7 @@ import io.queztl.machine.time.Timers;
 import java.util.ArrayList;
 import java.util.List;
 
-/** A clock that stands until a test moves it, and timers that run while it does. */
+/** A clock that advances only when a test moves it, and timers that fire as it does. */
 public final class ManualTimers implements Timers, Clock {
     private final class Entry implements Timer {
         private final Runnable action;
