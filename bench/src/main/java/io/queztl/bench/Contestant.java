@@ -91,13 +91,13 @@ enum Contestant {
     abstract List<String> command(Machine machine);
 
     /**
-     * Runs a guest to its end, or until the limit.
+     * Runs a guest to its end, or until the time limit.
      *
      * @param boot the item that init's first line ends; null for none
-     * @param limitSeconds ended after this time
-     * @param started told the process, as soon as there is one
-     * @param echo told every line
-     * @throws IOException if it cannot be started or does not reach init, with what it printed
+     * @param limitSeconds the guest is stopped after this time
+     * @param started receives the process as soon as it exists
+     * @param echo receives every line
+     * @throws IOException if it cannot be started or does not reach init, with its output
      */
     void run(
             Machine machine,

@@ -36,9 +36,9 @@ record DebianTree(String name, List<String> packages) {
     static final DebianTree IO = new DebianTree("debian-io-1", List.of("fio", "iperf3"));
 
     /**
-     * Finds the tree in the cache, or makes it.
+     * Finds the tree in the cache, or builds it.
      *
-     * @param progress told what takes long, a line each
+     * @param progress receives one line for each slow step
      * @throws IOException if there is no apt, no network or no such package
      */
     Path obtain(CacheFolder cache, Consumer<String> progress)

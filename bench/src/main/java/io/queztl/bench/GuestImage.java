@@ -203,7 +203,7 @@ final class GuestImage {
         return Arrays.copyOf(out.toByteArray(), TEXT_BYTES);
     }
 
-    /** Lines in no order, the same every time. */
+    /** Returns unsorted lines, identical on every run. */
     private static String lines() {
         StringBuilder text = new StringBuilder();
         int x = 1;

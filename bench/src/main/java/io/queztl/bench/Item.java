@@ -29,7 +29,7 @@ record Item(String name, Group group, String command, int count) {
         return new Item(name, group, "/bench/bench " + name + " %d", count);
     }
 
-    /** The same, compiled for i386. */
+    /** Like {@link #program}, but compiled for i386. */
     static Item program32(String name, int count) {
         return new Item("i386-" + name, Group.I386, "/bench/bench32 " + name + " %d", count);
     }

@@ -46,7 +46,7 @@ final class KvmExits {
 
     private static final int WARM_UPS = 2000;
 
-    /** Short runs in turn, since nothing else makes both meet the same other work on the host. */
+    /** Short alternating runs: the only way to expose both to equal background load on the host. */
     private static final int ROUNDS = 10;
 
     private static final int RAM = 2 << 20, DEVICE = RAM, PORT = 0x10;

@@ -6,11 +6,11 @@ import java.util.List;
 /**
  * The guest that a contestant runs.
  *
- * @param kernel what is entered
+ * @param kernel the kernel to boot
  * @param initrd its root
  * @param disks VirtIO disks, the first of them the guest's {@code /dev/vda}
  * @param networks VirtIO network interfaces, the first of them the guest's {@code eth0}
- * @param prefix what stands before the monitor's command line
+ * @param prefix the arguments that precede the monitor's command line
  */
 record Machine(
         Path kernel, Path initrd, List<Disk> disks, List<Network> networks, List<String> prefix) {

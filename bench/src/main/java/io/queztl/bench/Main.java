@@ -22,9 +22,9 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * {@code ./dev bench}: the same kernel and programs under Queztl and under QEMU's TCG in turn, and
- * how many times faster Queztl is. Ends with status 1 if an item fails or computes something else
- * than under the peer, 2 for wrong arguments.
+ * {@code ./dev bench}: runs one kernel and set of programs alternately under Queztl and QEMU's TCG,
+ * and reports Queztl's speedup. Exits with status 1 if an item fails or its result differs from the
+ * peer's, and 2 for invalid arguments.
  */
 public final class Main {
     private static final String NO_QEMU =

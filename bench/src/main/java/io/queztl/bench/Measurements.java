@@ -9,8 +9,8 @@ import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What a contestant's guests said, line by line, with the host's time at which each line came. A
- * line of ours starts with "BENCH", whatever the kernel printed before it on the same line.
+ * The output of a contestant's guests, line by line, with the host time at which each line arrived.
+ * A benchmark line starts at "BENCH", even if kernel output precedes it on that line.
  */
 final class Measurements {
     private static final String MARK = "BENCH ";
@@ -89,7 +89,7 @@ final class Measurements {
         }
     }
 
-    /** Takes what somebody else has measured. */
+    /** Adds a measurement that was taken elsewhere. */
     void add(String item, Cost cost) {
         add(costs, item, cost);
     }
@@ -103,7 +103,7 @@ final class Measurements {
         return costs.getOrDefault(item, List.of());
     }
 
-    /** All different checksums of an item's results: one, if it computed the same every time. */
+    /** Returns the distinct checksums of an item's results: one, if all runs agreed. */
     Set<String> sums(String item) {
         return sums.getOrDefault(item, Set.of());
     }

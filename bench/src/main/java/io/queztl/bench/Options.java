@@ -8,16 +8,16 @@ import java.util.regex.PatternSyntaxException;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What {@code ./dev bench} was asked to do.
+ * The options of {@code ./dev bench}.
  *
- * @param only runs the items that it finds itself in
+ * @param only runs only the items that contain a match
  * @param repeats measured runs of an item, and starts of a boot
- * @param quick a quarter of the work and short warm-ups: a look, not a result
+ * @param quick a quarter of the work and short warm-ups: an estimate, not a result
  * @param queztl measure Queztl
  * @param peer measure QEMU
  * @param json where to write all figures; null for nowhere
  * @param io measure disks and networks instead of programs
- * @param restore measure how soon saved guests go on instead
+ * @param restore measure how quickly saved guests are restored instead
  * @param exits measure what exits from KVM cost instead
  * @param soakMinutes how long to repeat the suite under Queztl; 0 to compare instead
  * @param verbose print what the guests print

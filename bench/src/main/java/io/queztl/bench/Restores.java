@@ -19,10 +19,11 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
 
 /**
- * {@code --restore}: how long a saved guest takes to go on, from the start of the monitor's process
- * to the next line that the guest prints. It has written to nearly all of its memory, and prints a
- * line every hundredth of a second. Items with "-pool" are the same where a process of {@code
- * queztl pool --any} waits, those with "-first" end when the guest has run its first instruction.
+ * {@code --restore}: how long a saved guest takes to resume, from the start of the monitor's
+ * process to the next line that the guest prints. The guest has written to nearly all of its
+ * memory, and prints a line every hundredth of a second. Items with "-pool" measure this with a
+ * process of {@code queztl pool --any} waiting; those with "-first" end when the guest has run its
+ * first instruction.
  */
 final class Restores {
     /** The guests' memory in MiB. */
@@ -43,7 +44,7 @@ final class Restores {
 
     /**
      * @param initrd of {@link GuestImage#writeFull}
-     * @param folder for what is saved; it and the sockets in it are deleted by whoever made it
+     * @param folder for the snapshots; its creator deletes it and the sockets in it
      */
     Restores(Path kernel, Path initrd, Path folder) {
         this.kernel = kernel;
@@ -158,7 +159,7 @@ final class Restores {
         return folder.resolve("monitor");
     }
 
-    /** Has a guest saved, and says how it goes on. */
+    /** Saves a guest and returns the arguments that restore it. */
     private List<String> save(Contestant contestant, int size)
             throws IOException, InterruptedException {
         return switch (contestant) {

@@ -14,10 +14,12 @@ final class Suite {
     /** Start of the process to the first line of init, the kernel entered as an ELF vmlinux. */
     static final String BOOT = "boot";
 
-    /** The same from the compressed kernel, which a monitor or the guest itself unpacks. */
+    /** Like {@link #BOOT}, from the compressed kernel, which a monitor or the guest unpacks. */
     static final String BOOT_COMPRESSED = "boot-bzimage";
 
-    /** The same with the kernel that {@code queztl kernel use} names, if there is one. */
+    /**
+     * Like {@link #BOOT}, with the kernel that {@code queztl kernel use} names, if there is one.
+     */
     static final String BOOT_OWN = "boot-own";
 
     /** What is measured in a running guest, in the order it runs. */
