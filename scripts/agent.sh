@@ -1,8 +1,8 @@
 #!/bin/sh
-# Builds with gcc the guest's agent from guests/src/main/c, and the program that asks pools for a VM
-# from cli/src/main/client. Both are kept in the repository, so that Queztl itself needs no C
-# compiler; each has the checksum of its sources in it, which a test compares. With a folder as
-# its argument it puts them there instead.
+# Builds, with gcc, the guest agent from guests/src/main/c and the pool client from
+# cli/src/main/client. Both binaries are checked in, so that Queztl itself needs no C compiler; each
+# embeds the checksum of its sources, which a test verifies. Given a folder as its argument, the
+# script writes them there instead.
 set -eu
 export LC_ALL=C
 cd "$(dirname "$0")/.."

@@ -8,7 +8,7 @@ mkdir -p target
 exec 9>target/build.lock
 if command -v flock >/dev/null 2>&1; then flock 9; fi
 
-# Somebody else may have built while we waited for the lock.
+# Another process may have finished the build while this one waited for the lock.
 if [ "${1:-}" = --if-needed ]; then
     shift
     if scripts/is-built.sh; then exit 0; fi

@@ -26,7 +26,7 @@ MAVEN_OPTS="${MAVEN_OPTS:--XX:+UseSerialGC -XX:TieredStopAtLevel=1}" \
     ./mvnw -B -ntp -q -Dstyle.color=never -f library/api/pom.xml verify
 echo "dev: Revapi finds io.queztl compatible with the API in library/api."
 
-# Another compiler makes other bytes of the same source.
+# Another compiler produces different bytes from identical source.
 compiler=12.2.0
 if [ "$(gcc -dumpfullversion)" != $compiler ] || [ "$(uname -m)" != x86_64 ]; then
     echo "dev: the checked-in binaries are NOT compared: that needs Debian 12's gcc $compiler for x86-64." >&2

@@ -1,9 +1,9 @@
-# Sourced by queztl: what the JVM needs of the environment, whatever shell, cron job or container
-# starts it. Nothing here changes what the user has said, but for the JVM's sake.
+# Sourced by queztl: prepares the environment that the JVM needs, whichever shell, cron job or
+# container starts it. The user's settings are changed only where the JVM requires it.
 
-# The JVM reads arguments and file names by the locale; cron, ssh and containers often have none, or
-# one that is not there, and then it knows ASCII only. Any other is left as it is. Sets java_locale
-# to properties that say what was there before.
+# The JVM decodes arguments and file names by the locale. Under cron, ssh and containers the locale
+# is often unset or not installed, and the JVM then supports only ASCII. Any other locale is left
+# unchanged. Sets java_locale to properties that record the original setting.
 set_locale() {
     java_locale=
     case $(locale charmap 2>/dev/null) in
@@ -27,8 +27,9 @@ set_locale() {
     fi
 }
 
-# A standard stream that is closed gives its number to the next file that the JVM opens, which would
-# then be read as standard input. An output still takes nothing: it is open for reading only.
+# The descriptor of a closed standard stream would be reused for the next file that the JVM opens,
+# which would then be read as standard input. Writes to a closed output still fail, because its
+# replacement is read-only.
 open_streams() {
     [ -d /proc/self/fd ] || return 0
     [ -e /proc/self/fd/0 ] || exec </dev/null
@@ -36,8 +37,8 @@ open_streams() {
     [ -e /proc/self/fd/2 ] || exec 2</dev/null
 }
 
-# Without HOME, as in some services, it is the account's; where that has none, the cache is in a
-# folder of this user's under /tmp.
+# If HOME is unset, as in some services, use the account's home; if the account has none, put the
+# cache in a folder under /tmp that this user owns.
 set_home() {
     case ${HOME:-} in /*) return 0 ;; esac
     HOME=$(getent passwd "$(id -u)" 2>/dev/null | cut -d : -f 6)
@@ -49,16 +50,16 @@ set_home() {
     case ${XDG_CACHE_HOME:-} in /*) return 0 ;; esac
     folder=${TMPDIR:-/tmp}/queztl-cache-$(id -u)
     mkdir -m 700 "$folder" 2>/dev/null || true
-    # Nobody else may have made it.
+    # The folder must not have been created by another user.
     if [ -d "$folder" ] && [ ! -h "$folder" ] && [ -n "$(find "$folder" -prune -user "$(id -u)" -perm 700)" ]; then
         XDG_CACHE_HOME=$folder
         export XDG_CACHE_HOME
     fi
 }
 
-# Options that the user has for all Java programs count here, too, but for another collector, with
-# which this one cannot start, and a heap of less than 100 MB, in which no VM runs. Sets java_odd if
-# there are any or memory is limited, and java_small to options for the latter.
+# The user's global Java options apply here too, except for another garbage collector, with which
+# this JVM cannot start, and a heap under 100 MB, in which no VM runs. Sets java_odd if there are
+# such global options or memory is limited, and java_small to the options for limited memory.
 set_java_options() {
     java_odd=
     for name in JAVA_TOOL_OPTIONS JDK_JAVA_OPTIONS _JAVA_OPTIONS; do
@@ -75,7 +76,7 @@ set_java_options() {
             unset "$name"
         fi
     done
-    # What the JVM reserves without ever using it counts for this limit.
+    # Address space that the JVM reserves but never uses counts towards this limit.
     java_small=
     if [ "$(ulimit -v)" != unlimited ]; then
         java_odd=1

@@ -1,6 +1,6 @@
 #!/bin/sh
-# True if target/dist is made of the sources that are here. 'is-built.sh --sources' prints a sum of
-# what they contain.
+# Succeeds if target/dist was built from the current sources. 'is-built.sh --sources' prints a
+# checksum of their content.
 cd "$(dirname "$0")/.." || exit 1
 sources=pom.xml
 for module in hotspot linux machine emulator kvm images devices vmm base api store guests node runner cli \
@@ -19,7 +19,7 @@ fi
 # shellcheck disable=SC2086
 newer=$(find $sources -newer target/dist/.built -print 2>/dev/null | head -n 1)
 [ -n "$newer" ] || exit 0
-# A copy of the checkout, or a branch that was left and is back, has new times and old contents.
+# Copying the checkout, or switching branches and back, changes file times but not content.
 [ -f target/dist/.sources ] || exit 1
 looked=target/dist/.looked.$$
 touch "$looked" 2>/dev/null || looked=

@@ -11,7 +11,7 @@ jdk_version() {
     sed -n 's/^JAVA_VERSION="\([0-9]*\).*/\1/p' "$1/release"
 }
 
-# A JDK, which has a compiler; 'find_jdk java' is content with a Java that only runs programs.
+# Finds a JDK, which has a compiler; 'find_jdk java' also accepts a runtime without one.
 find_jdk() {
     tool=${1:-javac}
     path_java=$(command -v "$tool" || true)

@@ -6,10 +6,11 @@
 #                                 prints what it prints, and ends with its status; a file disk.img
 #                                 in FOLDER is no part of the copy, but the disk /dev/vdc
 #
-# With KVM_BED_QUEZTL set to a command, such as ./queztl, that runs the machine in place of QEMU, on its own
-# CPU with SVM.
+# If KVM_BED_QUEZTL is set to a command, such as ./queztl, that command runs the machine instead of
+# QEMU, on Queztl's own CPU with SVM.
 #
-# It is made on first use, in target/kvm-bed, of packages that apt-get fetches, and this JDK. No root.
+# The machine is built on first use, in target/kvm-bed, from packages that apt-get fetches and this
+# JDK. Root is not needed.
 set -eu
 [ $# = 1 ] && [ -f "$1/job.sh" ] || {
     echo "usage: scripts/kvm-bed.sh FOLDER, with a job.sh in it" >&2
@@ -31,7 +32,7 @@ mkdir -p "$bed"
 exec 9>"$bed/lock"
 if command -v flock >/dev/null; then flock 9; fi
 
-# What loads the drivers, mounts the disk, unpacks the job and runs it.
+# The init script: it loads the drivers, mounts the disk, unpacks the job and runs it.
 first_program() {
     cat <<'INIT'
 #!/bin/busybox sh
@@ -87,7 +88,7 @@ make_bed() {
     rm -rf "$work"
 }
 
-# One is as good as another that was made by the same script and JDK.
+# A machine built by an identical script and JDK can be reused.
 made=$(sed "/^# One is as good/,\$d" scripts/kvm-bed.sh | cat - "$JAVA_HOME/release" | cksum)
 if [ "$(cat "$bed/made" 2>/dev/null)" != "$made" ]; then
     make_bed >"$bed/log" 2>&1 </dev/null || {
@@ -98,7 +99,8 @@ if [ "$(cat "$bed/made" 2>/dev/null)" != "$made" ]; then
     echo "$made" >"$bed/made"
 fi
 tar cf "$bed/job.tar" --exclude=./disk.img -C "$job" .
-# Without 'tsc=reliable' the kernel finds the emulated CPUs' counters apart, and KVM's clock suffers.
+# Without 'tsc=reliable' the kernel finds the emulated CPUs' counters out of sync, which degrades
+# KVM's clock.
 append='console=ttyS0 panic=-1 quiet mitigations=off cryptomgr.notests tsc=reliable no_timer_check'
 
 run_queztl() {

@@ -1,13 +1,15 @@
 #!/bin/sh
-# Makes what people install who have no checkout: an archive with a Java of its own, and where there is
-# dpkg-deb, a Debian package of the same. Both go to target/package. --archive makes only the first.
+# Builds the packages for users without a checkout: an archive with its own Java and, if dpkg-deb is
+# available, an equivalent Debian package. Both go to target/package. --archive builds only the
+# archive.
 set -eu
 cd "$(dirname "$0")/.."
 . scripts/jdk.sh
 find_jdk || exit 125
 scripts/is-built.sh || scripts/build.sh
 
-# What the jars name of Java; more than 'jdeps' finds: the daemon's logging, and time zones' names.
+# The Java modules that the jars need, plus what 'jdeps' misses: the daemon's logging and time zone
+# names.
 modules=java.base,java.desktop,java.logging,java.management,java.naming,java.net.http,java.security.sasl
 modules=$modules,java.rmi,java.security.jgss,jdk.crypto.ec,jdk.jfr,jdk.management,jdk.unsupported,jdk.zipfs
 
