@@ -244,8 +244,7 @@ public final class DescriptorSocket implements AutoCloseable {
     }
 
     /**
-     * Has a descriptor of this process, such as that of standard input, be another open file from
-     * now on.
+     * Redirects a descriptor of this process, such as standard input, to another open file.
      *
      * @param from is closed
      */

@@ -20,7 +20,7 @@ import java.nio.file.attribute.FileAttribute;
  * the disk; if the host fails earlier, the old state or the new one is there, never a mixture.
  *
  * <p>A store writes a file with {@link #write}. It makes an entry of several files in a work folder
- * and then calls {@link #publish}, so that the data is on the disk before a name leads to it.
+ * and then calls {@link #publish}, so that the data is on the disk before a name refers to it.
  *
  * <p>Syncing a file opens and closes it, which ends this process's POSIX record locks on that file.
  */

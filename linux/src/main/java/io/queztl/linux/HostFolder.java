@@ -76,10 +76,9 @@ public final class HostFolder implements AutoCloseable {
     }
 
     /**
-     * The folder that a file is in, with nothing but that file, be it replaced by another of its
-     * name.
+     * Opens a file's folder, restricted to that file or any that replaces it under its name.
      *
-     * @param path leads to a regular file, perhaps over symbolic links
+     * @param path names a regular file, possibly through symbolic links
      * @throws LinuxException if there is none, or the kernel refuses
      */
     public static HostFolder ofFile(byte[] path) {
@@ -127,8 +126,8 @@ public final class HostFolder implements AutoCloseable {
     }
 
     /**
-     * A path that leads to the folder of that path for as long as this process runs: for names that
-     * the JVM, which decodes them, cannot say.
+     * Returns an alias for a folder that is valid as long as this process runs; for names that the
+     * JVM cannot represent because it decodes them.
      *
      * @throws LinuxException if there is none, or the kernel refuses
      */

@@ -183,8 +183,8 @@ public final class Mmap {
     }
 
     /**
-     * Has the system provide the pages behind a mapping in one go, which takes a fraction of the
-     * time of a page fault for each ({@code madvise(2)}). Where it cannot, they come one by one.
+     * Prefaults a mapping's pages in one call, which takes a fraction of the time of one page fault
+     * each ({@code madvise(2)}). Where that is unsupported, they fault in one by one.
      *
      * @param write they will be written, not only read
      */
