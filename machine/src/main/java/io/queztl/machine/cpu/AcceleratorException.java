@@ -5,7 +5,7 @@ public final class AcceleratorException extends RuntimeException {
     private static final long serialVersionUID = 1L;
 
     /**
-     * @param message a sentence for the user: what is wrong, and what to do
+     * @param message an error message for the user: what is wrong, and what to do
      */
     public AcceleratorException(String message) {
         super(message);

@@ -5,11 +5,11 @@ import java.util.Set;
 /** Brings an accelerator that not every host has; modules provide it to {@code ServiceLoader}. */
 public interface AcceleratorProvider {
     /**
-     * Whether guests can run there on this host.
+     * Whether guests can run under the accelerator on this host.
      *
      * @param usable whether they can
-     * @param lasting whether that stays so until the host starts anew
-     * @param explanation a sentence for the user: why they cannot, and what to do
+     * @param lasting whether the result holds until the host reboots
+     * @param explanation an error message for the user: why they cannot, and what to do
      */
     record Finding(boolean usable, boolean lasting, String explanation) {}
 

@@ -100,7 +100,7 @@ public enum Feature {
     // Leaf 0x80000008.
     CLZERO(0x8000_0008, Register.EBX, 0);
 
-    /** CPUID result registers, in the order in which results are kept. */
+    /** CPUID result registers, in the order in which results are stored. */
     public static final class Register {
         /** Index of a result register. */
         public static final int EAX = 0, EBX = 1, ECX = 2, EDX = 3;

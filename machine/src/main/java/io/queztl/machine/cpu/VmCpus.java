@@ -14,11 +14,11 @@ public interface VmCpus extends AutoCloseable {
     LocalApics apics();
 
     /**
-     * Has the writes of all vCPUs noted from now on, or no longer. When it begins, no page is
-     * {@link SecondStage#DIRTY}.
+     * Turns write tracking on or off for all vCPUs. When tracking begins, no page is {@link
+     * SecondStage#DIRTY}.
      *
-     * <p>This and {@link #gatherWrites} may be called while the vCPUs run, but not by the thread of
-     * one. They return when each has ended the instruction that it was at.
+     * <p>This and {@link #gatherWrites} may be called while the vCPUs run, but not from a vCPU
+     * thread. They return once each vCPU has finished its current instruction.
      */
     void watchWrites(boolean on);
 

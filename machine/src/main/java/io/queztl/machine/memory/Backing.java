@@ -36,7 +36,7 @@ public sealed interface Backing {
             return ram;
         }
 
-        /** Has an empty file hold all of it. */
+        /** Copies the whole content into an empty file. */
         void copyTo(HostFile to, long bytes) {
             SparseCopy.copy(file, 0, bytes, to);
             changes.forEach(each -> each.copyTo(to));

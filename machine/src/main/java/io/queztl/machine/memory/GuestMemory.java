@@ -139,7 +139,9 @@ public final class GuestMemory implements AutoCloseable {
         mappingWatcher = watcher;
     }
 
-    /** All host addresses that an offset cut by {@link #offsetMask} can lead to. */
+    /**
+     * The size of the host address range that an offset masked by {@link #offsetMask} can reach.
+     */
     private static long reserved(long bytes) {
         return (Long.highestOneBit(bytes - 1) << 1) + SecondStage.PAGE_SIZE;
     }

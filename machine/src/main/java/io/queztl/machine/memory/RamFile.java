@@ -75,8 +75,8 @@ public final class RamFile implements AutoCloseable {
     }
 
     /**
-     * Does all that RAM goes through when a machine is saved with some of its own, for no result:
-     * what a JVM does for the first time takes long, and machines stand for it.
+     * Runs the RAM operations of a save on scratch memory, only to warm up the JVM: code is slow
+     * the first time it runs, and a machine would be paused for that time.
      */
     public static void rehearse() {
         try (Arena arena = Arena.ofShared();
@@ -131,7 +131,7 @@ public final class RamFile implements AutoCloseable {
     }
 
     /**
-     * Has the file keep what RAM holds now, until {@link #settle} is called. All of it must be
+     * Freezes the file at RAM's current content until {@link #settle} is called. All pieces must be
      * live.
      *
      * @return the file, for the caller to close
@@ -230,10 +230,10 @@ public final class RamFile implements AutoCloseable {
     }
 
     /**
-     * Gives pages of zeros in a live piece back to the host. The machine must stand.
+     * Returns the all-zero pages of a live piece to the host. The machine must be paused.
      *
-     * @param piece 0, or what the last call returned
-     * @return the next piece, -1 behind the last one
+     * @param piece 0, or the result of the previous call
+     * @return the next piece, or -1 after the last one
      */
     public synchronized int trim(int piece) {
         long end = Math.min((piece + 1) * PIECE, bytes());
