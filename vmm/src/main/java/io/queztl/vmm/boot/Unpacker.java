@@ -20,7 +20,7 @@ final class Unpacker {
             this.tooBig = tooBig;
         }
 
-        /** Why, as part of a sentence. */
+        /** Returns the reason, as part of an error message. */
         String reason() {
             return reason;
         }

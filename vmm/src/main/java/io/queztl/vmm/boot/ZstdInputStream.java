@@ -19,7 +19,10 @@ final class ZstdInputStream extends BlockInputStream {
     /** The largest window that the format's own tools make. */
     private static final long WINDOW_LIMIT = 2L << 30;
 
-    /** What is kept of it: memory is taken as data come, so a small file needs little. */
+    /**
+     * The limit on retained history. Memory is allocated as data arrives, so a small file needs
+     * little.
+     */
     private static final int KEPT_LIMIT = 1 << 30;
 
     private static final int BLOCK_LIMIT = 128 << 10;

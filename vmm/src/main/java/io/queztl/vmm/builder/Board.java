@@ -137,9 +137,9 @@ final class Board {
     }
 
     /**
-     * The state of everything but memory; the vCPUs and the clock must stand.
+     * Returns the state of everything but memory; the vCPUs and the clock must be paused.
      *
-     * @throws VmException if it does not come to rest
+     * @throws VmException if the state does not settle
      */
     MachineState state() {
         timers.settle();
@@ -176,7 +176,7 @@ final class Board {
         parts.reset(powerOn.parts());
     }
 
-    /** Has the guest reset the machine: that starts again, or has ended. */
+    /** Handles a reset by the guest: the machine restarts or ends. */
     void reset(Outcome end) {
         if (!restart.getAsBoolean()) {
             end(end);

@@ -68,7 +68,7 @@ final class DiskCopies implements AutoCloseable {
         }
     }
 
-    /** The moment; the devices stand. */
+    /** Fixes the point in time of the copies; the devices must be paused. */
     void begin() {
         copies.forEach(c -> c.copy().begin());
     }

@@ -43,7 +43,7 @@ public final class DiskWatch implements ImageWatcher {
          */
         void failed(String message, long more);
 
-        /** The image that a disk is in has lost its name: a sentence without its full stop. */
+        /** A disk's image was deleted or replaced; the message has no final full stop. */
         void deleted(String message);
     }
 
@@ -200,7 +200,7 @@ public final class DiskWatch implements ImageWatcher {
         }
     }
 
-    /** Has the VM stand as long as a write waits. */
+    /** Keeps the VM paused as long as a write is waiting. */
     private void tend() {
         for (; ; ) {
             Machine m;

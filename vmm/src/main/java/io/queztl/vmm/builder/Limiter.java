@@ -82,8 +82,8 @@ final class Limiter {
     }
 
     /**
-     * Has the vCPUs rest when the process has taken more than its share: also what compilers and
-     * devices take is the VM's.
+     * Throttles the vCPUs when the process exceeds its CPU share; time used by compilers and
+     * devices also counts as the VM's.
      */
     private void watch(List<VcpuThread> vcpus) {
         try {

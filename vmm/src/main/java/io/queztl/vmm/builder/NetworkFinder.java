@@ -14,9 +14,9 @@ public interface NetworkFinder {
             };
 
     /**
-     * Has the VM join one.
+     * Joins the VM to a network.
      *
-     * @throws IOException with a sentence for the user, without the full stop
+     * @throws IOException with an error message for the user, without a final full stop
      */
     Endpoint join(Membership wanted) throws IOException;
 }

@@ -32,9 +32,9 @@ public sealed interface Outcome {
     record Stopped() implements Outcome {}
 
     /**
-     * The VM was ended while the host had no room for what the guest had written, which is lost.
+     * The VM was ended while the host had no space for the guest's writes, which are lost.
      *
-     * @param reason which disk has no room, as a sentence without its full stop
+     * @param reason an error message that names the disk, without a final full stop
      */
     record NoRoom(String reason) implements Outcome {}
 

@@ -30,7 +30,7 @@ final class Parts {
         return part;
     }
 
-    /** The states of all parts, in their order; the machine must stand. */
+    /** Returns the states of all parts, in order; the machine must be paused. */
     SequencedMap<String, Record> states() {
         SequencedMap<String, Record> states = new LinkedHashMap<>();
         all.forEach((name, part) -> states.put(name, part.state()));

@@ -56,7 +56,7 @@ final class PowerOn implements AutoCloseable {
         draft.powerOn(state, memory);
     }
 
-    /** Brings the board back; it must stand. */
+    /** Restores the board to its power-on state; it must be paused. */
     void restore(Board board) {
         GuestMemory guest = board.memory;
         for (RamRegion region : guest.regions()) {

@@ -86,7 +86,7 @@ final class Quiesce implements AutoCloseable {
                 .orElse(null);
     }
 
-    /** Has all devices stand; returns one that does not at once, or null. */
+    /** Pauses all devices; returns one that does not pause immediately, or null. */
     private @Nullable VirtioDevice pauseDevices() {
         if (!started.getAsBoolean()) {
             return null;

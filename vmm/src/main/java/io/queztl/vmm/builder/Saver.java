@@ -13,12 +13,12 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.BooleanSupplier;
 
-/** Saves a machine while it runs, and does what else its devices and memory must stand for. */
+/** Saves a running machine, and runs the other tasks that need its devices and memory paused. */
 final class Saver {
     /** How long a device may take to end what it is at before the machine is saved. */
     private static final long DEVICE_NANOS = TimeUnit.SECONDS.toNanos(30);
 
-    /** How long the machine may stand in each step of {@link #settle}, roughly. */
+    /** Roughly how long the machine may be paused in each step of {@link #settle}. */
     private static final long SETTLE_NANOS = TimeUnit.MILLISECONDS.toNanos(3);
 
     private final VirtualMachine machine;
@@ -175,7 +175,7 @@ final class Saver {
         }
     }
 
-    /** Has the whole machine stand; see {@link Quiesce}. */
+    /** Pauses the whole machine; see {@link Quiesce}. */
     private Quiesce stand(long nanos) throws InterruptedException {
         return new Quiesce(
                 machine,

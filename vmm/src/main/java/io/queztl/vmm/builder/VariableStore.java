@@ -85,7 +85,7 @@ final class VariableStore implements Pflash.Store, AutoCloseable {
     /** Makes the file whole or not at all, for this user only. */
     private static void create(Path file, byte[] fresh) throws IOException {
         if (!Files.exists(file)) {
-            // If another VM is first, the lock decides who has it.
+            // If another VM creates the file first, the lock decides which VM gets it.
             DurableFiles.create(file, fresh);
         }
     }

@@ -209,7 +209,7 @@ public final class VirtualMachine implements AutoCloseable {
      */
     public void start() {
         restore();
-        // Who saves it already has seen that its devices stand.
+        // A save in progress relies on the devices staying paused.
         saver.undisturbed(() -> {
             if (saved) {
                 // Other machines may be restored from this snapshot too.
@@ -238,7 +238,7 @@ public final class VirtualMachine implements AutoCloseable {
         return holds.by(Holder.DEBUGGER);
     }
 
-    /** Stops all vCPUs between two instructions, and the time; returns when they stand. */
+    /** Pauses all vCPUs at an instruction boundary, and the clock; returns once they are paused. */
     public void pause() throws InterruptedException {
         holds.hold(Holder.USER);
     }
@@ -261,7 +261,7 @@ public final class VirtualMachine implements AutoCloseable {
         return hold;
     }
 
-    /** Has a VM stand; see {@link VirtualMachine#hold}. */
+    /** Keeps a VM paused; see {@link VirtualMachine#hold}. */
     public final class Hold implements AutoCloseable {
         private long since;
 

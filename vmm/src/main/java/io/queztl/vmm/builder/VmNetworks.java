@@ -96,9 +96,9 @@ public final class VmNetworks {
     }
 
     /**
-     * Has more ports of the host lead to the running VM, by its first interface of user mode.
+     * Forwards more host ports to the running VM, through its first user-mode interface.
      *
-     * @throws VmException if there is none, or a port cannot be had
+     * @throws VmException if there is none, or a port is unavailable
      */
     public synchronized void forward(List<PortForward> ports) {
         if (interfaces.isEmpty()) {
@@ -133,15 +133,15 @@ public final class VmNetworks {
         }
     }
 
-    /** Has the others find the running VM by another name in place of one that it has. */
+    /** Replaces one of the names by which other members find the running VM. */
     public synchronized void rename(String before, String name) {
         endpoints.all().forEach(each -> each.rename(before, name));
     }
 
     /**
-     * Has ports of the guest's gateways lead to the host, in place of those before.
+     * Forwards ports of the guest's gateways to the host, replacing the previous set.
      *
-     * @param ports each with that of the host's loopback address
+     * @param ports maps each to a port on the host's loopback address
      */
     public synchronized void hostPorts(Map<Integer, Integer> ports) {
         interfaces.forEach(each -> each.hostPorts(ports));

@@ -9,7 +9,7 @@ import java.nio.file.NoSuchFileException;
 public final class FileFailure {
     private FileFailure() {}
 
-    /** Why, as the end of a sentence. */
+    /** Returns the reason, as the end of an error message. */
     public static String reason(IOException e) {
         return switch (e) {
             case NoSuchFileException n -> "no such file";
@@ -19,10 +19,10 @@ public final class FileFailure {
     }
 
     /**
-     * The whole sentence.
+     * Returns the complete error message.
      *
-     * @param what what cannot be done, such as "the disk x cannot be read"; left out where the
-     *     exception names the disk itself
+     * @param what what failed, such as "the disk x cannot be read"; omitted if the exception names
+     *     the disk itself
      */
     public static String message(String what, IOException e) {
         return (e instanceof ImageException ? "" : what + ": ") + reason(e) + ".";

@@ -44,13 +44,13 @@ public record NetConfig(Link link, @Nullable MacAddress mac, int mtu, @Nullable 
     public sealed interface Link {}
 
     /**
-     * A network in user mode, which ends in sockets of this process.
+     * A user-mode network, which terminates in sockets of this process.
      *
-     * @param options what it is like
-     * @param networks named networks that it leads to; the first gives the guest its address
+     * @param options its settings
+     * @param networks the named networks it is attached to; the first gives the guest its address
      */
     public record UserLink(UserNetworkOptions options, List<Membership> networks) implements Link {
-        /** One that leads to the outside only. */
+        /** Creates a link to the outside only, without named networks. */
         public UserLink(UserNetworkOptions options) {
             this(options, List.of());
         }

@@ -38,7 +38,7 @@ import org.jspecify.annotations.Nullable;
 public final class GdbServer implements AutoCloseable {
     /** The machine around the vCPUs. */
     public interface Machine {
-        /** Stops it for the debugger; returns when all vCPUs stand. */
+        /** Pauses the VM for the debugger; returns once all vCPUs are paused. */
         void stand();
 
         /**
@@ -109,7 +109,7 @@ public final class GdbServer implements AutoCloseable {
                 c.socket.close();
             }
         } catch (IOException e) {
-            // Closing is all that was wanted.
+            // The only goal was to close it.
         }
         thread.interrupt();
     }

@@ -258,8 +258,8 @@ public final class SavedMachine {
      * Reads the states.
      *
      * @param types what the state of each part is to be
-     * @throws IOException if they cannot be read, with a sentence if they are damaged or of another
-     *     machine than the memory
+     * @throws IOException if they cannot be read, with an error message if they are damaged or of
+     *     another machine than the memory
      */
     public MachineState state(Map<String, Class<? extends Record>> types) throws IOException {
         MachineState state = StateFile.read(folder.resolve(STATE), types);
@@ -361,7 +361,7 @@ public final class SavedMachine {
      *
      * @param memoryBytes the RAM that it has at least
      * @param disks in the order of the configuration
-     * @return the ends of sentences; empty if nothing is
+     * @return the ends of error messages; empty if nothing is wrong
      */
     public List<String> faults(long memoryBytes, List<DiskConfig> disks) {
         List<String> faults = new ArrayList<>();
@@ -409,7 +409,7 @@ public final class SavedMachine {
         return faults;
     }
 
-    /** What is wrong with a file, as the end of a sentence. */
+    /** What is wrong with a file, as the end of an error message. */
     static IOException fault(Path file, Exception e) {
         String name = String.valueOf(file.getFileName());
         return new IOException(

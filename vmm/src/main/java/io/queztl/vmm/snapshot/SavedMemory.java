@@ -35,7 +35,7 @@ final class SavedMemory implements AutoCloseable {
      * Opens its files.
      *
      * @param count of the changes
-     * @throws IOException if one of them is missing or damaged, with the end of a sentence
+     * @throws IOException if one of them is missing or damaged, with the end of an error message
      */
     static SavedMemory open(Path folder, int count) throws IOException {
         List<MemoryChanges> changes = new ArrayList<>();

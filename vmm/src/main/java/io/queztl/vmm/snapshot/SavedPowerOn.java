@@ -61,7 +61,7 @@ public final class SavedPowerOn {
      * Reads the states.
      *
      * @param types what the state of each part is to be
-     * @throws IOException if they cannot be used, with the end of a sentence
+     * @throws IOException if they cannot be used, with the end of an error message
      */
     public MachineState state(Map<String, Class<? extends Record>> types) throws IOException {
         try {
@@ -75,7 +75,7 @@ public final class SavedPowerOn {
      * Opens the memory, for the caller to close.
      *
      * @param bytes what the machine has
-     * @throws IOException if it is missing or of another machine, with the end of a sentence
+     * @throws IOException if it is missing or of another machine, with the end of an error message
      */
     public HostFile memory(long bytes) throws IOException {
         try {
@@ -93,7 +93,7 @@ public final class SavedPowerOn {
     /**
      * Reads all of it and compares the checksums.
      *
-     * @throws IOException if something is wrong, with the end of a sentence
+     * @throws IOException if something is wrong, with the end of an error message
      */
     void check() throws IOException {
         int stated;

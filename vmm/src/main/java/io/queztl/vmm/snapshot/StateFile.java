@@ -111,8 +111,8 @@ final class StateFile {
      * Reads one.
      *
      * @param types what the state of each part is to be
-     * @throws IOException if it cannot be read, with a sentence if it is damaged or of another
-     *     machine
+     * @throws IOException if it cannot be read, with an error message if it is damaged or of
+     *     another machine
      */
     static MachineState read(Path file, Map<String, Class<? extends Record>> types)
             throws IOException {
@@ -193,7 +193,7 @@ final class StateFile {
      * How many files of changes the memory has, and each disk. Only {@link #read} and {@link
      * #check} know whether that is true.
      *
-     * @throws IOException if it cannot be read, with the end of a sentence
+     * @throws IOException if it cannot be read, with the end of an error message
      */
     static int changes(Path file) throws IOException {
         try (InputStream in = Files.newInputStream(file)) {
