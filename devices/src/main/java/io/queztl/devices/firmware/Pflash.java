@@ -17,7 +17,7 @@ public final class Pflash implements BusDevice, Snapshottable<PflashState> {
     /** Bytes of an erase block. */
     public static final int BLOCK = 4096;
 
-    /** Where what is written is kept. */
+    /** Persists what is written to the flash. */
     @FunctionalInterface
     public interface Store {
         /**

@@ -39,10 +39,11 @@ public final class PrivateFolder {
     }
 
     /**
-     * A folder, made if need be.
+     * Opens a folder, creating it if necessary.
      *
-     * @param lock the name of the file that is its lock
-     * @throws IOException if it cannot be made or others may use it, with a sentence's end
+     * @param lock the name of its lock file
+     * @throws IOException if it cannot be created or other users have access; the message is the
+     *     end of an error message
      */
     public static PrivateFolder open(Path path, String lock) throws IOException {
         if (!Files.exists(path, LinkOption.NOFOLLOW_LINKS)) {

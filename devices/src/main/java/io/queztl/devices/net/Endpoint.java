@@ -70,7 +70,7 @@ public final class Endpoint implements AutoCloseable {
      *
      * @param wanted an address; null for any that is free
      * @param names by which the others find the VM
-     * @throws IOException with a sentence for the user
+     * @throws IOException with an error message for the user
      */
     public static Endpoint join(NamedNetwork network, @Nullable String wanted, List<String> names)
             throws IOException {
@@ -138,7 +138,7 @@ public final class Endpoint implements AutoCloseable {
 
     // ---- names
 
-    /** Gives this VM another name in place of one that it has; the others hear of it. */
+    /** Replaces one of this VM's names and notifies the other members. */
     public void rename(String before, String name) {
         List<String> names = new ArrayList<>(self.names());
         names.replaceAll(each -> each.equalsIgnoreCase(before) ? name : each);
@@ -289,7 +289,7 @@ public final class Endpoint implements AutoCloseable {
         return true;
     }
 
-    /** Sends what was kept to go out together. */
+    /** Sends the packets that were batched. */
     public void flush() {
         mesh.flush();
     }

@@ -65,8 +65,8 @@ public interface NetworkBackend extends AutoCloseable {
     }
 
     /**
-     * The guest has sent what it had to send for now: what was kept to go out together goes. Unlike
-     * {@link #send}, which must not, it may deliver.
+     * The guest has finished sending for now, so batched packets are sent. Unlike {@link #send},
+     * this may deliver packets to the guest.
      */
     default void flush(int queue) {}
 
@@ -79,7 +79,7 @@ public interface NetworkBackend extends AutoCloseable {
     @Override
     void close();
 
-    /** The ports of the host that lead to the guest. */
+    /** The host ports that are forwarded to the guest. */
     default List<PublishedPort> published() {
         return List.of();
     }

@@ -26,7 +26,7 @@ public record NetworkMember(int address, List<String> names) {
     /**
      * Checks the names.
      *
-     * @throws IllegalArgumentException with a part of a sentence, if one cannot be had
+     * @throws IllegalArgumentException with part of an error message if one is not allowed
      */
     public NetworkMember {
         names = names.stream().map(name -> name.toLowerCase(Locale.ROOT)).distinct().toList();

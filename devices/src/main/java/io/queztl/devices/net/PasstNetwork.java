@@ -40,7 +40,7 @@ public final class PasstNetwork implements NetworkBackend {
     /**
      * Connects to the socket.
      *
-     * @throws IOException with a sentence for the user
+     * @throws IOException with an error message for the user
      */
     public static PasstNetwork connect(Path socket) throws IOException {
         UnixDomainSocketAddress address = UnixDomainSocketAddress.of(socket);

@@ -3,7 +3,7 @@ package io.queztl.devices.net;
 import java.net.InetSocketAddress;
 
 /**
- * A port of the host that leads to one of the guest.
+ * A host port that is forwarded to a guest port.
  *
  * @param udp UDP instead of TCP
  * @param host where the host listens

@@ -21,7 +21,7 @@ public record Subnet(int base, int bits) {
     /**
      * Reads {@code ADDRESS/BITS}.
      *
-     * @throws IllegalArgumentException with a part of a sentence, if it is written differently
+     * @throws IllegalArgumentException with part of an error message if it is malformed
      */
     public static Subnet parse(String text) {
         int slash = text.indexOf('/');
@@ -36,7 +36,7 @@ public record Subnet(int base, int bits) {
     /**
      * Reads an address.
      *
-     * @throws IllegalArgumentException with a part of a sentence, if it is written differently
+     * @throws IllegalArgumentException with part of an error message if it is malformed
      */
     public static int address(String text) {
         if (!text.matches(ADDRESS)) {
@@ -74,7 +74,7 @@ public record Subnet(int base, int bits) {
         return contains(other.base) || other.contains(base);
     }
 
-    /** Its last address, which all stations hear. */
+    /** Returns the subnet's last address, the broadcast address. */
     public int broadcast() {
         return base | ~mask(bits);
     }

@@ -31,7 +31,7 @@ public final class SwitchNetwork implements NetworkBackend {
     /**
      * Joins the switch whose ports meet in a folder, which is made if need be.
      *
-     * @throws IOException with a sentence for the user
+     * @throws IOException with an error message for the user
      */
     public static SwitchNetwork join(Path path) throws IOException {
         try {

@@ -54,7 +54,7 @@ public final class TapNetwork implements NetworkBackend {
      * @param bridge the bridge whose port it becomes, null for none
      * @param count of queues, 1–16
      * @param mtu its MTU in bytes, 0 to leave it
-     * @throws IOException with a sentence for the user
+     * @throws IOException with an error message for the user
      */
     public static TapNetwork open(String name, @Nullable String bridge, int count, int mtu)
             throws IOException {

@@ -189,7 +189,7 @@ public final class Notes {
         }
     }
 
-    /** True if the host has kept it. */
+    /** Writes a note; true if the host stored it. */
     private static boolean write(Inode inode, FileStatus s, @Nullable String text) {
         if (s.type() != FileStatus.REGULAR && s.type() != FileStatus.DIRECTORY) {
             return false;

@@ -114,7 +114,7 @@ public final class PathTree {
     }
 
     /**
-     * A path in a directory, kept for the caller.
+     * Returns a path in a directory, retained for the caller.
      *
      * @throws ShareException ENFILE if there are too many
      */

@@ -22,7 +22,7 @@ public final class RetryTimer implements AutoCloseable {
         this.task = task;
     }
 
-    /** Has the task run soon; several calls before that count as one. Any thread. */
+    /** Schedules the task to run soon; calls before it runs are coalesced. Any thread may call. */
     public synchronized void schedule() {
         if (thread == null && !closed) {
             thread =

@@ -11,7 +11,7 @@ import org.jspecify.annotations.Nullable;
 /**
  * The control plane of a {@link VirtioDevice}: status, features, configuration space and queues'
  * registers as a driver finds them on every bus (VirtIO 1.2, sections 2 and 3.1), resets, and how a
- * VM has the device stand. Any thread.
+ * VM pauses the device. Any thread.
  *
  * <p>Lock order: {@code lock}, the queues' locks in order of their number, {@code leaf}.
  */

@@ -6,7 +6,7 @@ import java.util.concurrent.locks.Condition;
 import java.util.concurrent.locks.ReentrantLock;
 import org.jspecify.annotations.Nullable;
 
-/** Registers and ring of one queue of a device, and who is at work with it. */
+/** The registers and ring of one queue of a device, and the state of the work on it. */
 final class DeviceQueue {
     final ReentrantLock lock = new ReentrantLock();
     final int maximum;

@@ -40,7 +40,7 @@ final class QueueWorker {
         this.service = service;
     }
 
-    /** Has the queue served soon. Any thread. */
+    /** Schedules the queue to be served soon. Any thread may call. */
     void kick(int queue) {
         long bit = 1L << queue;
         if (kicked.getAndUpdate(bits -> bits | bit) == 0 && !closed) {

@@ -259,14 +259,14 @@ public abstract class VirtioDevice implements AutoCloseable {
         return -1;
     }
 
-    /** Has a queue served by this worker too. Any thread. */
+    /** Makes this worker also serve a queue. Any thread may call. */
     protected final void kickWorker(int worker, int queue) {
         if (live()) {
             workers[worker].kick(queue);
         }
     }
 
-    /** Has a queue served by its worker, as if the driver had notified. Any thread. */
+    /** Makes a queue's worker serve it, as if the driver had notified. Any thread may call. */
     protected final void kick(int queue) {
         if (live()) {
             workers[workerOf(queue)].kick(queue);

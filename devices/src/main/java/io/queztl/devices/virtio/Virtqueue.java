@@ -100,7 +100,7 @@ public abstract sealed class Virtqueue permits SplitVirtqueue, PackedVirtqueue {
     /** The registers as given, with the present position. */
     abstract VirtqueueState state(VirtqueueState registers);
 
-    /** Lets {@link #pop} find nothing more: the device is to be reset, or to stand. Any thread. */
+    /** Makes {@link #pop} return no more chains, before a reset or pause. Any thread may call. */
     final void stop() {
         stopped = true;
     }

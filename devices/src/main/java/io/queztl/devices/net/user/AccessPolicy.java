@@ -51,7 +51,7 @@ final class AccessPolicy {
     private List<Cidr> denied;
 
     /**
-     * Ports of the gateway that lead to one of the host's loopback address, whatever else holds.
+     * Gateway ports that are forwarded to the host's loopback address, regardless of other rules.
      */
     private volatile Map<Integer, Integer> hostPorts = Map.of();
 
@@ -89,9 +89,9 @@ final class AccessPolicy {
     }
 
     /**
-     * Has ports of the gateway lead to the host, in place of those before. Any thread may call.
+     * Forwards gateway ports to the host, replacing the previous set. Any thread may call.
      *
-     * @param ports each with that of the host's loopback address
+     * @param ports maps each to a port on the host's loopback address
      */
     void hostPorts(Map<Integer, Integer> ports) {
         hostPorts = Map.copyOf(ports);

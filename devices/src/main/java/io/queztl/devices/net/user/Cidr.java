@@ -26,7 +26,7 @@ record Cidr(IpAddress base, int bits) {
     /**
      * Reads {@code ADDRESS/BITS}, or an address alone.
      *
-     * @throws IllegalArgumentException with a sentence, if it is written differently
+     * @throws IllegalArgumentException with an error message if it is malformed
      */
     static Cidr parse(String text) {
         int slash = text.indexOf('/');

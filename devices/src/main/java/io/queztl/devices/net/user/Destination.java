@@ -29,7 +29,7 @@ record Destination(@Nullable String name, @Nullable Cidr block, int first, int l
      * Reads {@code example.org:443}, {@code *.example.org}, {@code 10.0.0.0/8:8000-8010}, {@code
      * [2001:db8::1]:443}.
      *
-     * @throws IllegalArgumentException with a sentence, if it is written differently
+     * @throws IllegalArgumentException with an error message if it is malformed
      */
     static Destination parse(String text) {
         int colon = text.indexOf(':');

@@ -105,13 +105,13 @@ final class Destinations {
         }
     }
 
-    /** The guest wanted to go there; port 0 for none. */
+    /** Reports a refused address; port 0 for none. */
     void refused(IpAddress address, int port) {
         String host = address.inet().getHostAddress();
         refused(port == 0 ? host : (address.isV4() ? "%s:%d" : "[%s]:%d").formatted(host, port));
     }
 
-    /** The guest wanted to go elsewhere. */
+    /** Reports a refused destination. */
     void refused(String place) {
         if (told.size() < MOST_TOLD && told.add(place)) {
             listener.accept(

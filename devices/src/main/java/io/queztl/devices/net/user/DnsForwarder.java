@@ -150,7 +150,7 @@ final class DnsForwarder {
         return queries.size() + lookups;
     }
 
-    /** Where connections to the DNS server lead to, or null. */
+    /** Returns where connections to the DNS server are forwarded, or null. */
     @Nullable InetSocketAddress resolver() {
         if (destinations.restrict()) {
             return null; // what is asked there is not looked at

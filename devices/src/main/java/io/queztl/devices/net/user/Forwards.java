@@ -40,9 +40,9 @@ final class Forwards {
     }
 
     /**
-     * Listens for all of them.
+     * Listens on all forwarded ports.
      *
-     * @throws IOException with a sentence, if one of the ports cannot be had
+     * @throws IOException with an error message if a port is unavailable
      */
     void open(List<PortForward> forwards, UdpTable udp, TcpTable.GuestLookup lookup)
             throws IOException {
@@ -76,7 +76,10 @@ final class Forwards {
                 : message;
     }
 
-    /** What leads to the guest, in the order of the forwards; port 0 has become a real one. */
+    /**
+     * Returns the published ports in the order of the forwards, with port 0 replaced by the bound
+     * port.
+     */
     List<PublishedPort> published() {
         return List.copyOf(bound);
     }

@@ -8,10 +8,10 @@ import java.util.ArrayDeque;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Puts headers in front of what goes to the guest and delivers it. A packet is made in {@link
- * #buffer}: its maker puts the payload at {@link #payload} and calls one of the {@code send}
- * methods. What the guest has no room for is refused, or, for small answers, kept for later.
- * Guarded by the stack's lock.
+ * Adds headers to packets for the guest and delivers them. A packet is built in {@link #buffer}:
+ * the caller puts the payload at {@link #payload} and calls one of the {@code send} methods. A
+ * packet that the guest has no space for is refused or, if it is a small reply, queued. Guarded by
+ * the stack's lock.
  */
 final class FrameWriter {
     /** Bytes of an UDP header. */
@@ -95,12 +95,14 @@ final class FrameWriter {
         return dropped;
     }
 
-    /** While this is set nothing is delivered, but kept for {@link #retry}, or refused. */
+    /** While corked, packets are not delivered but queued for {@link #retry} or refused. */
     void cork(boolean on) {
         corked = on;
     }
 
-    /** Delivers what was kept; afterwards {@link #blocked} says whether the guest has room. */
+    /**
+     * Delivers the queued packets; afterwards {@link #blocked} says whether the guest has space.
+     */
     void retry() {
         blocked = false;
         if (!waiting.isEmpty() && !waitingFor.equals(offloads)) {
@@ -138,7 +140,7 @@ final class FrameWriter {
     /**
      * Sends UDP whose data is in place behind {@link #payload} and the 8 bytes of the header.
      *
-     * @return false if the guest has no room, and it was not kept either
+     * @return false if the guest has no space and the packet was not queued
      */
     boolean sendUdp(long destination, Flow flow, int bytes, boolean keep) {
         int at = payload(flow.guest().isV4());

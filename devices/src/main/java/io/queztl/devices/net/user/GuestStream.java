@@ -6,8 +6,8 @@ import java.nio.channels.GatheringByteChannel;
 
 /**
  * The half of a TCP connection that carries the guest's bytes to the host: the receiver of RFC 9293
- * section 3.4. What comes in order goes straight into the host's socket; what that does not take,
- * and what comes early, is kept, and the window says how much more can be.
+ * section 3.4. In-order data goes straight into the host's socket. Data that the socket does not
+ * accept, or that arrives early, is buffered, and the window advertises the remaining space.
  */
 final class GuestStream {
     private static final int MAX_PIECES = 8;
@@ -51,7 +51,7 @@ final class GuestStream {
         return buffer.size();
     }
 
-    /** The window field of the next segment; what it promises is kept. */
+    /** Returns the window field of the next segment; the advertised space is honoured. */
     int advertise(boolean syn) {
         int scale = syn ? 0 : shift;
         int field = Math.min(buffer.space() >>> scale, PLAIN_WINDOW);
@@ -62,7 +62,7 @@ final class GuestStream {
         return field;
     }
 
-    /** True if the window has opened by so much that the guest should hear of it. */
+    /** True if the window has opened enough to send the guest an update. */
     boolean updateDue() {
         int space = Math.min(buffer.space(), PLAIN_WINDOW << shift);
         return next + space - edge >= WORTH_TELLING;

@@ -103,7 +103,9 @@ final class HostLoop {
         wake();
     }
 
-    /** Has the thread look again at everything. Any thread, without the lock too. */
+    /**
+     * Wakes the loop's thread to recheck everything. Any thread may call, even without the lock.
+     */
     void wake() {
         if (Thread.currentThread() == thread) {
             return;

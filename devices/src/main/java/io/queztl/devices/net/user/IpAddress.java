@@ -9,7 +9,7 @@ import java.net.UnknownHostException;
 import java.nio.ByteBuffer;
 
 /**
- * An IPv4 or IPv6 address. An IPv4 address is kept as its IPv4-mapped IPv6 address (RFC 4291
+ * An IPv4 or IPv6 address. An IPv4 address is stored as its IPv4-mapped IPv6 address (RFC 4291
  * section 2.5.5.2), which never appears on the wire.
  *
  * @param high the first 8 bytes

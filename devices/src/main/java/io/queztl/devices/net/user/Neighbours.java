@@ -36,7 +36,7 @@ final class Neighbours implements TcpTable.GuestLookup {
     private long advertiseAt = HostLoop.NEVER;
 
     /**
-     * @param others the addresses of VMs that the gateway leads to
+     * @param others the addresses of VMs that the gateway routes to
      * @param domains in which the guest looks for short names
      */
     Neighbours(

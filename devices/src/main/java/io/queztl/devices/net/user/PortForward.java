@@ -8,7 +8,7 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
 /**
- * A port of the host that leads to a port of the guest.
+ * A host port that is forwarded to a guest port.
  *
  * @param udp UDP instead of TCP
  * @param host where the host listens; port 0 is any free one
@@ -50,7 +50,7 @@ public record PortForward(boolean udp, InetSocketAddress host, int guestPort) {
      * Without an address the host listens on 127.0.0.1, without a port of its own or with port 0 on
      * any that is free. An IPv6 address is written in brackets.
      *
-     * @throws IllegalArgumentException with a sentence, if it is written differently
+     * @throws IllegalArgumentException with an error message if it is malformed
      */
     public static List<PortForward> parseAll(String text) {
         Matcher m = FORM.matcher(text);

@@ -97,9 +97,9 @@ final class StreamBuffer {
     }
 
     /**
-     * Writes from the head on to a channel, until it takes no more.
+     * Writes from the head to a channel until it accepts no more.
      *
-     * @return bytes written, which are no longer kept
+     * @return the number of bytes written, which are removed from the buffer
      */
     int write(GatheringByteChannel channel) throws IOException {
         int total = 0;

@@ -36,8 +36,8 @@ final class TcpConnection implements HostLoop.Handler, HostStream.Segments {
     private static final int MAX_SYNS = 16;
 
     /**
-     * The guest is asked at a steady pace whether it takes a client: the link loses nothing, so it
-     * has not booted yet, or more clients wait than its program wanted.
+     * A client's connection attempt is repeated at a fixed interval: the link loses nothing, so the
+     * guest has not booted yet or its program's backlog is full.
      */
     private static final long ASK_NANOS = 500_000_000L;
 

@@ -45,7 +45,7 @@ final class TcpTable {
     private final TcpHeader resetHeader = new TcpHeader();
     private int halfOpen;
 
-    /** Where connections lead to. */
+    /** Determines where connections are forwarded. */
     @FunctionalInterface
     interface Targets {
         /** Where the host connects to, or null if the guest may not go there. */
@@ -268,7 +268,7 @@ final class TcpTable {
         halfOpen--;
     }
 
-    /** Has a connection send when there is an occasion. */
+    /** Schedules a connection to send at the next opportunity. */
     void output(TcpConnection c) {
         if (!c.queued) {
             c.queued = true;

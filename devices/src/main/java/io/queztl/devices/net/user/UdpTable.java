@@ -200,7 +200,7 @@ final class UdpTable {
         listener.key = loop.register(channel, SelectionKey.OP_READ, listener);
     }
 
-    /** A host's port that leads to one of the guest's. */
+    /** A host port that is forwarded to a guest port. */
     private final class Listener implements HostLoop.Handler {
         private final DatagramChannel channel;
         private final Supplier<IpAddress> guest;

@@ -65,9 +65,9 @@ public final class UserNetwork implements NetworkBackend, Snapshottable<UserNetw
     private long overrun;
 
     /**
-     * Makes the network and listens at its forwarded ports.
+     * Creates the network and listens on its forwarded ports.
      *
-     * @throws IOException with a sentence, if a port cannot be had
+     * @throws IOException with an error message if a port is unavailable
      */
     public UserNetwork(UserNetworkOptions options) throws IOException {
         this(options, null, new Endpoints());
@@ -445,9 +445,9 @@ public final class UserNetwork implements NetworkBackend, Snapshottable<UserNetw
     }
 
     /**
-     * Has more ports of the host lead to the guest, which may run.
+     * Forwards more host ports to the guest, which may be running.
      *
-     * @throws IOException with a sentence, if one of them cannot be had
+     * @throws IOException with an error message if a port is unavailable
      */
     public void forward(List<PortForward> ports) throws IOException {
         loop.lock.lock();
@@ -505,9 +505,9 @@ public final class UserNetwork implements NetworkBackend, Snapshottable<UserNetw
     }
 
     /**
-     * Has ports of the gateway lead to the host, in place of those before.
+     * Forwards gateway ports to the host, replacing the previous set.
      *
-     * @param ports each with that of the host's loopback address
+     * @param ports maps each to a port on the host's loopback address
      */
     public void hostPorts(Map<Integer, Integer> ports) {
         policy.hostPorts(ports);

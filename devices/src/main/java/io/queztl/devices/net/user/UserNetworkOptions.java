@@ -6,7 +6,7 @@ import java.util.ArrayList;
 import java.util.List;
 
 /**
- * What a user-mode network is to be.
+ * The settings of a user-mode network.
  *
  * @param subnet the guest's IPv4 network as ADDRESS/BITS, of 8 to 27 bits; the gateway is its
  *     number 2, the DNS server 3, the guest 15
@@ -14,15 +14,15 @@ import java.util.List;
  * @param mtu bytes of an IP packet, 1,280 to 65,520
  * @param resolvers DNS servers to ask instead of the host's; none for the host's
  * @param ipv6 the guest gets IPv6 too
- * @param hostAccess the gateway's address leads to the host's own services, and the guest reaches
- *     the host's addresses
- * @param hostLoopback the gateway's address does, and nothing more
- * @param restricted nothing outside can be reached; forwarded ports still lead inside
+ * @param hostAccess the gateway's address is forwarded to the host's own services, and the guest
+ *     reaches the host's addresses
+ * @param hostLoopback the gateway's address is forwarded to them, and nothing more
+ * @param restricted nothing outside can be reached; forwarded ports still reach the guest
  * @param allowed blocks of addresses that may be reached whatever else forbids it
  * @param denied blocks of addresses that may not be reached
- * @param forwards ports of the host that lead into the guest
- * @param destinations the only places that the guest may go to, such as {@code example.org:443};
- *     none for all that is not forbidden
+ * @param forwards host ports that are forwarded to the guest
+ * @param destinations the only destinations that the guest may reach, such as {@code
+ *     example.org:443}; none for all that is not forbidden
  */
 public record UserNetworkOptions(
         String subnet,
@@ -64,9 +64,9 @@ public record UserNetworkOptions(
     private static final int DNS_PORT = 53;
 
     /**
-     * Checks itself.
+     * Validates the options.
      *
-     * @throws IllegalArgumentException with a sentence
+     * @throws IllegalArgumentException with an error message
      */
     public UserNetworkOptions {
         Cidr network = Cidr.parse(subnet);
@@ -111,7 +111,7 @@ public record UserNetworkOptions(
      * times.
      *
      * @param forwards goes into the result as it is
-     * @throws IllegalArgumentException with a sentence, if it is written differently
+     * @throws IllegalArgumentException with an error message if it is malformed
      */
     public static UserNetworkOptions parse(String text, List<PortForward> forwards) {
         String[] parts = text.split(",", -1);

@@ -251,7 +251,7 @@ public final class ConsolePort {
         return messages != 0 || ready && openChange();
     }
 
-    /** True if the guest must hear that the host has opened or closed the port. */
+    /** True if the guest must be notified that the host has opened or closed the port. */
     private boolean openChange() {
         return openTold ? closing && (count == 0 || hostOpen) : hostOpen || count > 0;
     }

@@ -101,7 +101,7 @@ final class Nodes {
         }
     }
 
-    /** A node without a path, kept for the caller. */
+    /** Returns a node without a path, retained for the caller. */
     int unnamed() {
         int node = tree.child(PathTree.ROOT, "");
         tree.removed(PathTree.ROOT, "");

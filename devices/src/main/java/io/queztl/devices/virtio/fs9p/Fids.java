@@ -168,7 +168,7 @@ final class Fids {
         }
     }
 
-    /** Adds a fid, or has one that is not open stand for something else. */
+    /** Adds a fid, or rebinds one that is not open. */
     void put(int number, int node, int user) {
         table.put(number, node, user);
     }

@@ -13,7 +13,8 @@ import java.util.List;
  * @param modes a bit for each receive mode, in the order of the commands
  * @param unicast further addresses of the station
  * @param multicast the groups it is in
- * @param vlans the VLANs it is in, a bit for each in 64 words; empty if frames of all are wanted
+ * @param vlans the VLANs it is in, a bit for each in 64 words; empty if frames of all VLANs are
+ *     accepted
  */
 public record ReceiveFilter(
         long mac, int modes, List<Long> unicast, List<Long> multicast, List<Long> vlans) {
@@ -24,7 +25,7 @@ public record ReceiveFilter(
     static final int NO_UNICAST = 1 << 4;
     static final int NO_BROADCAST = 1 << 5;
 
-    /** The driver named more unicast addresses than are kept: all are taken. */
+    /** The driver set more unicast addresses than the list holds: all are accepted. */
     static final int MANY_UNICAST = 1 << 6;
 
     /** The driver set more multicast addresses than the list holds: all are accepted. */

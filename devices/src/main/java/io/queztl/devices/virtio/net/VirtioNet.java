@@ -363,7 +363,7 @@ public final class VirtioNet extends VirtioDevice implements Snapshottable<Virti
         }
     }
 
-    /** The ports of the host that lead to the guest. */
+    /** The host ports that are forwarded to the guest. */
     public List<PublishedPort> published() {
         return backend.published();
     }
