@@ -25,10 +25,11 @@ public final class TarHeader {
     }
 
     /**
-     * Reads one.
+     * Reads a header.
      *
      * @return null at the end of the archive: a block of zeros, or no more bytes
-     * @throws IOException if it is none: a sentence without subject and full stop
+     * @throws IOException if it is not a header, with an error message without subject and full
+     *     stop
      */
     public static @Nullable TarHeader read(InputStream in) throws IOException {
         byte[] block = in.readNBytes(BLOCK);

@@ -24,7 +24,7 @@ import java.util.Objects;
  * @param table how it is divided
  * @param volumes its partitions, or one for the whole disk
  * @param kernels that which is booted first; none if none is found
- * @param notes what was passed over, a sentence each without a full stop
+ * @param notes what was skipped, one message each without a full stop
  */
 public record BootDisk(
         PartitionTable table,

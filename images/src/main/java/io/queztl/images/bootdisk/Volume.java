@@ -66,7 +66,7 @@ public record Volume(
         return new Volume(partition, "", null, "");
     }
 
-    /** What it is called in a sentence. */
+    /** Returns the volume's name for messages. */
     public String shown() {
         return partition == null ? "the whole disk" : "partition " + partition.number();
     }

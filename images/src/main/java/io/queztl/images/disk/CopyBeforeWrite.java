@@ -7,10 +7,10 @@ import java.util.BitSet;
 import org.jspecify.annotations.Nullable;
 
 /**
- * An image that can be copied as it is at one moment, while it is written on. While a {@link
- * MomentCopy} is at work, what changes the image has the old content kept first; else that costs a
- * look at a field, and a note of where it was, so that a later copy can do with what has changed.
- * Reads never cost anything.
+ * An image that can be copied as of one moment while it is being written. While a {@link
+ * MomentCopy} is in progress, a change first saves the old content. Otherwise a change costs one
+ * field check and a record of its location, so that a later copy can be incremental. Reads have no
+ * overhead.
  */
 public final class CopyBeforeWrite extends ForwardingImage {
     private final Object resizing = new Object();
@@ -39,7 +39,8 @@ public final class CopyBeforeWrite extends ForwardingImage {
      * Prepares a copy. The image does not notice before {@link MomentCopy#begin}.
      *
      * @param file a new qcow2 image, made by then
-     * @throws ImageException if such an image cannot be copied: the end of a sentence that says why
+     * @throws ImageException if such an image cannot be copied: the end of an error message that
+     *     says why
      */
     public MomentCopy copyTo(Path file) throws ImageException {
         CopyFiles files = CopyFiles.of(image, file);
@@ -100,7 +101,7 @@ public final class CopyBeforeWrite extends ForwardingImage {
         if (offset < 0 || length <= 0 || offset >= end) {
             return;
         }
-        // Who has larger disks cannot have them copied.
+        // Larger disks cannot be copied.
         int first = (int) Math.min(Integer.MAX_VALUE - 1, offset / OldContent.UNIT);
         int last = (int) Math.min(Integer.MAX_VALUE - 1, (end - 1) / OldContent.UNIT);
         synchronized (notes) {

@@ -6,7 +6,7 @@ import java.lang.foreign.MemorySegment;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A disk's content, wherever it is kept. All offsets and lengths are bytes and may have any
+ * A disk's content, wherever it is stored. All offsets and lengths are bytes and may have any
  * alignment; a request outside {@code [0, size)} is an {@link IOException}. Methods may be called
  * from several threads at once; requests that overlap in time and place have no order. Threads that
  * call must not be interrupted: the JDK closes a file under an interrupted thread. Memory that is
@@ -16,7 +16,7 @@ public interface DiskImage extends Closeable {
     /** Size in bytes; changes only by {@link #resize}. */
     long size();
 
-    /** The format it is kept in. */
+    /** The format it is stored in. */
     ImageFormat format();
 
     /** Whether every write is refused. */

@@ -6,7 +6,7 @@ import java.io.IOException;
 public final class ImageException extends IOException {
     private static final long serialVersionUID = 1L;
 
-    /** With the sentence for the user. */
+    /** Creates the exception with an error message for the user. */
     public ImageException(String message) {
         super(message);
     }

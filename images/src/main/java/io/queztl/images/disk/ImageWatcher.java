@@ -20,7 +20,7 @@ public interface ImageWatcher {
     /**
      * The image was deleted or replaced under its name, so that it is gone when it is closed.
      *
-     * @param message a sentence without its full stop
+     * @param message an error message without its full stop
      */
     void deleted(String message);
 }

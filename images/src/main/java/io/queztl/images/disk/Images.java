@@ -190,7 +190,7 @@ public final class Images {
         }
     }
 
-    /** What went wrong and, if there is no room, what to do, as the end of a sentence. */
+    /** What went wrong and, if there is no room, what to do, as the end of an error message. */
     public static String reason(IOException e) {
         return e instanceof NoRoomException full
                 ? full.getMessage() + "; " + full.remedy()

@@ -42,7 +42,7 @@ public final class MomentCopy implements AutoCloseable {
     /**
      * Waits until a copy that has begun is whole and on the disk.
      *
-     * @throws ImageException if it cannot be; the end of a sentence that says why
+     * @throws ImageException if it cannot be; the end of an error message that says why
      */
     public void await() throws ImageException, InterruptedException {
         thread.join();
@@ -53,8 +53,8 @@ public final class MomentCopy implements AutoCloseable {
     }
 
     /**
-     * Has the image note what changes from the moment of this copy on, for {@link
-     * CopyBeforeWrite#copyTo(java.nio.file.Path, java.nio.file.Path)}. It is whole by now.
+     * Makes the image track changes since the moment of this copy, for {@link
+     * CopyBeforeWrite#copyTo(java.nio.file.Path, java.nio.file.Path)}. The copy must be complete.
      */
     public void keep() {
         origin.keep(content);

@@ -53,7 +53,7 @@ final class NbdConnection {
         answerNanos = TimeUnit.SECONDS.toNanos(answerSeconds);
     }
 
-    /** Waits, without end if {@code millis} is 0; interrupts are kept for later. */
+    /** Waits, indefinitely if {@code millis} is 0; interrupts are deferred. */
     static void await(Object monitor, long millis) {
         try {
             monitor.wait(millis);

@@ -135,7 +135,7 @@ final class OldContent {
     /**
      * What is next to be written elsewhere, null if that was all.
      *
-     * @throws ImageException once it was stopped: the end of a sentence that says why
+     * @throws ImageException once it was stopped: the end of an error message that says why
      */
     @Nullable Piece next() throws ImageException {
         for (; ; ) {
@@ -180,12 +180,12 @@ final class OldContent {
         }
     }
 
-    /** What went wrong, as the end of a sentence. */
+    /** What went wrong, as the end of an error message. */
     static String reason(Throwable e) {
         return e instanceof IOException io ? Images.reason(io) : e.toString();
     }
 
-    /** Waits as long as too much is kept; false if nothing is to be kept any more. */
+    /** Waits while too much is buffered; false if buffering has stopped. */
     private synchronized boolean awaitRoom() {
         while (held && stopped == null) {
             await(PATIENCE_NANOS);

@@ -25,7 +25,7 @@ final class Qcow2Compressed {
         clusterSize = 1 << header.clusterBits();
     }
 
-    /** The place of what is kept may be used for something else now. */
+    /** Drops the cached cluster, whose place in the file may now be reused. */
     void forget() {
         unpacked = null;
     }

@@ -198,7 +198,7 @@ final class Qcow2Image implements DiskImage {
         read(offset, ScatterList.of(target));
     }
 
-    /** Where a stretch of the disk is kept: at a place in the file, or nowhere. */
+    /** Where a range of the disk is stored: at a place in the file, or nowhere. */
     private enum Kept {
         DATA,
         ZEROES,
@@ -215,7 +215,7 @@ final class Qcow2Image implements DiskImage {
         }
     }
 
-    /** Reads what is kept in one stretch; how many bytes that was. */
+    /** Reads one contiguously stored range; returns the number of bytes read. */
     private long readRun(long at, long most, ScatterList target, long start) throws IOException {
         Kept kept;
         long place;
@@ -400,7 +400,7 @@ final class Qcow2Image implements DiskImage {
         return length;
     }
 
-    /** Where a byte is kept, if it may be overwritten there; else -1. */
+    /** Returns where a byte is stored, if it may be overwritten there; otherwise -1. */
     private long ownPlace(long at) throws IOException {
         long entry = tables.ownEntry(at);
         if (!Qcow2Entries.isOwn(entry) || entries.isZero(entry)) {

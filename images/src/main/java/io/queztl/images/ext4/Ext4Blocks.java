@@ -49,7 +49,7 @@ final class Ext4Blocks {
         }
     }
 
-    /** A block of tables, which is kept for a while and must not be changed. */
+    /** Returns a metadata block, which is cached for a while and must not be changed. */
     ByteBuffer table(long number) throws IOException {
         ByteBuffer kept = cache.get(number);
         if (kept == null) {

@@ -9,7 +9,7 @@ import java.nio.ByteBuffer;
  * @param number its number
  * @param mode type and permissions
  * @param size bytes
- * @param flags how its content is kept
+ * @param flags how its content is stored
  * @param block the 60 bytes that say where the content is, or that are it
  * @param user number of the owner
  * @param group number of the group

@@ -17,9 +17,9 @@ import java.util.Map;
  */
 final class Ext4Journal {
     /**
-     * What counts in place of a block.
+     * The journal's copy that supersedes a block.
      *
-     * @param block where it is kept
+     * @param block where it is stored
      * @param escaped whether it begins with the journal's magic number, which is left out there
      */
     record Copy(long block, boolean escaped) {}

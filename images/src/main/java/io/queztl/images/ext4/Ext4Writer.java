@@ -85,7 +85,8 @@ public final class Ext4Writer {
      * @param bytes the size of the disk
      * @param label the name of the volume, at most 16 bytes
      * @param now the time at which it was made, in seconds since 1970
-     * @throws IOException if the files do not fit, with a sentence without subject and full stop
+     * @throws IOException if the files do not fit, with an error message without subject and full
+     *     stop
      */
     public static void write(
             FileTree tree, Path target, long bytes, UUID uuid, String label, long now)

@@ -46,7 +46,8 @@ public final class TarReader {
     /**
      * Passes on all that an archive holds.
      *
-     * @throws IOException if it is damaged or hostile: a sentence without subject and full stop
+     * @throws IOException if it is damaged or hostile: an error message without subject and full
+     *     stop
      */
     public static void read(InputStream in, Files files) throws IOException {
         new TarReader(in, files).readAll();
