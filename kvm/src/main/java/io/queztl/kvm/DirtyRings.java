@@ -55,9 +55,9 @@ final class DirtyRings {
     private final long[] pages;
 
     /**
-     * Has a VM without vCPUs use rings.
+     * Enables dirty rings for a VM that has no vCPUs yet.
      *
-     * @param mostBytes that KVM lets one have
+     * @param mostBytes the largest ring that KVM allows
      * @throws io.queztl.linux.LinuxException when KVM refuses
      */
     DirtyRings(DeviceFile vm, int mostBytes, long ramBytes) {

@@ -111,7 +111,7 @@ final class GuestTime {
         return nanos / SECOND * hertz + nanos % SECOND * hertz / SECOND;
     }
 
-    /** A vCPU's thread has left the guest: the VM may be about to stand. */
+    /** A vCPU's thread has left the guest: the VM may be about to pause. */
     void look(int index) {
         // The counter of another vCPU cannot be read while that runs.
         if (index == 0 && !clock.paused()) {

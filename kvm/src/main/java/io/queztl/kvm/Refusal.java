@@ -3,7 +3,7 @@ package io.queztl.kvm;
 import io.queztl.linux.LinuxException;
 import io.queztl.machine.cpu.AcceleratorException;
 
-/** Why KVM does not do what a VM needs, in sentences for the user. */
+/** Error messages for the user that explain why KVM cannot do what a VM needs. */
 final class Refusal {
     static final int ENOENT = 2, ENXIO = 6, ENOMEM = 12, EACCES = 13, EPERM = 1, EBUSY = 16;
     static final int ENODEV = 19, EMFILE = 24;
