@@ -65,9 +65,9 @@ public final class SoftwareAccelerator implements Accelerator {
     }
 
     /**
-     * Does on a thread of its own what the first VM needs done once, such as reading the
-     * instruction table; calling it as soon as a VM is likely to be wanted saves a fifth of a
-     * second. Another accelerator that takes the VM calls {@link #leave}.
+     * Runs the first VM's one-time setup, such as reading the instruction table, on a separate
+     * thread. Calling it as soon as a VM is likely to be requested saves a fifth of a second. If
+     * another accelerator takes the VM, it calls {@link #leave}.
      */
     public static void prepare() {
         JvmCompilers.begin();

@@ -58,7 +58,7 @@ final class SoftwareVcpu implements Vcpu, VcpuSignals {
         }
     }
 
-    /** Has the next write to each page noted; see {@link #notesWrites}. */
+    /** Requests that the next write to each page is recorded; see {@link #notesWrites}. */
     void noteWrites() {
         cpu.attend(Cpu.ATTENTION_WRITES);
     }
@@ -112,7 +112,7 @@ final class SoftwareVcpu implements Vcpu, VcpuSignals {
         interpreter.singleStep(on);
     }
 
-    /** Has the vCPU look, also if it is halted. */
+    /** Makes the vCPU check its attention bits, even if it is halted. */
     private void signal(int attention) {
         cpu.attend(attention);
         LockSupport.unpark(cpu.thread);

@@ -509,7 +509,7 @@ abstract class Emitter {
 
     // ---- flags
 
-    /** Has the CPU's flag words hold. */
+    /** Emits code that brings the CPU's flag words up to date. */
     abstract void writeFlags();
 
     /** The CPU has new flag words. */

@@ -52,7 +52,7 @@ final class Odds {
         }
     }
 
-    /** Has a method compiled so that its calls are counted. */
+    /** Compiles a method so that its calls are counted. */
     private static void profile(Method method) {
         for (int k = 0; k < WAIT_MILLIS && HotSpot.level(method) != HotSpot.PROFILING; k++) {
             if (k % 100 == 0) {

@@ -92,7 +92,7 @@ public final class Part {
         targets = jumpsIndirectly(insns) ? distances.clone() : targets;
     }
 
-    /** Has the region entered here, too. */
+    /** Makes this part an entry of the region. */
     public void enter() {
         entry = true;
     }

@@ -93,7 +93,7 @@ final class PlainEmitter extends Emitter {
         toCpu(Long.numberOfTrailingZeros(registers));
     }
 
-    /** A call is behind: no value of a local is worth to be kept over it. */
+    /** After a call: no local's value is worth preserving across it. */
     private void forgetAll() {
         available = 0;
     }

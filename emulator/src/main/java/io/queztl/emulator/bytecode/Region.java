@@ -172,7 +172,7 @@ public abstract class Region implements Translated {
         }
     }
 
-    /** Has the better of HotSpot's compilers have a go at it. */
+    /** Requests compilation by HotSpot's optimizing compiler. */
     public final void compileFully() {
         HotSpot.compile(code, HotSpot.FULL);
     }

@@ -200,7 +200,7 @@ public final class Cpu {
     /** Model-specific registers that are plain storage. */
     public final Msrs msrs = new Msrs();
 
-    // ---- derived mode, kept by updateMode
+    // ---- derived mode, maintained by updateMode
     /** Current privilege level, 0–3. */
     public int cpl;
 

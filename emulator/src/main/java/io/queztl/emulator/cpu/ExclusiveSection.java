@@ -71,7 +71,7 @@ public final class ExclusiveSection {
         return index >= 0 && index < cpus.size() ? cpus.get(index) : null;
     }
 
-    /** Does something with every vCPU; only while they stand still. */
+    /** Applies an action to every vCPU; they must all be paused. */
     public void forEach(Consumer<Cpu> action) {
         cpus.forEach(action);
     }

@@ -354,7 +354,7 @@ public final class Row {
         return b;
     }
 
-    /** The semantics for 256 bits of a row for which not each lane is on its own; not kept. */
+    /** The 256-bit semantics of a row whose lanes are not independent; not cached. */
     public Object boundWide() {
         return Binding.bind(this, AvxLanes.WIDE);
     }

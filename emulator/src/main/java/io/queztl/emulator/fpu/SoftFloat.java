@@ -13,9 +13,7 @@ final class SoftFloat {
     private static final long MSB = 1L << 63;
     private static final long LOW32 = 0xffff_ffffL;
 
-    /**
-     * What x87 adds to or takes from the exponent when a trap on underflow or overflow is wanted.
-     */
+    /** The bias that x87 applies to the exponent when underflow or overflow is unmasked. */
     private static final int TRAP_BIAS = 24576;
 
     /** Bits of significand, for which results with trapped exceptions carry a biased exponent. */

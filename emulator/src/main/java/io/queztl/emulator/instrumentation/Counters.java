@@ -8,7 +8,7 @@ public final class Counters {
     /** Instructions that the interpreter ran; all others were translated. */
     public long interpreted;
 
-    /** Basic blocks decoded to be kept. */
+    /** Basic blocks decoded for the cache. */
     public long decodedBlocks;
 
     /** Instructions in them. */

@@ -72,7 +72,7 @@ public final class Instrumentation {
         countsUserMode = true;
     }
 
-    /** Has the guest's RIP sampled; before the VM is made. */
+    /** Enables sampling of the guest's RIP; must be called before the VM is created. */
     public void profile(Profiler samples) {
         profiler = samples;
     }

@@ -167,7 +167,8 @@ final class Block {
 
     /** Makes any vCPU inside the block leave, and unlinks its successors. */
     private void stop() {
-        // The second words stay: who has read a first one before must not see another's second.
+        // Leave the second words: a vCPU that has already read a first word must see the matching
+        // second.
         for (int k = 0; k < words.length; k += 2) {
             words[k] = Forms.STOP;
         }
@@ -176,7 +177,9 @@ final class Block {
         successor1 = null;
     }
 
-    /** Has a region invalidated with this block; false if that happened before. */
+    /**
+     * Registers a region to be invalidated with this block; false if the block is already invalid.
+     */
     synchronized boolean use(Translated r) {
         if (valid) {
             int count = keepValidUsers(1);

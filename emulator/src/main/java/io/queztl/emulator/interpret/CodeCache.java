@@ -15,19 +15,19 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * The decoded blocks of a VM, by guest-physical page. A page with blocks has {@link
- * SecondStage#CODE} set, so that every write to it comes by here: blocks that the write overlaps
- * are invalidated, and when none is left the page is plain again.
+ * SecondStage#CODE} set, so that every write to it passes through this cache: blocks that the write
+ * overlaps are invalidated, and when none is left the page is plain again.
  *
  * <p>Marking a page stops all vCPUs ({@link io.queztl.emulator.cpu.ExclusiveSection}) so that none
  * keeps a write translation from before: no write can be missed. A write between the reading of a
  * page and the adding of the block shows in the page's generation; such a block runs once, as on a
- * CPU that had fetched it before the write, and is not kept.
+ * CPU that had fetched it before the write, and is not cached.
  *
  * <p>Lock order: this (for trimming), a page, then the table of pages, or a block and then the
  * {@link HostCode}.
  */
 public final class CodeCache {
-    /** Instructions kept at most, in all pages; one takes some 100 bytes of heap. */
+    /** The most instructions cached in all pages; each takes about 100 bytes of heap. */
     private static final int MAX_KEPT = 1 << 21;
 
     /** Pages with blocks at most, so that a guest that jumps everywhere costs no more either. */

@@ -123,7 +123,7 @@ final class CodePage {
         }
     }
 
-    /** The bits of a word that stand for bytes from first to last. */
+    /** The bits of a word that represent the bytes from first to last. */
     private static long mask(int word, int first, int last) {
         long from = word == first >> 6 ? -1L << (first & 63) : -1L;
         long to = word == last >> 6 ? -1L >>> 63 - (last & 63) : -1L;

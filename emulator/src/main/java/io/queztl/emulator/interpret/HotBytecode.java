@@ -311,7 +311,7 @@ final class HotBytecode {
         return gone;
     }
 
-    /** The hot block and those it leads to, by distance from its page. */
+    /** The hot block and its successors, by distance from its page. */
     private Map<Integer, Block> gather(Request r, int size) {
         Map<Integer, Block> blocks = new LinkedHashMap<>();
         ArrayDeque<Integer> open = new ArrayDeque<>();

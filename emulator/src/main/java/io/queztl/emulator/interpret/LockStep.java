@@ -67,7 +67,7 @@ public final class LockStep {
      * Translated code at one address, to be run in place of the interpreter.
      *
      * @param translated what was made of the guest's code
-     * @param at whether it is still what a linear address leads to
+     * @param at whether a linear address still maps to it
      * @param run runs from RIP until something ends it; {@link Region#FAULTED} or something else
      * @param describe one line for reports
      */

@@ -69,7 +69,7 @@ final class Branches {
 
     /**
      * Goes to the code whose place in the table is in rcx; what follows is aligned for an entry.
-     * The host's return address lands where the guest's rax is kept while no machine code runs.
+     * The host's return address lands where the guest's rax is stored while no machine code runs.
      */
     void hostCall() {
         a.nothing(-(a.length() + HOST_CALL) & 7);
@@ -199,7 +199,7 @@ final class Branches {
         a.jumpIf(condition, way(distance));
     }
 
-    /** A label that leads to a distance, with the flags as they are now. */
+    /** Returns a label that jumps to a distance, with the flags as they are now. */
     private int way(int distance) {
         int label = targets.label(distance);
         if (label != NONE) {

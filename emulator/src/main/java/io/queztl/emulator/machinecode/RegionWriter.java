@@ -57,7 +57,7 @@ final class RegionWriter {
         /** Where it begins, for the region itself. */
         int label;
 
-        /** A jump back leads to it. */
+        /** It is the target of a backward jump. */
         boolean head;
 
         /** Label of the host's call before its entry, if a call of the region returns to it. */

@@ -130,10 +130,10 @@ public final class Mmu {
     }
 
     /**
-     * A guest of the guest's runs from now on. Who calls picks the context.
+     * Enters a nested guest. The caller selects the context.
      *
-     * @param pages its pages, or null if they are ours
-     * @param fresh whether what was found of such a guest before counts no longer
+     * @param pages its nested pages, or null if it uses ours
+     * @param fresh whether translations cached for an earlier nested guest are invalid
      */
     public void enterGuest(@Nullable NestedPages pages, boolean fresh) {
         Translations there = inner;
@@ -233,7 +233,7 @@ public final class Mmu {
         eachWorld(Translations::flushWrites);
     }
 
-    /** Drops write translations that lead to one guest-physical page. */
+    /** Drops the write translations that map to one guest-physical page. */
     public void flushWrites(long physicalPage) {
         long page = stage.ramPage(physicalPage);
         eachWorld(t -> t.flushWrites(page));

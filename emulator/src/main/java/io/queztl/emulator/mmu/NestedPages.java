@@ -59,11 +59,11 @@ public final class NestedPages {
     }
 
     /**
-     * Leads to a physical address of ours.
+     * Translates a nested guest's physical address to one of ours.
      *
-     * @param access as {@link PageWalker} has them
-     * @param table whether it is one to the guest's page tables
-     * @param probing return -1 where there is nothing, and change nothing
+     * @param access as defined by {@link PageWalker}
+     * @param table whether the access is to the guest's page tables
+     * @param probing return -1 for an unmapped address, and change nothing
      */
     long translate(long physical, int access, boolean table, boolean probing) {
         long page = physical & Mmu.PAGE;

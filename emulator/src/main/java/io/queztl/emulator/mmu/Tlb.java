@@ -89,11 +89,11 @@ final class Tlb {
     }
 
     /**
-     * Makes an empty one that machine code of the host has a copy of.
+     * Creates an empty TLB with a mirror for host machine code.
      *
      * @param mirror address of the copy, 16 bytes an entry, or 0
      * @param victims address of the copy's victims, or 0
-     * @param host what is added to what pages lead to
+     * @param host the offset added to translated addresses
      */
     Tlb(long mirror, long victims, long host, Copied copied) {
         this.victims = victims;
@@ -255,7 +255,7 @@ final class Tlb {
         return global[Mmu.slot(linear) >> 1];
     }
 
-    /** Drops those that lead to a page of RAM, by its offset. */
+    /** Drops the entries that map to a page of RAM, given by its offset. */
     void flushTarget(long page) {
         dropVictims();
         flushTarget(globals, page);

@@ -111,7 +111,7 @@ final class Translations {
         }
     }
 
-    /** Drops those of writes that lead to a page of RAM, by its offset. */
+    /** Drops the write translations that map to a page of RAM, given by its offset. */
     void flushWrites(long page) {
         for (Tlb t : writes) {
             t.flushTarget(page);

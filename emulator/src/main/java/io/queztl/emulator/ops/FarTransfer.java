@@ -394,7 +394,7 @@ public final class FarTransfer {
         return size == 2 ? offset & 0xffff : size == 4 ? offset : offset | upper << 32;
     }
 
-    /** Reads and checks the code segment a call gate leads to. */
+    /** Reads and checks a call gate's target code segment. */
     private static long gateCode(Cpu c, int target) {
         if (Descriptors.isNull(target)) {
             throw c.gp(0);

@@ -173,7 +173,7 @@ public final class MsrAccess {
         return msr >= 0x800 && msr <= 0x8ff || msr == TSC_DEADLINE;
     }
 
-    /** Where a hypervisor has room for its state, which is kept elsewhere here. */
+    /** The MSR with a hypervisor's save area; this CPU stores that state elsewhere. */
     private static boolean isOfHypervisor(Cpu c, int msr) {
         return msr == VM_HSAVE_PA && c.has(Feature.SVM);
     }

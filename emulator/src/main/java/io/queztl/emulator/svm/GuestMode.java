@@ -196,7 +196,7 @@ public final class GuestMode {
 
     // ---- why it leaves
 
-    /** Has an instruction leave: an exception to throw. */
+    /** Returns the exception to throw for an instruction that exits the guest. */
     GuestException exit(Cpu c, int why, long first, long second, long nextRip) {
         code = why;
         info1 = first;
@@ -205,7 +205,9 @@ public final class GuestMode {
         return c.fault(GuestException.EXIT, GuestException.NO_ERROR_CODE);
     }
 
-    /** Has an access leave whose page is not there for the guest: an exception to throw. */
+    /**
+     * Returns the exception to throw for an access that exits the guest with a nested page fault.
+     */
     public GuestException nestedFault(Cpu c, long error, long guestPhysical) {
         return exit(c, NESTED_FAULT, error, guestPhysical, 0);
     }
