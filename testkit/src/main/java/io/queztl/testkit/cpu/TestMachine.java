@@ -59,7 +59,7 @@ final class TestMachine implements AutoCloseable {
         return cpus.vcpus().get(index);
     }
 
-    /** Has a vCPU begin with machine code, all registers 0 but its stack pointer. */
+    /** Starts a vCPU on machine code, with all registers 0 except its stack pointer. */
     void start(int index, String code) {
         start(index, code, new long[GeneralRegisters.COUNT]);
     }
