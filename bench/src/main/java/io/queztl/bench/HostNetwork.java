@@ -80,7 +80,7 @@ final class HostNetwork implements AutoCloseable {
         return namespace.isEmpty() ? List.of() : List.of("ip", "netns", "exec", namespace);
     }
 
-    /** What must stand before a monitor's command line. */
+    /** The arguments that must precede a monitor's command line. */
     List<String> prefix() {
         return prefix(namespace);
     }

@@ -65,7 +65,7 @@ record Options(
     /**
      * Reads the arguments.
      *
-     * @throws IllegalArgumentException with a sentence for the user if one is wrong
+     * @throws IllegalArgumentException with an error message for the user if one is wrong
      */
     static Options parse(List<String> arguments) {
         Pattern only = Pattern.compile("");

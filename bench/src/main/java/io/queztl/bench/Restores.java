@@ -73,7 +73,7 @@ final class Restores {
         return memory - LEFT_MIB;
     }
 
-    /** Measures the items whose names are wanted, each contestant in turn. */
+    /** Measures the requested items, with each contestant in turn. */
     void run(List<String> wanted, int repeats, Map<Contestant, Measurements> results)
             throws IOException, InterruptedException {
         for (int size : SIZES) {
