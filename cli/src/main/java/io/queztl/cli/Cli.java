@@ -1,6 +1,5 @@
 package io.queztl.cli;
 
-import io.queztl.api.Node;
 import io.queztl.api.VmDefinition;
 import io.queztl.api.spec.VmSpec;
 import io.queztl.base.ErrorCode;
@@ -93,39 +92,52 @@ public final class Cli extends CommandGroup {
 
     /** The command line with all commands. */
     static CommandLine line(Home home, HostIo io) {
-        CommandLine line = withRun(home, io);
-        addOthers(line, home, io);
+        return line(home, io, CommandList.names());
+    }
+
+    private static CommandLine line(Home home, HostIo io, List<String> commands) {
+        CommandLine line = new CommandLine(new Cli());
+        for (String name : commands) {
+            line.addSubcommand(command(name, home, io));
+        }
+        CommandList.install(line);
         return line;
     }
 
-    private static CommandLine withRun(Home home, HostIo io) {
-        CommandLine run = new CommandLine(new RunCommand(home, io));
-        RunHelp.install(run);
-        return new CommandLine(new Cli()).addSubcommand(run);
+    private static CommandLine command(String name, Home home, HostIo io) {
+        return switch (name) {
+            case RUN -> {
+                CommandLine run = new CommandLine(new RunCommand(home, io));
+                RunHelp.install(run);
+                yield run;
+            }
+            case "image" ->
+                    ImageStoreCommands.addTo(
+                            new CommandLine(new ImageCommand(io)), io, new LocalNode(home));
+            case "kernel" -> KernelCommands.line(io, home);
+            case "network" -> NetworkCommands.line(io, new LocalNode(home));
+            case "volume" -> VolumeCommands.line(io, new LocalNode(home));
+            case "pool" -> PoolCommand.line(home, io);
+            case "daemon" -> new CommandLine(new DaemonCommand(home, io));
+            case "doctor" -> new CommandLine(new DoctorCommand(home, io));
+            case "web" -> new CommandLine(new WebCommand(home, io));
+            case "docker" -> new CommandLine(new DockerCommand(home, io));
+            default -> VmCommands.create(name, home, io);
+        };
     }
 
-    private static void addOthers(CommandLine line, Home home, HostIo io) {
-        Node node = new LocalNode(home);
-        CommandLine images = new CommandLine(new ImageCommand(io));
-        line.addSubcommand(ImageStoreCommands.addTo(images, io, node));
-        line.addSubcommand(KernelCommands.line(io, home));
-        line.addSubcommand(NetworkCommands.line(io, node));
-        line.addSubcommand(VolumeCommands.line(io, node));
-        VmCommands.addTo(line, home, io);
-        line.addSubcommand(PoolCommand.line(home, io));
-        line.addSubcommand(new DaemonCommand(home, io));
-        line.addSubcommand(new DoctorCommand(home, io));
-        line.addSubcommand(new WebCommand(home, io));
-        line.addSubcommand(new DockerCommand(home, io));
-        CommandList.install(line);
+    /** Building the options of all commands takes a quarter of a second, so one is preferred. */
+    private static List<String> neededCommands(String... arguments) {
+        List<String> all = CommandList.names();
+        // The training run builds all, so that the AOT cache has their classes.
+        boolean one =
+                arguments.length > 0 && all.contains(arguments[0]) && !AotTraining.isRecording();
+        return one ? List.of(arguments[0]) : all;
     }
 
     private static int execute(Home home, HostIo io, String... arguments) {
-        CommandLine line = withRun(home, io);
-        if (arguments.length == 0 || !arguments[0].equals(RUN)) {
-            // Loading the options of all commands takes a quarter of a second.
-            addOthers(line, home, io);
-        }
+        String[] standard = DockerAliases.translated(arguments);
+        CommandLine line = line(home, io, neededCommands(standard));
         line.setOut(new PrintWriter(io.out(), true, StandardCharsets.UTF_8));
         line.setErr(new PrintWriter(io.err(), true));
         line.setCaseInsensitiveEnumValuesAllowed(true);
@@ -146,7 +158,7 @@ public final class Cli extends CommandGroup {
         line.setExecutionExceptionHandler((e, command, result) -> Failures.report(io, e));
         // An argument that starts with @ is not a file of further arguments.
         line.setExpandAtFiles(false);
-        String[] translated = withHelpOptions(line, DockerAliases.translated(arguments));
+        String[] translated = withHelpOptions(line, standard);
         DockerAliases.addOptions(line, translated);
         return line.execute(arranged(line, translated));
     }

@@ -1,8 +1,7 @@
 package io.queztl.cli.help;
 
-import java.util.HashSet;
-import java.util.Map;
-import java.util.Set;
+import java.util.ArrayList;
+import java.util.List;
 import picocli.CommandLine;
 import picocli.CommandLine.Model.UsageMessageSpec;
 
@@ -55,25 +54,21 @@ public final class CommandList {
 
     private CommandList() {}
 
-    /** Installs this list in a command's help. */
-    public static void install(CommandLine line) {
-        Map<String, CommandLine> all = line.getSubcommands();
-        line.getHelpSectionMap().put(UsageMessageSpec.SECTION_KEY_COMMAND_LIST_HEADING, help -> "");
-        line.getHelpSectionMap()
-                .put(UsageMessageSpec.SECTION_KEY_COMMAND_LIST, help -> text(all.keySet()));
-    }
-
-    private static String text(Set<String> commands) {
-        StringBuilder text = new StringBuilder("\n");
-        Set<String> left = new HashSet<>(commands);
-        for (String line : TABLE.lines().toList()) {
-            String name = line.startsWith("  ") ? line.strip().split(" ", 2)[0] : "";
-            if (name.isEmpty() || left.remove(name)) {
-                text.append(line).append('\n');
+    /** The names of all commands. */
+    public static List<String> names() {
+        List<String> names = new ArrayList<>();
+        for (String line : TABLE.split("\n")) {
+            if (line.startsWith("  ")) {
+                names.add(line.substring(2, line.indexOf(' ', 2)));
             }
         }
-        // Commands that are missing from the table are listed at the end.
-        left.stream().sorted().forEach(name -> text.append("  ").append(name).append('\n'));
-        return text.toString();
+        return names;
+    }
+
+    /** Installs this list in a command's help. */
+    public static void install(CommandLine line) {
+        line.getHelpSectionMap().put(UsageMessageSpec.SECTION_KEY_COMMAND_LIST_HEADING, help -> "");
+        line.getHelpSectionMap()
+                .put(UsageMessageSpec.SECTION_KEY_COMMAND_LIST, help -> "\n" + TABLE);
     }
 }

@@ -10,7 +10,7 @@ import picocli.CommandLine.Parameters;
 
 /** {@code queztl disk resize}: grows a disk while the guest uses it. */
 @Command(
-        name = "disk resize",
+        name = "resize",
         description = {
             "Grows a disk of a running VM, and its image file.",
             "The guest is notified, but has to grow its partitions and file systems itself."

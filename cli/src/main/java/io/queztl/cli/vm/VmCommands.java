@@ -5,67 +5,45 @@ import io.queztl.base.process.HostIo;
 import io.queztl.cli.snapshot.ForkCommand;
 import io.queztl.cli.snapshot.RestoreCommand;
 import io.queztl.cli.snapshot.SnapshotCommand;
-import java.util.List;
-import java.util.Objects;
 import picocli.CommandLine;
 import picocli.CommandLine.Model.CommandSpec;
 
-/** Registers the commands that act on existing VMs. */
+/** Builds the commands that act on existing VMs. */
 public final class VmCommands {
     private VmCommands() {}
 
-    private static List<VmCommand> all(Home home, HostIo io) {
-        return List.of(
-                new StatsCommand(home, io),
-                new StopCommand(home, io),
-                new PauseCommand(home, io),
-                new ResumeCommand(home, io),
-                new ExecCommand(home, io),
-                new ShutdownCommand(home, io),
-                new DiskResizeCommand(home, io),
-                new BalloonCommand(home, io));
-    }
-
-    /**
-     * Adds the commands to a command line. A {@code @Command} name of two words, such as {@code
-     * disk resize}, becomes a subcommand of the first word.
-     */
-    public static void addTo(CommandLine line, Home home, HostIo io) {
-        line.addSubcommand(new PsCommand(home, io));
-        line.addSubcommand(new StartCommand(home, io));
-        line.addSubcommand(new RestartCommand(home, io));
-        line.addSubcommand(new RmCommand(home, io));
-        line.addSubcommand(new PruneCommand(home, io));
-        line.addSubcommand(new RenameCommand(home, io));
-        line.addSubcommand(new WaitCommand(home, io));
-        line.addSubcommand(new InspectCommand(home, io));
-        line.addSubcommand(new EventsCommand(home, io));
-        line.addSubcommand(new TopCommand(home, io));
-        line.addSubcommand(new UpdateCommand(home, io));
-        line.addSubcommand(new ConsoleCommand(home, io));
-        line.addSubcommand(new CpCommand(home, io));
-        line.addSubcommand(new LogsCommand(home, io));
-        line.addSubcommand(SnapshotCommand.line(home, io));
-        line.addSubcommand(new RestoreCommand(home, io));
-        line.addSubcommand(new ForkCommand(home, io));
-        for (VmCommand command : all(home, io)) {
-            CommandSpec spec = CommandSpec.forAnnotatedObject(command);
-            String[] parts = spec.name().split(" ", 2);
-            if (parts.length == 1) {
-                line.addSubcommand(spec.name(), spec);
-                if (command instanceof ExecCommand) {
-                    // Options after the VM's name belong to the guest's command.
-                    Objects.requireNonNull(line.getSubcommands().get(spec.name()))
-                            .setStopAtPositional(true);
-                }
-                continue;
-            }
-            if (!line.getSubcommands().containsKey(parts[0])) {
-                line.addSubcommand(parts[0], group(parts[0]));
-            }
-            Objects.requireNonNull(line.getSubcommands().get(parts[0]))
-                    .addSubcommand(parts[1], spec.name(parts[1]));
-        }
+    /** Builds the command with a name from {@code queztl --help}. */
+    public static CommandLine create(String name, Home home, HostIo io) {
+        return switch (name) {
+            case "ps" -> new CommandLine(new PsCommand(home, io));
+            case "start" -> new CommandLine(new StartCommand(home, io));
+            case "restart" -> new CommandLine(new RestartCommand(home, io));
+            case "rm" -> new CommandLine(new RmCommand(home, io));
+            case "prune" -> new CommandLine(new PruneCommand(home, io));
+            case "rename" -> new CommandLine(new RenameCommand(home, io));
+            case "wait" -> new CommandLine(new WaitCommand(home, io));
+            case "inspect" -> new CommandLine(new InspectCommand(home, io));
+            case "events" -> new CommandLine(new EventsCommand(home, io));
+            case "top" -> new CommandLine(new TopCommand(home, io));
+            case "update" -> new CommandLine(new UpdateCommand(home, io));
+            case "console" -> new CommandLine(new ConsoleCommand(home, io));
+            case "cp" -> new CommandLine(new CpCommand(home, io));
+            case "logs" -> new CommandLine(new LogsCommand(home, io));
+            case "restore" -> new CommandLine(new RestoreCommand(home, io));
+            case "fork" -> new CommandLine(new ForkCommand(home, io));
+            case "stats" -> new CommandLine(new StatsCommand(home, io));
+            case "stop" -> new CommandLine(new StopCommand(home, io));
+            case "pause" -> new CommandLine(new PauseCommand(home, io));
+            case "resume" -> new CommandLine(new ResumeCommand(home, io));
+            case "shutdown" -> new CommandLine(new ShutdownCommand(home, io));
+            case "balloon" -> new CommandLine(new BalloonCommand(home, io));
+            case "snapshot" -> SnapshotCommand.line(home, io);
+            // Options after the VM's name belong to the guest's command.
+            case "exec" -> new CommandLine(new ExecCommand(home, io)).setStopAtPositional(true);
+            case "disk" ->
+                    new CommandLine(group(name)).addSubcommand(new DiskResizeCommand(home, io));
+            default -> throw new IllegalArgumentException("unknown command " + name);
+        };
     }
 
     private static CommandSpec group(String name) {
