@@ -6,10 +6,7 @@
   <name>Queztl base</name>
   <dependencies>
     <dependency><groupId>io.queztl</groupId><artifactId>queztl-linux</artifactId></dependency>
-    <dependency><groupId>io.queztl</groupId><artifactId>queztl-images</artifactId></dependency>
     <dependency><groupId>io.queztl</groupId><artifactId>queztl-machine</artifactId></dependency>
-    <dependency><groupId>io.queztl</groupId><artifactId>queztl-devices</artifactId></dependency>
-    <dependency><groupId>org.apache.commons</groupId><artifactId>commons-compress</artifactId></dependency>
     <dependency><groupId>tools.jackson.core</groupId><artifactId>jackson-core</artifactId></dependency>
     <dependency><groupId>io.queztl</groupId><artifactId>queztl-testkit</artifactId><scope>test</scope></dependency>
   </dependencies>

@@ -5,10 +5,7 @@ import org.jspecify.annotations.NullMarked;
 module io.queztl.base {
     requires transitive org.jspecify; // RecordJson reads @Nullable at run time
     requires io.queztl.linux;
-    requires io.queztl.images;
     requires io.queztl.machine;
-    requires io.queztl.devices;
-    requires org.apache.commons.compress;
     requires tools.jackson.core;
     requires jdk.unsupported;
 
@@ -16,5 +13,4 @@ module io.queztl.base {
     exports io.queztl.base.files;
     exports io.queztl.base.json;
     exports io.queztl.base.process;
-    exports io.queztl.base.tar;
 }

@@ -10,7 +10,6 @@ module io.queztl.devices {
 
     exports io.queztl.devices;
     exports io.queztl.devices.firmware;
-    exports io.queztl.devices.host;
     exports io.queztl.devices.irq;
     exports io.queztl.devices.legacy;
     exports io.queztl.devices.net;

@@ -2,7 +2,6 @@ package io.queztl.docker;
 
 import io.queztl.base.DebugLog;
 import io.queztl.base.process.ServiceLoop;
-import io.queztl.devices.host.PrivateListener;
 import io.queztl.docker.archive.ArchiveRoutes;
 import io.queztl.docker.build.BuildRoutes;
 import io.queztl.docker.build.BuildVm;
@@ -24,6 +23,7 @@ import io.queztl.docker.stream.StatisticsRoutes;
 import io.queztl.docker.stream.StreamRoutes;
 import io.queztl.docker.testcontainers.BuiltinContainers;
 import io.queztl.docker.volume.VolumeRoutes;
+import io.queztl.linux.PrivateListener;
 import io.queztl.node.LocalNode;
 import java.io.Closeable;
 import java.io.IOException;

@@ -2,7 +2,7 @@ package io.queztl.base.files;
 
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
-import io.queztl.devices.host.PrivateFolder;
+import io.queztl.linux.PrivateFolder;
 import java.io.IOException;
 import java.nio.channels.ServerSocketChannel;
 import java.nio.file.Files;

@@ -1,6 +1,6 @@
 package io.queztl.devices.net;
 
-import io.queztl.devices.host.PrivateFolder;
+import io.queztl.linux.PrivateFolder;
 import java.io.IOException;
 import java.nio.channels.ServerSocketChannel;
 import java.nio.channels.SocketChannel;

@@ -11,7 +11,7 @@ import io.queztl.base.files.CacheFolder;
 import io.queztl.base.files.Home;
 import io.queztl.base.files.RuntimeFolder;
 import io.queztl.base.process.QueztlProgram;
-import io.queztl.devices.host.PrivateFolder;
+import io.queztl.linux.PrivateFolder;
 import io.queztl.vmm.config.ShareConfig;
 import java.io.IOException;
 import java.io.OutputStream;

@@ -1,5 +1,6 @@
 package io.queztl.vmm.boot;
 
+import io.queztl.images.compress.ZstdInputStream;
 import java.io.BufferedInputStream;
 import java.io.IOException;
 import java.io.InputStream;

@@ -1,5 +1,8 @@
 package io.queztl.vmm.boot;
 
+import io.queztl.images.compress.Lz4LegacyInputStream;
+import io.queztl.images.compress.LzopInputStream;
+import io.queztl.images.compress.ZstdInputStream;
 import java.io.BufferedInputStream;
 import java.io.IOException;
 import java.io.InputStream;

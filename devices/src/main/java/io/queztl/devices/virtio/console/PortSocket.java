@@ -1,7 +1,7 @@
 package io.queztl.devices.virtio.console;
 
-import io.queztl.devices.host.PrivateListener;
 import io.queztl.devices.legacy.OutputBuffer;
+import io.queztl.linux.PrivateListener;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.Channels;

@@ -1,6 +1,6 @@
 package io.queztl.devices.virtio.vsock;
 
-import io.queztl.devices.host.PrivateListener;
+import io.queztl.linux.PrivateListener;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.net.StandardProtocolFamily;

@@ -1,4 +1,4 @@
-package io.queztl.base.tar;
+package io.queztl.images.tar;
 
 import io.queztl.linux.FileStatus;
 import io.queztl.linux.HostFolder;

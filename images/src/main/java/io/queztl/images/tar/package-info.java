@@ -1,2 +1,2 @@
 /** Tar archives for copying files to and from running guests. */
-package io.queztl.base.tar;
+package io.queztl.images.tar;

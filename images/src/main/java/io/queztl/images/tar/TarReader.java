@@ -1,4 +1,4 @@
-package io.queztl.base.tar;
+package io.queztl.images.tar;
 
 import io.queztl.images.archive.TarHeader;
 import java.io.EOFException;

@@ -1,4 +1,4 @@
-package io.queztl.vmm.boot;
+package io.queztl.images.compress;
 
 import java.io.IOException;
 import java.io.InputStream;
@@ -7,7 +7,7 @@ import java.io.InputStream;
  * The legacy lz4 frame that {@code lz4 -l} writes: a magic number, then blocks of up to 8 MiB, each
  * preceded by its compressed size (lz4 Frame Format Description, "Legacy frame").
  */
-final class Lz4LegacyInputStream extends BlockInputStream {
+public final class Lz4LegacyInputStream extends BlockInputStream {
     private static final int MAGIC = 0x184c2102;
     private static final int BLOCK_BYTES = 8 << 20;
 
@@ -16,7 +16,7 @@ final class Lz4LegacyInputStream extends BlockInputStream {
 
     private byte[] compressed = new byte[0];
 
-    Lz4LegacyInputStream(InputStream in) throws IOException {
+    public Lz4LegacyInputStream(InputStream in) throws IOException {
         super(in);
         if ((int) littleEndian(4) != MAGIC) {
             throw new IOException("no lz4 magic number");

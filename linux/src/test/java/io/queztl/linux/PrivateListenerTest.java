@@ -1,4 +1,4 @@
-package io.queztl.devices.host;
+package io.queztl.linux;
 
 import static org.assertj.core.api.Assertions.assertThat;
 

@@ -1,4 +1,4 @@
-package io.queztl.vmm.boot;
+package io.queztl.images.compress;
 
 import io.airlift.compress.v3.lzo.LzoDecompressor;
 import java.io.IOException;
@@ -8,7 +8,7 @@ import java.io.InputStream;
  * The file format of the lzop tool, of which kernels use the part without filters: a header, then
  * blocks with both their sizes. Checksums are read past, as the kernel does.
  */
-final class LzopInputStream extends BlockInputStream {
+public final class LzopInputStream extends BlockInputStream {
     private static final int MAGIC_BYTES = 9;
     private static final int VERSION_WITH_LEVEL = 0x0940;
     private static final int FLAG_ADLER_OUTPUT = 1;
@@ -22,7 +22,7 @@ final class LzopInputStream extends BlockInputStream {
     private final long flags;
     private byte[] compressed = new byte[0];
 
-    LzopInputStream(InputStream in) throws IOException {
+    public LzopInputStream(InputStream in) throws IOException {
         super(in);
         in.skipNBytes(MAGIC_BYTES);
         long version = bigEndian(2);

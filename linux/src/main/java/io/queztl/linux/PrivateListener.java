@@ -1,4 +1,4 @@
-package io.queztl.devices.host;
+package io.queztl.linux;
 
 import java.io.Closeable;
 import java.io.IOException;

@@ -1,4 +1,4 @@
-package io.queztl.vmm.boot;
+package io.queztl.images.compress;
 
 import java.io.IOException;
 

@@ -1,4 +1,4 @@
-package io.queztl.base.tar;
+package io.queztl.images.tar;
 
 import java.io.IOException;
 import java.io.OutputStream;

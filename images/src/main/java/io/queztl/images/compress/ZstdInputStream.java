@@ -1,4 +1,4 @@
-package io.queztl.vmm.boot;
+package io.queztl.images.compress;
 
 import java.io.EOFException;
 import java.io.IOException;
@@ -11,7 +11,7 @@ import org.jspecify.annotations.Nullable;
  * window of 128 MiB, which the libraries in Java refuse beyond 8 MiB. The window is the buffer that
  * blocks are decompressed into; it slides when it is full.
  */
-final class ZstdInputStream extends BlockInputStream {
+public final class ZstdInputStream extends BlockInputStream {
     private static final int MAGIC = 0xfd2fb528;
     private static final int SKIPPABLE_MAGIC = 0x184d2a50;
     private static final int SKIPPABLE_MASK = ~0xf;
@@ -88,13 +88,13 @@ final class ZstdInputStream extends BlockInputStream {
     private final int[] recent = new int[3];
 
     /** Stops after the first frame if {@code single}. */
-    ZstdInputStream(InputStream in, boolean single) {
+    public ZstdInputStream(InputStream in, boolean single) {
         super(in);
         this.single = single;
     }
 
     /** Whether the data starts with a skippable frame, which holds another application's data. */
-    static boolean isSkippable(byte[] data) {
+    public static boolean isSkippable(byte[] data) {
         return data.length >= 4
                 && (data[0] & 0xf0) == (SKIPPABLE_MAGIC & 0xf0)
                 && data[1] == (byte) (SKIPPABLE_MAGIC >> 8)

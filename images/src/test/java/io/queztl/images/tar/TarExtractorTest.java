@@ -1,4 +1,4 @@
-package io.queztl.base.tar;
+package io.queztl.images.tar;
 
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static org.assertj.core.api.Assertions.assertThat;
