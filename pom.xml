@@ -28,6 +28,8 @@
     <module>runner</module>
     <module>cli</module>
     <module>docker</module>
+    <module>ratis</module>
+    <module>cluster</module>
     <module>daemon</module>
     <module>library</module>
     <module>junit</module>
@@ -65,6 +67,8 @@
       <dependency><groupId>io.queztl</groupId><artifactId>queztl-runner</artifactId><version>${project.version}</version></dependency>
       <dependency><groupId>io.queztl</groupId><artifactId>queztl-cli</artifactId><version>${project.version}</version></dependency>
       <dependency><groupId>io.queztl</groupId><artifactId>queztl-docker</artifactId><version>${project.version}</version></dependency>
+      <dependency><groupId>io.queztl</groupId><artifactId>queztl-ratis</artifactId><version>${project.version}</version></dependency>
+      <dependency><groupId>io.queztl</groupId><artifactId>queztl-cluster</artifactId><version>${project.version}</version></dependency>
       <dependency><groupId>io.queztl</groupId><artifactId>queztl</artifactId><version>${project.version}</version></dependency>
       <dependency><groupId>io.queztl</groupId><artifactId>queztl-junit</artifactId><version>${project.version}</version></dependency>
       <dependency><groupId>io.queztl</groupId><artifactId>queztl-daemon</artifactId><version>${project.version}</version></dependency>

@@ -6,6 +6,7 @@
   <name>Queztl daemon</name>
   <dependencies>
     <dependency><groupId>io.queztl</groupId><artifactId>queztl-docker</artifactId></dependency>
+    <dependency><groupId>io.queztl</groupId><artifactId>queztl-cluster</artifactId></dependency>
     <!-- Its main class starts the daemon. -->
     <dependency><groupId>io.queztl</groupId><artifactId>queztl-cli</artifactId><scope>runtime</scope></dependency>
     <dependency><groupId>io.prometheus</groupId><artifactId>prometheus-metrics-exposition-textformats</artifactId></dependency>

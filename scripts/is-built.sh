@@ -4,7 +4,7 @@
 cd "$(dirname "$0")/.." || exit 1
 sources=pom.xml
 for module in hotspot linux machine emulator kvm images devices vmm base api store guests node runner cli \
-    docker daemon; do
+    docker ratis cluster daemon; do
     sources="$sources $module/pom.xml $module/src/main"
 done
 sum() {

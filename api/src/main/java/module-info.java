@@ -11,7 +11,9 @@ module io.queztl.api {
     requires java.management;
 
     exports io.queztl.api;
+    exports io.queztl.api.cluster;
     exports io.queztl.api.control;
     exports io.queztl.api.resource;
+    exports io.queztl.api.rpc;
     exports io.queztl.api.spec;
 }

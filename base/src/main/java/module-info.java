@@ -13,4 +13,5 @@ module io.queztl.base {
     exports io.queztl.base.files;
     exports io.queztl.base.json;
     exports io.queztl.base.process;
+    exports io.queztl.base.tls;
 }

@@ -13,6 +13,7 @@ module io.queztl.daemon {
     requires io.queztl.store;
     requires io.queztl.node;
     requires io.queztl.docker;
+    requires io.queztl.cluster;
     requires java.logging;
     requires io.prometheus.metrics.config;
     requires io.prometheus.metrics.model;

@@ -67,6 +67,7 @@ final class Failures {
             case COMMAND_NOT_EXECUTABLE -> Code.COMMAND_NOT_EXECUTABLE;
             case INTERNAL -> Code.INTERNAL;
             case CONFLICT -> Code.CONFLICT;
+            case UNAVAILABLE -> Code.UNAVAILABLE;
         };
     }
 

@@ -30,7 +30,9 @@ public final class QueztlException extends RuntimeException {
         /** The calling thread was interrupted; its interrupt flag is set. */
         INTERRUPTED,
         /** A bug in Queztl. */
-        INTERNAL
+        INTERNAL,
+        /** A node does not answer, or the cluster has no quorum. */
+        UNAVAILABLE
     }
 
     private final Code code;

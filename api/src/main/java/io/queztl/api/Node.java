@@ -1,5 +1,7 @@
 package io.queztl.api;
 
+import io.queztl.api.cluster.ClusterService;
+import io.queztl.api.cluster.MigrationService;
 import io.queztl.api.control.ExecClient;
 import io.queztl.api.control.Follower;
 import io.queztl.api.control.Operation;
@@ -145,4 +147,10 @@ public interface Node {
 
     /** Returns the stored images. */
     ImageService images();
+
+    /** Returns this node's membership in a cluster. */
+    ClusterService cluster();
+
+    /** Returns the ways to migrate VMs. */
+    MigrationService migrations();
 }

@@ -19,6 +19,7 @@ import org.jspecify.annotations.Nullable;
  * @param outcome how that run ended, in two or three words
  * @param restart its restart policy
  * @param health {@code starting}, {@code healthy} or {@code unhealthy}, if it has a health check
+ * @param node the cluster member that it is on; null without a cluster
  */
 public record VmInfo(
         String name,
@@ -36,7 +37,8 @@ public record VmInfo(
         @Nullable Integer status,
         @Nullable String outcome,
         @Nullable String restart,
-        @Nullable String health) {
+        @Nullable String health,
+        @Nullable String node) {
     /** The state of a VM that has never been started. */
     public static final String CREATED = "created";
 
@@ -51,6 +53,31 @@ public record VmInfo(
 
     /** The state of a stopped VM whose files cannot be used. */
     public static final String DAMAGED = "damaged";
+
+    /** The state of a VM whose node does not answer. */
+    public static final String UNKNOWN = "unknown";
+
+    /** Returns a copy that names its node. */
+    public VmInfo on(String other) {
+        return new VmInfo(
+                name,
+                pid,
+                state,
+                reason,
+                cpus,
+                memoryBytes,
+                uptimeSeconds,
+                ports,
+                id,
+                created,
+                started,
+                ended,
+                status,
+                outcome,
+                restart,
+                health,
+                other);
+    }
 
     /** Returns whether the VM has a runner process. */
     public boolean active() {

@@ -35,6 +35,9 @@ public enum ErrorCode {
     /** The guest's kernel panicked, and reported it through pvpanic. */
     GUEST_PANICKED(13),
 
+    /** A node does not answer, or the cluster has no quorum. */
+    UNAVAILABLE(14),
+
     /** A bug in Queztl. */
     INTERNAL(125),
 

@@ -50,7 +50,7 @@ final class Problem extends Exception {
                     NO_EXIT_STATUS ->
                     422;
             case INTERNAL -> 500;
-            case HOST_FAILURE -> 503;
+            case HOST_FAILURE, UNAVAILABLE -> 503;
         };
     }
 

@@ -1,5 +1,7 @@
 package io.queztl.node;
 
+import io.queztl.api.rpc.RpcClient;
+import io.queztl.api.rpc.RpcConnection;
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
 import io.queztl.base.files.Home;
@@ -16,12 +18,15 @@ import java.nio.channels.Channels;
 import java.nio.channels.SocketChannel;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
 
 /** Starts the user's daemon on demand, and sends it requests. Most commands need no daemon. */
 public final class DaemonClient {
     private static final String SOCKET = "queztld";
+    private static final String RPC_SOCKET = "queztld-rpc";
+    private static final Duration RPC_TIMEOUT = Duration.ofSeconds(60);
     private static final int POLL_MILLIS = 50;
 
     /** A daemon that fails ends at once; this limit is only for one that hangs. */
@@ -83,6 +88,38 @@ public final class DaemonClient {
                 .redirectOutput(log)
                 .redirectErrorStream(true)
                 .start();
+    }
+
+    /**
+     * Returns the daemon's socket for {@link RpcClient}s. The daemon opens it before its HTTP
+     * socket.
+     */
+    public static Path rpcSocket(Home home) {
+        return RuntimeFolder.of(home).path().resolve(RPC_SOCKET);
+    }
+
+    /** Returns a service of the daemon. Each call starts the daemon unless it is running. */
+    public <T> T service(Class<T> type) {
+        RpcClient client = new RpcClient(home, "this node's daemon", _ -> connectRpc());
+        client.close(); // keep no idle connections, since callers do not close a service
+        return client.proxy(type, RPC_TIMEOUT);
+    }
+
+    private RpcConnection connectRpc() throws IOException, InterruptedException {
+        UnixDomainSocketAddress address = UnixDomainSocketAddress.of(rpcSocket(home));
+        try {
+            return RpcConnection.over(SocketChannel.open(address));
+        } catch (IOException e) {
+            ensureRunning();
+        }
+        try {
+            return RpcConnection.over(SocketChannel.open(address));
+        } catch (IOException e) {
+            throw new CommandException(
+                    ErrorCode.CONFLICT,
+                    "the running daemon is from an older Queztl; end it and try again. Its VMs keep running.",
+                    e);
+        }
     }
 
     private SocketChannel connect() throws IOException {

@@ -11,6 +11,8 @@ import io.queztl.api.VmExit;
 import io.queztl.api.VmInfo;
 import io.queztl.api.VmRef;
 import io.queztl.api.VmUpdate;
+import io.queztl.api.cluster.ClusterService;
+import io.queztl.api.cluster.MigrationService;
 import io.queztl.api.control.ControlClient;
 import io.queztl.api.control.Follower;
 import io.queztl.api.control.Operation;
@@ -111,6 +113,16 @@ public final class LocalNode implements Node {
     @Override
     public ImageService images() {
         return new LocalImages(home);
+    }
+
+    @Override
+    public ClusterService cluster() {
+        return new DaemonClient(home).service(ClusterService.class);
+    }
+
+    @Override
+    public MigrationService migrations() {
+        return new DaemonClient(home).service(MigrationService.class);
     }
 
     // ---- creating and starting

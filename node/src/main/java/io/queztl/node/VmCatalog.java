@@ -156,7 +156,8 @@ final class VmCatalog {
                 over == null ? null : over.status(),
                 over == null ? null : over.outcome(),
                 metadata == null ? null : metadata.restart().toString(),
-                runs ? health(vm, stored) : null);
+                runs ? health(vm, stored) : null,
+                null);
     }
 
     /** For a VM that does not answer, the store may have the last result. */

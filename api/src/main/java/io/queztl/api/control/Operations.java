@@ -42,7 +42,8 @@ public final class Operations {
         return all;
     }
 
-    private static String name(Operation<?> operation) {
+    /** Returns the name of an operation on the control socket. */
+    public static String name(Operation<?> operation) {
         for (Map.Entry<String, Class<? extends Operation<?>>> each : ALL.entrySet()) {
             if (each.getValue().isInstance(operation)) {
                 return each.getKey();

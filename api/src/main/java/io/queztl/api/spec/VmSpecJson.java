@@ -38,7 +38,8 @@ public final class VmSpecJson {
     private static final String DEVICES = "devices";
     private static final int MAX_BYTES = 16 << 20;
 
-    private static final Map<Class<?>, RecordJson.Text<?>> TEXTS =
+    /** The types in a description that are written as strings. */
+    public static final Map<Class<?>, RecordJson.Text<?>> TEXTS =
             Map.of(
                     Path.class,
                     new RecordJson.Text<>(Path::toString, Path::of),

@@ -7,11 +7,16 @@ import java.lang.reflect.RecordComponent;
 import java.lang.reflect.Type;
 import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.Collection;
 import java.util.LinkedHashMap;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
+import java.util.SortedMap;
+import java.util.TreeMap;
 import java.util.function.Function;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
@@ -22,9 +27,9 @@ import org.jspecify.annotations.Nullable;
  *
  * <table>
  *   <caption>How components are represented</caption>
- *   <tr><td>{@code boolean}, {@code int}, {@code long}, {@code String}</td><td>unchanged</td></tr>
+ *   <tr><td>{@code boolean}, {@code int}, {@code long}, {@code double}, {@code String}</td><td>unchanged</td></tr>
  *   <tr><td>an enum</td><td>its name in lower case</td></tr>
- *   <tr><td>{@code List}, {@code Map} with string keys</td><td>an array, an object</td></tr>
+ *   <tr><td>{@code List} or {@code Set}, {@code Map} with string keys</td><td>an array, an object</td></tr>
  *   <tr><td>a record</td><td>an object; a record of a single map is that map</td></tr>
  *   <tr><td>a sealed interface of records</td><td>an object whose {@code kind} is the record's name
  *       without a trailing {@code Config} or {@code Link}</td></tr>
@@ -43,6 +48,7 @@ public final class RecordJson {
     private final Map<Class<?>, Text<?>> texts;
     private final Map<String, ?> defaults;
     private final boolean strict;
+    private final Map<Class<?>, Codec<?>> codecs;
 
     /**
      * Converts values of one type to and from strings.
@@ -51,6 +57,15 @@ public final class RecordJson {
      * @param read parses a value; throws {@link IllegalArgumentException} if the string is invalid
      */
     public record Text<T>(Function<T, String> write, Function<String, T> read) {}
+
+    /**
+     * Converts values of one type, which has a format of its own, to and from JSON objects.
+     *
+     * @param write returns the members of the object
+     * @param read validates the members, and builds the value
+     */
+    public record Codec<T>(
+            Function<T, Map<String, @Nullable Object>> write, Function<Map<?, ?>, T> read) {}
 
     /** A field is unknown, missing or of the wrong type. Callers add context to the message. */
     public static final class ShapeException extends Exception {
@@ -67,6 +82,20 @@ public final class RecordJson {
      * @param strict whether unknown fields are rejected
      */
     public RecordJson(Map<Class<?>, Text<?>> texts, Map<String, ?> defaults, boolean strict) {
+        this(texts, defaults, strict, Map.of());
+    }
+
+    /** Returns a copy that converts some types with codecs. */
+    public RecordJson with(Map<Class<?>, Codec<?>> other) {
+        return new RecordJson(texts, defaults, strict, other);
+    }
+
+    private RecordJson(
+            Map<Class<?>, Text<?>> texts,
+            Map<String, ?> defaults,
+            boolean strict,
+            Map<Class<?>, Codec<?>> codecs) {
+        this.codecs = codecs;
         this.texts = texts;
         this.defaults = defaults;
         this.strict = strict;
@@ -106,14 +135,23 @@ public final class RecordJson {
         }
     }
 
+    /** Returns the JSON value for a value of any supported type. */
+    public @Nullable Object write(@Nullable Object value, Type type) {
+        return json(value, type);
+    }
+
     private @Nullable Object json(@Nullable Object value, Type type) {
+        if (value != null && codecs.get(raw(type)) instanceof Codec<?> codec) {
+            return written(codec, value);
+        }
         if (value != null && texts.get(type) instanceof Text<?> text) {
             return written(text, value);
         }
         return switch (value) {
             case null -> null;
             case Optional<?> optional -> json(optional.orElse(null), argument(type, 0));
-            case List<?> list -> list.stream().map(each -> json(each, argument(type, 0))).toList();
+            case Collection<?> list ->
+                    list.stream().map(each -> json(each, argument(type, 0))).toList();
             case Map<?, ?> map -> {
                 Map<String, @Nullable Object> members = new LinkedHashMap<>();
                 map.forEach((name, each) ->
@@ -141,6 +179,15 @@ public final class RecordJson {
         return text.write().apply((T) value);
     }
 
+    @SuppressWarnings("unchecked") // the map is keyed by the value's type
+    private static <T> Object written(Codec<T> codec, Object value) {
+        return codec.write().apply((T) value);
+    }
+
+    private static Type raw(Type type) {
+        return type instanceof ParameterizedType generic ? generic.getRawType() : type;
+    }
+
     private static String kind(Class<?> type) {
         String name = type.getSimpleName().replaceFirst("(?<=.)(Config|Link)$", "");
         return name.substring(0, 1).toLowerCase(Locale.ROOT) + name.substring(1);
@@ -156,6 +203,15 @@ public final class RecordJson {
      */
     public <T> T read(Class<T> type, Map<?, ?> members) throws ShapeException {
         return type.cast(record(type, members, ""));
+    }
+
+    /**
+     * Builds a value of any supported type.
+     *
+     * @param name what error messages call the value
+     */
+    public Object read(Type type, Object json, String name) throws ShapeException {
+        return required(json, type, name);
     }
 
     private Object record(Class<?> type, Map<?, ?> members, String at) throws ShapeException {
@@ -229,6 +285,11 @@ public final class RecordJson {
 
     private @Nullable Object value(@Nullable Object json, Type type, String at)
             throws ShapeException {
+        if (codecs.get(raw(type)) instanceof Codec<?> codec) {
+            return json instanceof Map<?, ?> members
+                    ? codec.read().apply(members)
+                    : check(false, json, at, "an object");
+        }
         if (type instanceof ParameterizedType generic) {
             Type raw = generic.getRawType();
             if (raw == Optional.class) {
@@ -239,13 +300,22 @@ public final class RecordJson {
             if (raw == List.class) {
                 return list(json, argument(type, 0), at);
             }
-            return map(json, argument(type, 1), at);
+            if (raw == Set.class) {
+                return new LinkedHashSet<>(list(json, argument(type, 0), at));
+            }
+            Map<String, Object> map = map(json, argument(type, 1), at);
+            return raw == SortedMap.class ? new TreeMap<>(map) : map;
         }
         Class<?> plain = (Class<?>) type;
         if (plain == Number.class) {
             return check(json instanceof Number, json, at, "a number");
         }
-        if (plain == boolean.class) {
+        if (plain == double.class || plain == Double.class) {
+            return json instanceof Number n
+                    ? (Object) n.doubleValue()
+                    : check(false, json, at, "a number");
+        }
+        if (plain == boolean.class || plain == Boolean.class) {
             return check(json instanceof Boolean, json, at, "true or false");
         }
         if (plain == long.class || plain == Long.class) {

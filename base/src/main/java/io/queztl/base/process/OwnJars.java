@@ -54,6 +54,8 @@ record OwnJars(List<Path> runner, List<Path> daemon, @Nullable Path hotspot) {
                     "io.queztl.cli.Main",
                     "io.queztl.docker.DockerService",
                     "io.queztl.daemon.Daemon",
+                    "io.queztl.cluster.state.ClusterState",
+                    "org.apache.ratis.server.RaftServer",
                     "picocli.CommandLine",
                     "org.eclipse.jetty.http.HttpFields",
                     "org.eclipse.jetty.io.EndPoint",

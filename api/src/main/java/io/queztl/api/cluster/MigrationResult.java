@@ -1,0 +1,24 @@
+package io.queztl.api.cluster;
+
+import org.jspecify.annotations.Nullable;
+
+/**
+ * A completed migration, or a passed check. The components are the JSON keys of {@code queztl
+ * migrate --json} and of REST.
+ *
+ * @param source the node's name; null without a cluster
+ * @param target the node's name; null without a cluster
+ * @param live whether the VM was running
+ * @param downtimeMicros how long the guest was paused
+ * @param anchoredConnections connections to the outside that the source still relays
+ */
+public record MigrationResult(
+        String vm,
+        @Nullable String source,
+        @Nullable String target,
+        boolean live,
+        long totalMillis,
+        long downtimeMicros,
+        long sentBytes,
+        int rounds,
+        int anchoredConnections) {}

@@ -1,0 +1,22 @@
+package io.queztl.api.cluster;
+
+import io.queztl.base.tls.Identity;
+
+/**
+ * What both runners of a migration receive from their nodes.
+ *
+ * @param epoch the VM's epoch at the target
+ * @param key an encoded {@link Identity} for this migration alone
+ */
+public record MigrationTicket(long epoch, String key) {
+    /** Returns a ticket with a new key. */
+    public static MigrationTicket issue(long epoch) {
+        return new MigrationTicket(epoch, Identity.generate().encode());
+    }
+
+    /** Leaves out the key. */
+    @Override
+    public String toString() {
+        return "MigrationTicket[epoch=" + epoch + "]";
+    }
+}

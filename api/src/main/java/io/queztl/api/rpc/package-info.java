@@ -1,0 +1,2 @@
+/** Calls of Java interfaces between processes ({@code docs/formats/rpc.md}). */
+package io.queztl.api.rpc;

@@ -1,0 +1,99 @@
+package io.queztl.base.tls;
+
+import java.io.ByteArrayInputStream;
+import java.io.ByteArrayOutputStream;
+import java.math.BigInteger;
+import java.nio.charset.StandardCharsets;
+import java.security.GeneralSecurityException;
+import java.security.PrivateKey;
+import java.security.PublicKey;
+import java.security.SecureRandom;
+import java.security.Signature;
+import java.security.cert.CertificateFactory;
+import java.security.cert.X509Certificate;
+import java.time.Instant;
+import java.time.ZoneOffset;
+import java.time.format.DateTimeFormatter;
+import java.util.HexFormat;
+import java.util.Locale;
+
+/**
+ * Issues minimal X.509 version 3 certificates (RFC 5280, 4.1) for P-256 keys. The JDK parses and
+ * verifies certificates, but has no API that issues them.
+ */
+final class Certificates {
+    private static final int INTEGER = 0x02;
+    private static final int BIT_STRING = 0x03;
+    private static final int UTF8_STRING = 0x0c;
+    private static final int GENERALIZED_TIME = 0x18;
+    private static final int SEQUENCE = 0x30;
+    private static final int SET = 0x31;
+    private static final byte[] VERSION_3 = HexFormat.of().parseHex("a003020102");
+    private static final byte[] ECDSA_WITH_SHA256 =
+            HexFormat.of().parseHex("300a06082a8648ce3d040302");
+    private static final byte[] COMMON_NAME = HexFormat.of().parseHex("0603550403");
+    private static final int SERIAL_BITS = 120;
+    private static final DateTimeFormatter TIME =
+            DateTimeFormatter.ofPattern("uuuuMMddHHmmss'Z'", Locale.ROOT).withZone(ZoneOffset.UTC);
+
+    private Certificates() {}
+
+    /** Returns a certificate for {@code key}, signed with the key of the issuer "queztl". */
+    static X509Certificate issue(
+            String subject, PublicKey key, PrivateKey issuer, Instant from, Instant until)
+            throws GeneralSecurityException {
+        BigInteger serial = new BigInteger(SERIAL_BITS, new SecureRandom()).add(BigInteger.ONE);
+        byte[] content =
+                der(
+                        SEQUENCE,
+                        VERSION_3,
+                        der(INTEGER, serial.toByteArray()),
+                        ECDSA_WITH_SHA256,
+                        name("queztl"),
+                        der(SEQUENCE, time(from), time(until)),
+                        name(subject),
+                        key.getEncoded());
+        Signature signature = Signature.getInstance("SHA256withECDSA");
+        signature.initSign(issuer);
+        signature.update(content);
+        byte[] encoded =
+                der(
+                        SEQUENCE,
+                        content,
+                        ECDSA_WITH_SHA256,
+                        der(BIT_STRING, new byte[1], signature.sign()));
+        return (X509Certificate)
+                CertificateFactory.getInstance("X.509")
+                        .generateCertificate(new ByteArrayInputStream(encoded));
+    }
+
+    private static byte[] name(String text) {
+        byte[] value = der(UTF8_STRING, text.getBytes(StandardCharsets.UTF_8));
+        return der(SEQUENCE, der(SET, der(SEQUENCE, COMMON_NAME, value)));
+    }
+
+    private static byte[] time(Instant time) {
+        return der(GENERALIZED_TIME, TIME.format(time).getBytes(StandardCharsets.US_ASCII));
+    }
+
+    /** Encodes a value of less than 64 KiB (ITU-T X.690, 8.1). */
+    private static byte[] der(int tag, byte[]... parts) {
+        int length = 0;
+        for (byte[] part : parts) {
+            length += part.length;
+        }
+        ByteArrayOutputStream out = new ByteArrayOutputStream();
+        out.write(tag);
+        if (length > 0xff) {
+            out.write(0x82);
+            out.write(length >> 8);
+        } else if (length > 0x7f) {
+            out.write(0x81);
+        }
+        out.write(length);
+        for (byte[] part : parts) {
+            out.writeBytes(part);
+        }
+        return out.toByteArray();
+    }
+}

@@ -1,0 +1,2 @@
+/** Keys, certificates and mutual TLS between the processes of a cluster. */
+package io.queztl.base.tls;

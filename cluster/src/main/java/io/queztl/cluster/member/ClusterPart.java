@@ -1,0 +1,24 @@
+package io.queztl.cluster.member;
+
+import io.queztl.cluster.state.ClusterState;
+import io.queztl.cluster.state.ClusterStore;
+import java.io.IOException;
+
+/**
+ * A duty of a member, such as migrations or networks. Its constructor takes a {@link Cluster}, adds
+ * its services to {@link Cluster#peerServer}, and does not wait for a quorum.
+ */
+public interface ClusterPart extends AutoCloseable {
+    /**
+     * Makes this node's files and processes follow the state. Each part has a thread that calls
+     * this after every change and about once a second, and that logs failures.
+     *
+     * @param state possibly out of date; confirm with {@link ClusterStore#latest} before deleting
+     *     anything
+     */
+    void reconcile(ClusterState state) throws IOException, InterruptedException;
+
+    /** Stops the part because the daemon exits or the node leaves. VMs keep running. */
+    @Override
+    void close();
+}

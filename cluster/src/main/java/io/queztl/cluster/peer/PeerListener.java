@@ -1,0 +1,126 @@
+package io.queztl.cluster.peer;
+
+import io.queztl.api.rpc.RpcConnection;
+import io.queztl.api.rpc.RpcServer;
+import io.queztl.base.DebugLog;
+import io.queztl.base.tls.Identity;
+import io.queztl.base.tls.MutualTls;
+import io.queztl.base.tls.TlsConnection;
+import java.io.IOException;
+import java.net.InetSocketAddress;
+import java.net.ServerSocket;
+import java.net.Socket;
+import java.time.Duration;
+import java.util.Deque;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.ConcurrentLinkedDeque;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.locks.LockSupport;
+import java.util.function.Predicate;
+
+/**
+ * The TCP port on which a daemon serves other nodes. Any key completes the handshake, since a
+ * joining node is not a member yet; but clients that are not members reach only open services, are
+ * few, and are disconnected when idle.
+ */
+public final class PeerListener implements AutoCloseable {
+    private static final int MAX_CONNECTIONS = 4096;
+
+    /**
+     * Connections that are in their handshake or not from a member. A further one displaces the
+     * oldest.
+     */
+    private static final int MAX_STRANGERS = 256;
+
+    private static final Duration STRANGER_TIMEOUT = Duration.ofSeconds(120);
+    private static final int RETRY_MILLIS = 100;
+
+    private final ServerSocket listener;
+    private final MutualTls tls;
+    private final Predicate<String> isMember;
+    private final RpcServer server;
+    private final Set<Socket> open = ConcurrentHashMap.newKeySet();
+    private final Deque<Socket> strangers = new ConcurrentLinkedDeque<>();
+
+    private PeerListener(
+            ServerSocket listener,
+            Identity identity,
+            Predicate<String> isMember,
+            RpcServer server) {
+        this.listener = listener;
+        this.isMember = isMember;
+        this.server = server;
+        tls = new MutualTls(identity, _ -> true);
+    }
+
+    /**
+     * Starts to listen.
+     *
+     * @param isMember tests a client's fingerprint, for each of its calls
+     */
+    public static PeerListener open(
+            InetSocketAddress address,
+            Identity identity,
+            Predicate<String> isMember,
+            RpcServer server)
+            throws IOException {
+        ServerSocket socket = new ServerSocket();
+        try {
+            socket.setReuseAddress(true);
+            socket.bind(address, MAX_STRANGERS);
+        } catch (IOException e) {
+            socket.close();
+            throw e;
+        }
+        PeerListener listener = new PeerListener(socket, identity, isMember, server);
+        Thread.ofPlatform().daemon().name("queztl-peers").start(listener::acceptAll);
+        return listener;
+    }
+
+    private void acceptAll() {
+        while (!listener.isClosed()) {
+            try {
+                Socket socket = listener.accept();
+                open.add(socket);
+                strangers.addLast(socket);
+                if (strangers.size() > MAX_STRANGERS
+                        && strangers.pollFirst() instanceof Socket oldest) {
+                    oldest.close();
+                }
+                if (open.size() > MAX_CONNECTIONS || listener.isClosed()) {
+                    socket.close();
+                }
+                Thread.ofPlatform().daemon().name("queztl-peer").start(() -> serve(socket));
+            } catch (IOException e) {
+                // Closed, or out of file descriptors.
+                LockSupport.parkNanos(TimeUnit.MILLISECONDS.toNanos(RETRY_MILLIS));
+            }
+        }
+    }
+
+    private void serve(Socket socket) {
+        try (TlsConnection connection = tls.accept(socket, STRANGER_TIMEOUT)) {
+            if (isMember.test(connection.peer())) {
+                strangers.remove(socket);
+            } else {
+                socket.setSoTimeout(Math.toIntExact(STRANGER_TIMEOUT.toMillis()));
+            }
+            server.serve(RpcConnection.over(connection), () -> isMember.test(connection.peer()));
+        } catch (IOException e) {
+            DebugLog.ended(PeerListener.class, "a handshake", e);
+        } finally {
+            strangers.remove(socket);
+            open.remove(socket);
+        }
+    }
+
+    /** Closes the port and all connections. */
+    @Override
+    public void close() throws IOException {
+        listener.close();
+        for (Socket socket : open) {
+            socket.close();
+        }
+    }
+}

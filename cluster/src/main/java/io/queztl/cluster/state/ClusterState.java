@@ -1,0 +1,73 @@
+package io.queztl.cluster.state;
+
+import io.queztl.base.CommandException;
+import io.queztl.base.ErrorCode;
+import java.util.HashMap;
+import java.util.Map;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * All that the members agree on. Immutable.
+ *
+ * @param index grows with each change
+ * @param members by name
+ * @param vms by id
+ */
+public record ClusterState(
+        long index, Map<String, Member> members, Map<String, VmRecord> vms, Networks networks) {
+    /** The state before the first change. */
+    public static final ClusterState EMPTY = new ClusterState(0, Map.of(), Map.of(), Networks.NONE);
+
+    /** Copies the maps. Their order is unspecified, so a change must not depend on it. */
+    public ClusterState {
+        members = Map.copyOf(members);
+        vms = Map.copyOf(vms);
+    }
+
+    /**
+     * Returns a member.
+     *
+     * @throws CommandException if there is none of that name
+     */
+    public Member member(String name) {
+        Member member = members.get(name);
+        if (member == null) {
+            throw new CommandException(
+                    ErrorCode.NOT_FOUND,
+                    "node '%s' is not in the cluster; 'queztl cluster status' lists the nodes."
+                            .formatted(name));
+        }
+        return member;
+    }
+
+    /** Returns a copy with another index. */
+    public ClusterState at(long other) {
+        return new ClusterState(other, members, vms, networks);
+    }
+
+    /** Returns a copy in which a member is added or replaced; null removes it. */
+    public ClusterState withMember(String name, @Nullable Member member) {
+        return new ClusterState(index, with(members, name, member), vms, networks);
+    }
+
+    /** Returns a copy in which a VM is added or replaced; null removes it. */
+    public ClusterState withVm(String id, @Nullable VmRecord vm) {
+        return new ClusterState(index, members, with(vms, id, vm), networks);
+    }
+
+    /** Returns a copy with other networks. */
+    public ClusterState withNetworks(Networks other) {
+        return new ClusterState(index, members, vms, other);
+    }
+
+    /** Returns a copy of a map in which one entry is set; null removes it. */
+    static <T> Map<String, T> with(Map<String, T> map, String key, @Nullable T value) {
+        Map<String, T> copy = new HashMap<>(map);
+        if (value == null) {
+            copy.remove(key);
+        } else {
+            copy.put(key, value);
+        }
+        return copy;
+    }
+}

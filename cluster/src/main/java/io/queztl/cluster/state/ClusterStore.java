@@ -1,0 +1,33 @@
+package io.queztl.cluster.state;
+
+import io.queztl.base.ErrorCode;
+import java.time.Duration;
+
+/** One member's access to the replicated state. Thread-safe. */
+public interface ClusterStore {
+    /**
+     * Returns this member's copy at once. It may be out of date, or empty while the daemon starts.
+     */
+    ClusterState current();
+
+    /**
+     * Returns a state that includes every change committed before the call.
+     *
+     * @throws CommandException with {@link ErrorCode#UNAVAILABLE} without a quorum
+     */
+    ClusterState latest() throws InterruptedException;
+
+    /**
+     * Commits a change, and returns a state that includes it; so does {@link #current} afterwards.
+     *
+     * @throws CommandException if the change refuses; or with {@link ErrorCode#UNAVAILABLE} without
+     *     a quorum, in which case it may still be committed later
+     */
+    ClusterState commit(Change change) throws InterruptedException;
+
+    /**
+     * Waits until this member's copy is newer than {@code index} or the time is over, and returns
+     * it.
+     */
+    ClusterState await(long index, Duration timeout) throws InterruptedException;
+}

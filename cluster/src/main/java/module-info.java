@@ -1,0 +1,19 @@
+import org.jspecify.annotations.NullMarked;
+
+/** A daemon's part in a cluster: membership, shared state, placement and migration. */
+@NullMarked
+module io.queztl.cluster {
+    requires io.queztl.linux;
+    requires io.queztl.base;
+    requires transitive io.queztl.api;
+    requires io.queztl.store;
+    requires io.queztl.guests;
+    requires transitive io.queztl.node;
+    requires io.queztl.ratis;
+    requires java.logging;
+
+    // Services and their records are reached by reflection, so their packages must be exported.
+    exports io.queztl.cluster.member;
+    exports io.queztl.cluster.peer;
+    exports io.queztl.cluster.state;
+}

@@ -1,0 +1,47 @@
+package io.queztl.cluster.state;
+
+import io.queztl.base.CommandException;
+import io.queztl.base.ErrorCode;
+import java.time.Duration;
+import java.util.concurrent.TimeUnit;
+
+/** A store without replication, which the nodes of a test share. */
+public final class MemoryStore implements ClusterStore {
+    private ClusterState state = ClusterState.EMPTY;
+    private boolean quorum = true;
+
+    /** Takes the quorum away, or gives it back. */
+    public synchronized void quorum(boolean present) {
+        quorum = present;
+    }
+
+    @Override
+    public synchronized ClusterState current() {
+        return state;
+    }
+
+    @Override
+    public synchronized ClusterState latest() {
+        if (!quorum) {
+            throw new CommandException(ErrorCode.UNAVAILABLE, "the cluster has no quorum.");
+        }
+        return state;
+    }
+
+    @Override
+    public synchronized ClusterState commit(Change change) {
+        state = change.apply(latest()).at(state.index() + 1);
+        notifyAll();
+        return state;
+    }
+
+    @Override
+    public synchronized ClusterState await(long index, Duration timeout)
+            throws InterruptedException {
+        long end = System.nanoTime() + timeout.toNanos();
+        while (state.index() <= index && end - System.nanoTime() > 0) {
+            TimeUnit.NANOSECONDS.timedWait(this, end - System.nanoTime());
+        }
+        return state;
+    }
+}

@@ -1,0 +1,77 @@
+package io.queztl.store.cluster;
+
+import io.queztl.api.cluster.NodeAddress;
+import io.queztl.base.CommandException;
+import io.queztl.base.ErrorCode;
+import io.queztl.base.files.DataFolder;
+import io.queztl.base.files.Home;
+import io.queztl.base.json.Json;
+import io.queztl.base.json.RecordJson;
+import io.queztl.base.tls.Identity;
+import io.queztl.linux.DurableFiles;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
+import java.nio.file.Path;
+import java.util.Map;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * This node's membership. Its file exists exactly while the node is a member.
+ *
+ * @param cluster the cluster's id
+ * @param key the node's encoded {@link Identity}
+ */
+public record MemberFile(
+        int version, String cluster, String name, NodeAddress address, String key) {
+    /** The version of the format. */
+    public static final int VERSION = 1;
+
+    private static final String FILE = "member.json";
+
+    /** Returns the private folder for all of a node's cluster files. */
+    public static Path folder(Home home) {
+        return DataFolder.of(home).resolve("cluster");
+    }
+
+    /** Returns whether a node is a member, without reading the file. */
+    public static boolean exists(Home home) {
+        return Files.exists(folder(home).resolve(FILE));
+    }
+
+    /**
+     * Returns a node's membership, or null if it has none.
+     *
+     * @throws CommandException if the file is damaged
+     */
+    public static @Nullable MemberFile read(Home home) {
+        Path file = folder(home).resolve(FILE);
+        try {
+            if (!(Json.parse(Files.readString(file)) instanceof Map<?, ?> members)
+                    || !Long.valueOf(VERSION).equals(members.get("version"))) {
+                throw new IOException("it is not of version " + VERSION);
+            }
+            return RecordJson.PLAIN.read(MemberFile.class, members);
+        } catch (NoSuchFileException e) {
+            return null;
+        } catch (IOException | Json.SyntaxException | RecordJson.ShapeException e) {
+            throw new CommandException(
+                    ErrorCode.HOST_FAILURE,
+                    "cannot read %s: %s.".formatted(file, e.getMessage()),
+                    e);
+        }
+    }
+
+    /** Writes the file durably. */
+    public void write(Home home) throws IOException {
+        DurableFiles.write(
+                DataFolder.createPrivate(folder(home)).resolve(FILE),
+                Json.pretty(RecordJson.PLAIN.write(this)));
+    }
+
+    /** Leaves out the key. */
+    @Override
+    public String toString() {
+        return "MemberFile[" + name + "]";
+    }
+}
