@@ -84,6 +84,7 @@ public final class Launcher {
      */
     public String startAs(StoredVm vm, @Nullable String name, Consumer<String> progress)
             throws IOException, InterruptedException {
+        vm.requireHere();
         VmDamage.requireStartable(vm, home);
         // Two starts would share the log, so the second one waits, and is then refused.
         try (LockFile _ = LockFile.exclusive(vm.folder().resolve(STARTING))) {

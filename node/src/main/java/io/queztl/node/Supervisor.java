@@ -112,7 +112,8 @@ public final class Supervisor {
         if (metadata.restart().equals(Restart.NO)) {
             return false;
         }
-        if (vm.running() || restarting.contains(vm.id())) {
+        // A migration changes the place, but not the metadata.
+        if (vm.running() || restarting.contains(vm.id()) || !vm.isHere()) {
             return true;
         }
         VmRun run = vm.run();

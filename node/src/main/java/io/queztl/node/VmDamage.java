@@ -56,6 +56,9 @@ public final class VmDamage {
 
     private static @Nullable String ofStart(StoredVm vm, Home home) {
         String damage = vm.metadataDamage();
+        if (damage == null) {
+            damage = vm.placeDamage();
+        }
         if (damage != null) {
             return damage;
         }

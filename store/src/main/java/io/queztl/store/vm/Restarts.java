@@ -12,7 +12,7 @@ import java.io.IOException;
  * @param count the number of consecutive runs that the policy started, that one included
  */
 public record Restarts(long run, int count) {
-    private static final String FILE = "restarts.json";
+    static final String FILE = "restarts.json";
 
     /** Whether a VM has ended and its restart policy is about to start it again. */
     public static boolean pending(StoredVm vm) {
@@ -22,6 +22,7 @@ public record Restarts(long run, int count) {
             Integer status = last == null ? null : last.status();
             return last != null
                     && status != null
+                    && vm.isHere()
                     && metadata.restart().applies(status, !metadata.wanted(), last.failures());
         } catch (CommandException e) {
             return false; // it is damaged, or being deleted

@@ -1,6 +1,8 @@
 package io.queztl.store.vm;
 
 import io.queztl.api.spec.Restart;
+import io.queztl.base.CommandException;
+import io.queztl.base.ErrorCode;
 import java.io.IOException;
 import java.nio.file.FileSystemException;
 import java.nio.file.Files;
@@ -24,8 +26,9 @@ import org.jspecify.annotations.Nullable;
 public record StoredVm(String id, @Nullable String name, Path folder) {
     static final String METADATA = "vm.json";
     static final String DESCRIPTION = "spec.json";
-    private static final String RUN = "run.json";
-    private static final String HEALTH = "health.json";
+    static final String RUN = "run.json";
+    static final String HEALTH = "health.json";
+    static final String PLACE = "place.json";
 
     /** How many digits of the id are shown. */
     private static final int SHORT = 12;
@@ -113,6 +116,67 @@ public record StoredVm(String id, @Nullable String name, Path folder) {
             throw new FileSystemException(folder.toString(), null, damage);
         }
         VmFile.write(folder.resolve(METADATA), metadata);
+    }
+
+    /**
+     * Reads its place. A file that cannot be read counts as {@code LEAVING}: the VM is listed, but
+     * does not start, since it may be running on another node.
+     */
+    public Place place() {
+        if (!has(PLACE)) {
+            return Place.FIRST;
+        }
+        try {
+            return VmFile.read(folder.resolve(PLACE), Place.class);
+        } catch (NoSuchFileException e) {
+            return Place.FIRST; // the VM has just been deleted
+        } catch (IOException e) {
+            return Place.FIRST.with(Place.State.LEAVING);
+        }
+    }
+
+    /** Durably replaces its place. */
+    public void place(Place place) throws IOException {
+        VmFile.write(folder.resolve(PLACE), place);
+    }
+
+    /** Returns why {@link #place()} cannot be read; null if nothing is wrong. */
+    public @Nullable String placeDamage() {
+        return has(PLACE) ? damage(PLACE, Place.class) : null;
+    }
+
+    /** Returns whether the VM belongs to this node, and no migration to another is under way. */
+    public boolean isHere() {
+        return place().state() == Place.State.HERE;
+    }
+
+    /**
+     * Refuses a VM that is not {@link #isHere}.
+     *
+     * @throws CommandException that says where it is
+     */
+    public void requireHere() {
+        Place.State state = place().state();
+        if (state == Place.State.HERE) {
+            return;
+        }
+        if (state == Place.State.LEFT) {
+            throw migrated();
+        }
+        String damage = placeDamage();
+        throw new CommandException(
+                ErrorCode.CONFLICT,
+                damage != null
+                        ? "VM '%s' may be on another node: %s; repair or delete that file in %s."
+                                .formatted(title(), damage, folder)
+                        : "VM '%s' is migrating; wait for the migration to end, or cancel it."
+                                .formatted(title()));
+    }
+
+    /** Returns the error for a request to a VM that has left this node. */
+    public CommandException migrated() {
+        return new CommandException(
+                ErrorCode.NOT_FOUND, "VM '%s' has migrated to another node.".formatted(title()));
     }
 
     /** Returns whether a process holds its {@link VmLock}. */

@@ -28,9 +28,12 @@ import org.jspecify.annotations.Nullable;
  * <p>The lock has two ranges. The first byte marks the VM as running; the rest keeps other
  * processes from taking it. The end of a VM is journaled after the first is released and before the
  * second: a client that receives the event finds the VM stopped, and no later event overtakes it.
+ *
+ * <p>The target of a migration starts with an {@link IncomingLock}, and exchanges it for this lock
+ * once the guest has arrived and the source has released it.
  */
 public final class VmLock implements AutoCloseable {
-    private static final String LOCK = "running";
+    static final String LOCK = "running";
 
     private static final int ATTEMPTS = 20;
 
@@ -47,51 +50,100 @@ public final class VmLock implements AutoCloseable {
     private static final Set<Path> HELD = new HashSet<>();
 
     private volatile StoredVm vm;
-    private final FileLock running;
-    private final VmRun begun;
+    private VmRun begun;
     private boolean started;
     private @Nullable Integer endStatus;
 
-    private VmLock(StoredVm vm, FileLock running) {
+    // At least one is set until the lock is closed; guarded by HELD.
+    private @Nullable FileLock running;
+    private @Nullable IncomingLock incoming;
+
+    private VmLock(StoredVm vm, @Nullable FileLock running, @Nullable IncomingLock incoming) {
         this.vm = vm;
         this.running = running;
+        this.incoming = incoming;
+        HELD.add(vm.folder());
         begun = VmRun.after(vm.run());
     }
 
     /**
      * Locks a VM.
      *
-     * @throws CommandException if it is locked already
+     * @throws CommandException if it is locked already, or its {@link Place} is not here
      */
     public static VmLock take(StoredVm vm) {
+        vm.requireHere();
+        VmLock lock = takeAnywhere(vm);
+        try {
+            vm.requireHere();
+            return lock;
+        } catch (CommandException e) {
+            lock.close();
+            throw e;
+        }
+    }
+
+    /** Locks a VM's folder, whatever its place. */
+    static VmLock takeAnywhere(StoredVm vm) {
         repair(vm.folder());
         try {
             for (int attempt = 0, busy = 0;
                     attempt < ENDING_ATTEMPTS && busy < ATTEMPTS;
                     attempt++) {
                 synchronized (HELD) {
-                    FileLock running = lock(vm.folder());
+                    FileLock running = HELD.contains(vm.folder()) ? null : lock(vm.folder());
                     if (running != null) {
-                        HELD.add(vm.folder());
-                        return new VmLock(vm, running);
+                        if (!isLocked(vm.folder().resolve(IncomingLock.FILE))) {
+                            return new VmLock(vm, running, null);
+                        }
+                        running.channel().close();
                     }
                     busy += exists(vm.folder()) ? 1 : 0;
                 }
-
                 // A process that only tests the lock holds it for a moment, too.
                 TimeUnit.MILLISECONDS.sleep(RETRY_MILLIS);
             }
         } catch (IOException e) {
-            throw new CommandException(
-                    ErrorCode.HOST_FAILURE,
-                    "cannot lock VM '%s' in %s: %s."
-                            .formatted(vm.title(), vm.folder(), StoredVm.reason(e)),
-                    e);
+            throw cannotLock(vm, e);
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
         }
         throw new CommandException(
                 ErrorCode.CONFLICT, "VM '%s' is running already.".formatted(vm.title()));
+    }
+
+    /**
+     * Locks a VM for the target of a migration. Nothing is recorded before {@link #arrived}.
+     *
+     * @throws CommandException if another process is the target of a migration of this VM
+     */
+    public static VmLock incoming(StoredVm vm, String migration) throws InterruptedException {
+        try {
+            for (int attempt = 0; attempt < ATTEMPTS; attempt++) {
+                synchronized (HELD) {
+                    IncomingLock lock =
+                            HELD.contains(vm.folder())
+                                    ? null
+                                    : IncomingLock.tryTake(vm.folder(), migration);
+                    if (lock != null) {
+                        return new VmLock(vm, null, lock);
+                    }
+                }
+                TimeUnit.MILLISECONDS.sleep(RETRY_MILLIS);
+            }
+        } catch (IOException e) {
+            throw cannotLock(vm, e);
+        }
+        throw new CommandException(
+                ErrorCode.CONFLICT, "VM '%s' is migrating already.".formatted(vm.title()));
+    }
+
+    private static CommandException cannotLock(StoredVm vm, IOException e) {
+        return new CommandException(
+                ErrorCode.HOST_FAILURE,
+                "cannot lock VM '%s' in %s: %s."
+                        .formatted(vm.title(), vm.folder(), StoredVm.reason(e)),
+                e);
     }
 
     /** Deletes a folder that is in the place of the lock file: no process can have locked that. */
@@ -104,14 +156,23 @@ public final class VmLock implements AutoCloseable {
     /** Returns whether any process has locked the VM in a folder. */
     static boolean exists(Path folder) {
         synchronized (HELD) {
-            if (HELD.contains(folder)) {
+            if (HELD.contains(folder) || isLocked(folder.resolve(LOCK))) {
                 return true;
             }
-            if (!Files.exists(folder.resolve(LOCK))) {
-                return false;
-            }
+            // The target of a migration may exchange its locks between two tests.
+            Path incoming = folder.resolve(IncomingLock.FILE);
+            return Files.exists(incoming) && (isLocked(incoming) || isLocked(folder.resolve(LOCK)));
+        }
+    }
+
+    /** Tests the first byte of a file that this process has not locked. */
+    static boolean isLocked(Path file) {
+        if (!Files.exists(file)) {
+            return false;
+        }
+        synchronized (HELD) {
             // Shared, so that two testing processes do not mistake each other for the runner.
-            try (FileChannel channel = FileChannel.open(folder.resolve(LOCK))) {
+            try (FileChannel channel = FileChannel.open(file)) {
                 return channel.tryLock(0, 1, true) == null;
             } catch (OverlappingFileLockException e) {
                 return true;
@@ -123,10 +184,14 @@ public final class VmLock implements AutoCloseable {
 
     /** Whether a process is the one that holds a VM: it has the lock file open. */
     public static boolean isOpenIn(ProcessHandle process, StoredVm vm) {
+        return isOpenIn(process, vm.folder().resolve(LOCK));
+    }
+
+    static boolean isOpenIn(ProcessHandle process, Path file) {
         Path descriptors = Path.of("/proc", String.valueOf(process.pid()), "fd");
         try (DirectoryStream<Path> all = Files.newDirectoryStream(descriptors)) {
             for (Path descriptor : all) {
-                if (isSame(descriptor, vm.folder().resolve(LOCK))) {
+                if (isSame(descriptor, file)) {
                     return true;
                 }
             }
@@ -146,9 +211,6 @@ public final class VmLock implements AutoCloseable {
 
     /** Locks both ranges and returns the first; null if another process has one. */
     private static @Nullable FileLock lock(Path folder) throws IOException {
-        if (HELD.contains(folder)) {
-            return null;
-        }
         FileChannel channel =
                 FileChannel.open(
                         folder.resolve(LOCK), StandardOpenOption.CREATE, StandardOpenOption.WRITE);
@@ -192,6 +254,63 @@ public final class VmLock implements AutoCloseable {
         vm.run(begun);
         started = true;
         store.journal().note("start", vm, null);
+    }
+
+    /**
+     * Records that the guest of an {@link #incoming} VM runs in this process now. Its run
+     * continues. A failure to write is only logged, since it must not end the guest.
+     */
+    public void arrived() {
+        VmRun run = vm.run();
+        begun = run == null ? begun : run.continued();
+        started = true;
+        try {
+            vm.run(begun);
+        } catch (IOException e) {
+            DebugLog.ended(VmLock.class, "the record of a VM's migration", e);
+        }
+        VmStore.of(vm).journal().note("migrate", vm, null);
+        if (!exchange()) {
+            Thread.ofPlatform().daemon().name("queztl-lock").start(this::awaitExchange);
+        }
+    }
+
+    /** The source of a migration within this node holds the lock until its machine is closed. */
+    private void awaitExchange() {
+        try {
+            while (!exchange()) {
+                TimeUnit.MILLISECONDS.sleep(RETRY_MILLIS);
+            }
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+        }
+    }
+
+    /** Returns false if the source still has the lock. */
+    private boolean exchange() {
+        synchronized (HELD) {
+            if (incoming == null) {
+                return true;
+            }
+            try {
+                running = lock(vm.folder());
+            } catch (IOException e) {
+                // The incoming lock excludes other processes as well.
+                DebugLog.ended(VmLock.class, "locking a migrated VM", e);
+                return true;
+            }
+            if (running == null) {
+                return false;
+            }
+            incoming.close();
+            incoming = null;
+            return true;
+        }
+    }
+
+    /** Records that the guest has migrated: its run does not end with this process. */
+    public void migrated() {
+        started = false;
     }
 
     /**
@@ -294,8 +413,16 @@ public final class VmLock implements AutoCloseable {
     public void close() {
         synchronized (HELD) {
             HELD.remove(vm.folder());
-            try (FileChannel _ = running.channel()) {
-                running.release();
+            FileLock held = running;
+            running = null;
+            if (incoming != null) {
+                incoming.close();
+                incoming = null;
+            }
+            try (FileChannel _ = held == null ? null : held.channel()) {
+                if (held != null) {
+                    held.release();
+                }
                 if (endStatus != null) {
                     VmStore.of(vm).journal().note("end", vm, endStatus);
                 }

@@ -43,6 +43,12 @@ public record VmRun(
                 false);
     }
 
+    /** Returns this run, continued by this process after a migration. */
+    VmRun continued() {
+        return new VmRun(
+                number, failures, ProcessHandle.current().pid(), started, null, null, null, false);
+    }
+
     /** Returns this run, ended now. */
     VmRun ended(int with, String how, boolean byCommand) {
         return new VmRun(

@@ -286,6 +286,9 @@ public final class VmStore {
             if (other.id().equals(vm.id())) {
                 return other;
             }
+            if (!other.isHere()) {
+                throw taken(name);
+            }
             String free = freeName(name, other.id());
             DurableFiles.delete(link(name));
             notices.accept(
@@ -333,7 +336,7 @@ public final class VmStore {
         }
         List<StoredVm> all = new ArrayList<>();
         for (StoredVm vm : folders()) {
-            if (vm.exists()) {
+            if (vm.exists() && !vm.place().hidden()) {
                 all.add(new StoredVm(vm.id(), names.get(vm.id()), vm.folder()));
             }
         }
@@ -389,7 +392,7 @@ public final class VmStore {
     public @Nullable StoredVm find(String reference) {
         if (RuntimeFolder.NAME.matcher(reference).matches()) {
             StoredVm named = named(reference);
-            if (named != null) {
+            if (named != null && !named.place().hidden()) {
                 return named;
             }
         }
@@ -488,13 +491,83 @@ public final class VmStore {
 
         try (VmLock _ = VmLock.take(vm)) {
             Map<String, Object> attributes = VmJournal.attributes(vm);
-            WorkFolder.discard(vm.folder(), OLD);
-            for (Path link : entries(root.resolve(NAMES))) {
-                if (vm.id().equals(idOf(link))) {
-                    DurableFiles.delete(link);
-                }
-            }
+            delete(vm);
             journal().note("remove", vm, null, attributes);
+        } catch (IOException e) {
+            throw failed("cannot delete VM '%s'".formatted(vm.title()), e);
+        }
+    }
+
+    private void delete(StoredVm vm) throws IOException {
+        WorkFolder.discard(vm.folder(), OLD);
+        for (Path link : entries(root.resolve(NAMES))) {
+            if (vm.id().equals(idOf(link))) {
+                DurableFiles.delete(link);
+            }
+        }
+    }
+
+    // ---- migration
+
+    /** Returns the VM with an id, with its name, whatever its {@link Place}; or null. */
+    public @Nullable StoredVm folder(String id) {
+        if (!isId(id) || !Files.isDirectory(root.resolve(id))) {
+            return null;
+        }
+        for (Path link : entries(root.resolve(NAMES))) {
+            if (id.equals(idOf(link))) {
+                return new StoredVm(id, String.valueOf(link.getFileName()), root.resolve(id));
+            }
+        }
+        return new StoredVm(id, null, root.resolve(id));
+    }
+
+    /**
+     * Marks a stopped VM as the source of a migration, so that it cannot be started or changed.
+     *
+     * @throws CommandException if it is running, or not here
+     */
+    public void leave(StoredVm vm, long epoch, String migration) {
+        try (VmLock _ = VmLock.take(vm)) {
+            vm.place(new Place(epoch, Place.State.LEAVING, migration));
+        } catch (IOException e) {
+            throw failed("cannot migrate VM '%s'".formatted(vm.title()), e);
+        }
+    }
+
+    /**
+     * Names a VM that is arriving from another node; no event is recorded.
+     *
+     * @throws CommandException if another VM has the name
+     */
+    public StoredVm adopt(StoredVm vm, String name) {
+        checkName(name);
+        try {
+            if (!tryName(name, vm.id()) && !vm.id().equals(idOf(link(name)))) {
+                throw taken(name);
+            }
+            return new StoredVm(vm.id(), name, vm.folder());
+        } catch (IOException e) {
+            throw failed("cannot name the VM", e);
+        }
+    }
+
+    /**
+     * Deletes the copy that a migration has left behind; no event is recorded.
+     *
+     * @throws CommandException if the folder is not such a copy, or a process still uses it
+     */
+    public void discard(StoredVm vm) {
+        if (!Files.isDirectory(vm.folder())) {
+            return;
+        }
+        try (VmLock _ = VmLock.takeAnywhere(vm)) {
+            if (!vm.place().hidden()) {
+                throw new CommandException(
+                        ErrorCode.CONFLICT,
+                        "cannot discard VM '%s': it belongs to this node.".formatted(vm.title()));
+            }
+            delete(vm);
         } catch (IOException e) {
             throw failed("cannot delete VM '%s'".formatted(vm.title()), e);
         }
