@@ -50,6 +50,19 @@ final class Connections {
         before.forEach(each -> lost.put(each, false));
     }
 
+    /** Those that the guest considers open, although they ended with a restore. */
+    List<VmConnection> lost() {
+        return new ArrayList<>(lost.keySet());
+    }
+
+    /** Takes over the connections of a guest that has migrated here. */
+    void adopt(List<VmConnection> stillOpen, List<VmConnection> alreadyLost) {
+        restore(alreadyLost);
+        synchronized (open) {
+            stillOpen.forEach(this::begin);
+        }
+    }
+
     /**
      * Tracks a packet that the guest sends.
      *

@@ -9,9 +9,12 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.concurrent.locks.LockSupport;
+import java.util.function.IntPredicate;
 import java.util.function.LongSupplier;
-import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -25,22 +28,22 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>The guest may be using another address, because it was restored from a snapshot or got one on
  * another network; that address is translated.
+ *
+ * <p>In a migration the target joins as a {@linkplain #standby standby}. The source {@linkplain
+ * #hold holds} its packets during the downtime, and {@linkplain #handOver forwards} them once the
+ * target has {@linkplain #activate claimed} the address.
  */
 public final class Endpoint implements AutoCloseable {
     /** "QZNW" and a version. */
     static final long HELLO = 0x515a_4e57_0000_0001L;
 
-    private static final int ETHERNET = NetworkBackend.HEADER_BYTES;
-    private static final int NETWORK = ETHERNET + 14;
-    private static final int IPV4 = 0x0800;
-    private static final int IPV4_HEADER = 20;
-    private static final int UDP = 17;
-    private static final int DHCP_SERVER = 67;
-    private static final int DHCP_CLIENT = 68;
+    /** The source of a migration closes when it has forwarded nothing for this long. */
+    private static final long QUIET_NANOS = 1_000_000_000L;
+
+    private static final long HAND_OVER_NANOS = 10_000_000_000L;
+    private static final long HAND_OVER_STEP_NANOS = 20_000_000L;
     private static final long ALL_STATIONS = 0xffff_ffff_ffffL;
     private static final long MULTICAST_MAC = 0x0100_5e00_0000L;
-
-    private record Other(PortMesh.Peer peer, NetworkMember member) {}
 
     private final NamedNetwork network;
     private volatile NetworkMember self;
@@ -50,18 +53,33 @@ public final class Endpoint implements AutoCloseable {
     private final OffloadFinisher finisher = new OffloadFinisher();
     private final Connections connections = new Connections();
     private final AtomicLong dropped = new AtomicLong();
-    private volatile List<Other> others = List.of();
+    private final HeldPackets held = new HeldPackets(dropped::incrementAndGet);
+    private final Roster<PortMesh.Peer> others;
+    private final CompletableFuture<Boolean> closed = new CompletableFuture<>();
+
+    /** The peers that have been sent this VM's claim; the lock of sending it. */
+    private final List<PortMesh.Peer> informed = new ArrayList<>();
+
+    private volatile Notice.Kind presence;
+    private volatile boolean forwarding;
+    private volatile long lastForwarded;
     private volatile int inside;
     private volatile Offloads guestOffloads = Offloads.NONE;
     private volatile LongSupplier mac = () -> 0;
     private volatile long gatewayMac;
 
     private Endpoint(
-            NamedNetwork network, NetworkMember self, SwitchFolder folder, SwitchFolder.Port port)
+            NamedNetwork network,
+            NetworkMember self,
+            Notice.Kind presence,
+            SwitchFolder folder,
+            SwitchFolder.Port port)
             throws IOException {
         this.network = network;
         this.self = self;
+        this.presence = presence;
         inside = self.address();
+        others = new Roster<>(network);
         mesh = new PortMesh(folder, port, HELLO, "queztl-network", new Others());
     }
 
@@ -74,51 +92,60 @@ public final class Endpoint implements AutoCloseable {
      */
     public static Endpoint join(NamedNetwork network, @Nullable String wanted, List<String> names)
             throws IOException {
+        return join(network, wanted, names, address -> true);
+    }
+
+    /** Joins a network in which only some addresses are {@code available} for a free choice. */
+    public static Endpoint join(
+            NamedNetwork network,
+            @Nullable String wanted,
+            List<String> names,
+            IntPredicate available)
+            throws IOException {
         try {
             // Reject invalid names before other members learn of them.
             NetworkMember named = new NetworkMember(0, names);
             SwitchFolder folder = SwitchFolder.open(network.folder());
             SwitchFolder.Port port =
-                    folder.join(
-                            PortMesh.MAX_PEERS,
-                            taken ->
-                                    wanted == null
-                                            ? free(network, taken)
-                                            : given(network, wanted, taken));
-            int address = Subnet.address(port.name());
-            NetworkMember self = new NetworkMember(address, named.names());
-            Endpoint endpoint = new Endpoint(network, self, folder, port);
-            endpoint.mesh.start();
-            return endpoint;
+                    folder.join(PortMesh.MAX_PEERS, new AddressChoice(network, wanted, available));
+            NetworkMember self = new NetworkMember(Subnet.address(port.name()), named.names());
+            return new Endpoint(network, self, Notice.Kind.PRESENT, folder, port).started();
         } catch (IOException | IllegalArgumentException e) {
-            throw new IOException(
-                    "cannot join network '%s': %s".formatted(network.name(), e.getMessage()), e);
+            throw cannotJoin(network, e);
         }
     }
 
-    private static String free(NamedNetwork network, Predicate<String> taken) throws IOException {
-        Subnet subnet = network.subnet();
-        for (int address = subnet.base() + 1; subnet.hosts(address); address++) {
-            String text = Subnet.text(address);
-            if (address != network.gateway() && !taken.test(text)) {
-                return text;
+    /**
+     * Joins a network as the target of a migration, which receives nothing until {@link #activate}.
+     *
+     * @throws IOException with an error message for the user
+     */
+    public static Endpoint standby(NamedNetwork network, EndpointState source) throws IOException {
+        try {
+            NetworkMember self = new NetworkMember(source.address(), source.names());
+            if (!network.isMember(self.address())) {
+                throw new IOException("the VM's address is not in " + network.subnet());
             }
+            SwitchFolder folder = SwitchFolder.open(network.folder());
+            String name = "to-" + Integer.toHexString(ThreadLocalRandom.current().nextInt());
+            SwitchFolder.Port port = folder.join(PortMesh.MAX_PEERS, taken -> name);
+            Endpoint endpoint = new Endpoint(network, self, Notice.Kind.UNREACHABLE, folder, port);
+            endpoint.link(source.links());
+            return endpoint.started();
+        } catch (IOException | IllegalArgumentException e) {
+            throw cannotJoin(network, e);
         }
-        throw new IOException("all its addresses are in use");
     }
 
-    private static String given(NamedNetwork network, String wanted, Predicate<String> taken)
-            throws IOException {
-        int address = Subnet.address(wanted);
-        if (!network.subnet().hosts(address) || address == network.gateway()) {
-            throw new IOException(
-                    "the address %s is not available to VMs in %s"
-                            .formatted(wanted, network.subnet()));
-        }
-        if (taken.test(wanted)) {
-            throw new IOException("the address " + wanted + " is in use by another VM");
-        }
-        return wanted;
+    private Endpoint started() {
+        mesh.start();
+        return this;
+    }
+
+    private static IOException cannotJoin(NamedNetwork network, Exception cause) {
+        return new IOException(
+                "cannot join network '%s': %s".formatted(network.name(), cause.getMessage()),
+                cause);
     }
 
     /** The network. */
@@ -143,10 +170,21 @@ public final class Endpoint implements AutoCloseable {
         List<String> names = new ArrayList<>(self.names());
         names.replaceAll(each -> each.equalsIgnoreCase(before) ? name : each);
         self = new NetworkMember(self.address(), names);
-        for (Other other : others) {
-            boolean _ = mesh.send(other.peer, self.introduction());
+        announce();
+    }
+
+    private void announce() {
+        synchronized (informed) {
+            ByteBuffer claim = claim();
+            for (PortMesh.Peer peer : informed) {
+                mesh.sendUrgent(peer, claim);
+            }
         }
-        mesh.flush();
+    }
+
+    private ByteBuffer claim() {
+        Notice.Kind kind = presence;
+        return kind == Notice.Kind.PRESENT ? self.introduction() : new Notice(kind, self).encode();
     }
 
     /** Gives others names by which this VM alone finds them, each with one that they have. */
@@ -176,9 +214,9 @@ public final class Endpoint implements AutoCloseable {
         if (self.names().contains(wanted)) {
             found.add(inside);
         }
-        for (Other other : others) {
-            if (other.member.names().contains(wanted)) {
-                found.add(other.member.address());
+        for (int address : others.named(wanted)) {
+            if (address != self.address()) {
+                found.add(address);
             }
         }
         return found;
@@ -190,9 +228,9 @@ public final class Endpoint implements AutoCloseable {
      */
     public @Nullable String nameOf(int address) {
         NetworkMember member = address == inside ? self : null;
-        Other other = find(address);
+        Roster.Claim<PortMesh.Peer> other = find(address);
         if (other != null) {
-            member = other.member;
+            member = other.member();
         }
         return member == null || member.names().isEmpty()
                 ? null
@@ -204,14 +242,10 @@ public final class Endpoint implements AutoCloseable {
         return find(address) != null;
     }
 
-    private @Nullable Other find(int address) {
-        List<Other> all = others;
-        for (int i = 0; i < all.size(); i++) {
-            if (all.get(i).member.address() == address) {
-                return all.get(i);
-            }
-        }
-        return null;
+    private Roster.@Nullable Claim<PortMesh.Peer> find(int address) {
+        return address == self.address() || !network.isMember(address)
+                ? null
+                : others.best(address);
     }
 
     // ---- the guest
@@ -227,7 +261,8 @@ public final class Endpoint implements AutoCloseable {
         inside = address;
         mac = guestMac;
         gatewayMac = fromMac;
-        guest.start(receiver);
+        held.start(receiver);
+        guest.start(held);
     }
 
     /** The guest believes to have another address now. */
@@ -242,12 +277,13 @@ public final class Endpoint implements AutoCloseable {
 
     /** The guest has new buffers. */
     public void receiverReady() {
+        held.receiverReady();
         guest.ready();
     }
 
     /** Whether an address is one of several members, or of all. */
     public boolean isGroup(int address) {
-        return address >>> 28 == 0xe || address == -1 || address == network.subnet().broadcast();
+        return network.isGroup(address);
     }
 
     /** What the guest has there, as it sees it. */
@@ -268,8 +304,10 @@ public final class Endpoint implements AutoCloseable {
      * @return false, and it is as it was, if it belongs to a connection that is lost
      */
     public boolean send(ByteBuffer packet, int destination) {
-        int at = packet.position() + NETWORK;
-        if (!isAllowed(packet, inside)) {
+        int at = packet.position() + MeshPackets.NETWORK;
+        if (!MeshPackets.isValid(packet)
+                || MeshPackets.type(packet) != MeshPackets.IPV4
+                || MeshPackets.source(packet) != inside) {
             dropped.incrementAndGet();
             return true;
         }
@@ -277,16 +315,26 @@ public final class Endpoint implements AutoCloseable {
             return false;
         }
         AddressTranslation.replace(packet, at, AddressTranslation.SOURCE, self.address());
-        boolean group = isGroup(destination);
-        List<Other> all = others;
-        for (int i = 0; i < all.size(); i++) {
-            Other other = all.get(i);
-            if ((group || other.member.address() == destination)
-                    && !mesh.send(other.peer, packet)) {
+        if (isGroup(destination)) {
+            // Each peer once; the link copies it for the other nodes.
+            for (PortMesh.Peer peer : mesh.peers()) {
+                send(peer, packet);
+            }
+        } else {
+            Roster.Claim<PortMesh.Peer> other = find(destination);
+            if (other != null && other.isReachable()) {
+                send(other.holder(), packet);
+            } else {
                 dropped.incrementAndGet();
             }
         }
         return true;
+    }
+
+    private void send(PortMesh.Peer peer, ByteBuffer packet) {
+        if (!mesh.send(peer, packet)) {
+            dropped.incrementAndGet();
+        }
     }
 
     /** Sends the packets that were batched. */
@@ -294,42 +342,120 @@ public final class Endpoint implements AutoCloseable {
         mesh.flush();
     }
 
-    /** Whether a packet is whole, from who it should be, and not one that the gateway answers. */
-    private static boolean isAllowed(ByteBuffer packet, int source) {
-        int at = packet.position() + NETWORK;
-        int bytes = packet.limit() - at;
-        if (bytes < IPV4_HEADER || packet.getShort(at - 2) != IPV4) {
-            return false;
+    // ---- migration
+
+    /** What the target of a migration needs to take this endpoint's place. */
+    public EndpointState state() {
+        NetworkMember now = self;
+        return new EndpointState(
+                network.name(),
+                now.address(),
+                now.names(),
+                links,
+                connections.open(),
+                connections.lost());
+    }
+
+    /** Queues the packets for the guest from now on. Call it before the devices are quiesced. */
+    public void hold() {
+        held.hold();
+        guest.ready();
+    }
+
+    /** Delivers the queued packets: the migration has failed, and the guest runs here again. */
+    public void resume() {
+        held.resume();
+    }
+
+    /**
+     * Gives up the address to the target of a migration. The queued packets and late ones are
+     * forwarded to it; then this endpoint closes itself. Returns at once.
+     */
+    public void handOver() {
+        held.hold();
+        presence = Notice.Kind.LEAVING;
+        announce();
+        forwardIfPossible();
+        Thread.ofPlatform().daemon().name("queztl-hand-over").start(this::linger);
+    }
+
+    private void linger() {
+        mesh.unlist();
+        long start = System.nanoTime();
+        for (long now = start; now - start < HAND_OVER_NANOS; now = System.nanoTime()) {
+            if (forwarding && now - lastForwarded > QUIET_NANOS) {
+                break;
+            }
+            LockSupport.parkNanos(HAND_OVER_STEP_NANOS);
         }
-        int header = (packet.get(at) & 15) * 4;
-        if (packet.get(at) >>> 4 != 4
-                || header < IPV4_HEADER
-                || header > bytes
-                || packet.getInt(at + AddressTranslation.SOURCE) != source) {
-            return false;
+        shutDown();
+    }
+
+    private void forwardIfPossible() {
+        Roster.Claim<PortMesh.Peer> target = others.best(self.address());
+        if (presence == Notice.Kind.LEAVING
+                && !forwarding
+                && target != null
+                && target.isReachable()) {
+            lastForwarded = System.nanoTime();
+            forwarding = true;
+            held.forward(this::forward);
         }
-        if (packet.get(at + 9) != UDP || (packet.getShort(at + 6) & 0x1fff) != 0) {
-            return true;
+    }
+
+    private void forward(ByteBuffer packet) {
+        Roster.Claim<PortMesh.Peer> target = others.best(self.address());
+        if (target == null || isGroup(MeshPackets.destination(packet))) {
+            return;
         }
-        int port = header + 4 <= bytes ? packet.getShort(at + header + 2) : 0;
-        return port != DHCP_SERVER && port != DHCP_CLIENT;
+        AddressTranslation.replace(
+                packet, MeshPackets.NETWORK, AddressTranslation.DESTINATION, self.address());
+        MeshPackets.type(packet, MeshPackets.FORWARDED);
+        mesh.sendUrgent(target.holder(), packet);
+        lastForwarded = System.nanoTime();
+    }
+
+    /** Waits until this endpoint is closed, which takes at most 10 s after {@link #handOver}. */
+    public void awaitClosed() {
+        boolean _ = closed.join();
+    }
+
+    /** Claims the address of a {@linkplain #standby standby}, just before its guest runs. */
+    public void activate(EndpointState source) {
+        connections.adopt(source.open(), source.lost());
+        presence = Notice.Kind.PRESENT;
+        announce();
+        Thread.ofPlatform().daemon().name("queztl-hand-over").start(this::takeSocket);
+    }
+
+    private void takeSocket() {
+        try {
+            mesh.rename(Subnet.text(self.address()));
+        } catch (IOException e) {
+            // The endpoint was closed meanwhile, or its folder is gone; its connections stay.
+        }
     }
 
     // ---- the others
 
     private final class Others implements PortMesh.Owner {
+        private final Members members = new Members(others);
+
         @Override
         public void joined(PortMesh.Peer peer) {
-            boolean _ = mesh.send(peer, self.introduction());
-            mesh.flush(peer);
+            synchronized (informed) {
+                informed.add(peer);
+                mesh.sendUrgent(peer, claim());
+            }
         }
 
         @Override
         public void received(PortMesh.Peer peer, ByteBuffer packet) throws IOException {
             try {
-                NetworkMember said = NetworkMember.of(packet);
-                if (said != null) {
-                    introduced(peer, said);
+                Notice notice = Notice.of(packet);
+                if (notice != null) {
+                    members.noticed(peer, notice);
+                    forwardIfPossible();
                 } else if (!take(peer, packet)) {
                     dropped.incrementAndGet();
                 }
@@ -340,37 +466,20 @@ public final class Endpoint implements AutoCloseable {
 
         @Override
         public void left(PortMesh.Peer peer) {
-            others = others.stream().filter(other -> !other.peer.equals(peer)).toList();
+            synchronized (informed) {
+                informed.remove(peer);
+            }
+            members.left(peer);
         }
-    }
-
-    private void introduced(PortMesh.Peer peer, NetworkMember member) throws IOException {
-        int address = member.address();
-        if (address == self.address()
-                || address == network.gateway()
-                || !network.subnet().hosts(address)) {
-            throw new IOException("the peer claims an address that is not its own");
-        }
-        // The end of who had it before may not have been noticed yet.
-        List<Other> now = new ArrayList<>(others);
-        now.removeIf(other -> other.peer.equals(peer) || other.member.address() == address);
-        now.add(new Other(peer, member));
-        others = List.copyOf(now);
     }
 
     private boolean take(PortMesh.Peer peer, ByteBuffer packet) {
-        int source = 0;
-        List<Other> all = others;
-        for (int i = 0; i < all.size(); i++) {
-            if (all.get(i).peer.equals(peer)) {
-                source = all.get(i).member.address();
-            }
-        }
-        if (source == 0 || !isAllowed(packet, source)) {
+        if (presence == Notice.Kind.UNREACHABLE
+                || !MeshPackets.maySend(peer, packet, network, others)) {
             return false;
         }
-        int at = packet.position() + NETWORK;
-        int to = packet.getInt(at + AddressTranslation.DESTINATION);
+        int at = packet.position() + MeshPackets.NETWORK;
+        int to = MeshPackets.destination(packet);
         long target = mac.getAsLong();
         if (isGroup(to)) {
             target = to >>> 28 == 0xe ? MULTICAST_MAC | to & 0x7f_ffff : ALL_STATIONS;
@@ -379,8 +488,10 @@ public final class Endpoint implements AutoCloseable {
         } else {
             AddressTranslation.replace(packet, at, AddressTranslation.DESTINATION, inside);
         }
-        packet.putLong(packet.position() + ETHERNET, target << 16 | gatewayMac >>> 32);
-        packet.putInt(packet.position() + ETHERNET + 8, (int) gatewayMac);
+        int ethernet = packet.position() + MeshPackets.ETHERNET;
+        packet.putLong(ethernet, target << 16 | gatewayMac >>> 32);
+        packet.putInt(ethernet + 8, (int) gatewayMac);
+        MeshPackets.type(packet, MeshPackets.IPV4);
         return finisher.finish(packet, guestOffloads, this::deliver);
     }
 
@@ -388,9 +499,17 @@ public final class Endpoint implements AutoCloseable {
         guest.deliver(packet, mesh::flush);
     }
 
+    /** Leaves the network, unless a {@linkplain #handOver hand-over} is about to do so. */
     @Override
     public void close() {
+        if (presence != Notice.Kind.LEAVING) {
+            shutDown();
+        }
+    }
+
+    private void shutDown() {
         guest.close();
         mesh.close();
+        closed.complete(true);
     }
 }

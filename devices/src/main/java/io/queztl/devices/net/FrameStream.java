@@ -15,7 +15,9 @@ final class FrameStream implements AutoCloseable {
     private static final int LENGTH = 4;
     private static final int HEADER = NetworkBackend.HEADER_BYTES;
     private static final int ETHERNET = 14;
-    private static final int OUT_BYTES = 512 << 10;
+
+    /** The usual bound of what waits to go out. */
+    static final int OUT_BYTES = 512 << 10;
 
     /** In front of the first length there is room for an empty header. */
     private static final int RESERVE = HEADER - LENGTH;
@@ -32,6 +34,7 @@ final class FrameStream implements AutoCloseable {
     private final Object sending = new Object();
     private ByteBuffer in = ByteBuffer.allocateDirect(FIRST_BYTES);
     private ByteBuffer out = ByteBuffer.allocateDirect(FIRST_BYTES); // guarded by sending
+    private int written; // of out; guarded by sending
     private int start = RESERVE;
     private volatile boolean backlog;
 
@@ -55,20 +58,41 @@ final class FrameStream implements AutoCloseable {
      * @throws IOException if the stream is broken
      */
     boolean add(ByteBuffer packet) throws IOException {
+        return add(packet, OUT_BYTES);
+    }
+
+    /** Like {@link #add(ByteBuffer)}, with another bound for the bytes that wait. */
+    boolean add(ByteBuffer packet, int bound) throws IOException {
         int skip = headers ? 0 : HEADER;
         int bytes = packet.remaining() - skip;
+        int needed = LENGTH + bytes;
         synchronized (sending) {
-            if (out.remaining() < LENGTH + bytes && out.capacity() < OUT_BYTES) {
-                out = ByteBuffer.allocateDirect(OUT_BYTES).put(out.flip());
-            }
-            if (out.remaining() < LENGTH + bytes && !flush() && out.remaining() < LENGTH + bytes) {
+            if (waiting() + needed > OUT_BYTES && !flush() && waiting() + needed > bound) {
                 return false;
+            }
+            if (out.remaining() < needed) {
+                makeRoom(waiting() + needed, bound);
             }
             out.putInt(bytes);
             out.put(out.position(), packet, packet.position() + skip, bytes);
             out.position(out.position() + bytes);
             return true;
         }
+    }
+
+    private int waiting() {
+        return out.position() - written;
+    }
+
+    /** Moves what waits to the start, of a larger buffer if it would fill more than half. */
+    private void makeRoom(int total, int bound) {
+        int capacity = Math.max(OUT_BYTES, Math.min(bound, 4 * Integer.highestOneBit(total)));
+        out.flip().position(written);
+        out =
+                capacity > out.capacity()
+                        ? ByteBuffer.allocateDirect(capacity).put(out)
+                        : out.compact();
+        written = 0;
     }
 
     /**
@@ -79,12 +103,14 @@ final class FrameStream implements AutoCloseable {
      */
     boolean flush() throws IOException {
         synchronized (sending) {
-            out.flip();
+            int end = out.position();
+            out.flip().position(written);
             try {
                 while (out.hasRemaining() && channel.write(out) > 0) {}
             } finally {
-                out.compact();
-                backlog = out.position() > 0;
+                backlog = out.hasRemaining();
+                written = backlog ? out.position() : 0;
+                out.clear().position(backlog ? end : 0);
             }
             return !backlog;
         }

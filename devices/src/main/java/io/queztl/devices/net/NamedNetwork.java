@@ -24,4 +24,14 @@ public record NamedNetwork(
     public NamedNetwork {
         others = List.copyOf(others);
     }
+
+    /** Whether a member can have an address. */
+    public boolean isMember(int address) {
+        return subnet.hosts(address) && address != gateway;
+    }
+
+    /** Whether an address is a multicast or broadcast address. */
+    public boolean isGroup(int address) {
+        return address >>> 28 == 0xe || address == -1 || address == subnet.broadcast();
+    }
 }

@@ -22,6 +22,9 @@ final class PortMesh implements AutoCloseable {
     /** The most other ports. */
     static final int MAX_PEERS = 64;
 
+    /** The bound of a send buffer for packets that must not be dropped. */
+    static final int URGENT_BYTES = 2 * HeldPackets.MAX_BYTES;
+
     private static final int HELLO_BYTES = 8;
     private static final long JOIN_MILLIS = 2_000;
 
@@ -37,17 +40,20 @@ final class PortMesh implements AutoCloseable {
          */
         void received(Peer peer, ByteBuffer packet) throws IOException;
 
+        /** All packets that have arrived from one peer have been passed on. */
+        default void drained() {}
+
         /** It has gone, whether it was there to the end or not. */
         void left(Peer peer);
     }
 
     private final SwitchFolder folder;
-    private final SwitchFolder.Port port;
     private final long hello;
     private final Owner owner;
     private final Selector selector;
     private final List<Peer> pending = new ArrayList<>();
     private final Thread thread;
+    private volatile SwitchFolder.Port port;
     private volatile List<Peer> peers = List.of();
     private volatile boolean closed;
 
@@ -86,8 +92,13 @@ final class PortMesh implements AutoCloseable {
 
     /** Sends a packet, or puts it behind others for {@link #flush}; false if there is no room. */
     boolean send(Peer peer, ByteBuffer packet) {
+        return send(peer, packet, FrameStream.OUT_BYTES);
+    }
+
+    /** Like {@link #send(Peer, ByteBuffer)}, with another bound for the bytes that wait. */
+    boolean send(Peer peer, ByteBuffer packet, int bound) {
         try {
-            return peer.stream.add(packet);
+            return peer.stream.add(packet, bound);
         } catch (IOException e) {
             selector.wakeup(); // which finds it broken, too
             return true;
@@ -113,10 +124,28 @@ final class PortMesh implements AutoCloseable {
     /** Sends what waits for one of them, as far as that is possible now. */
     void flush(Peer peer) {
         try {
-            boolean _ = peer.stream.flush();
+            if (!peer.stream.flush()) {
+                selector.wakeup();
+            }
         } catch (IOException e) {
             selector.wakeup();
         }
+    }
+
+    /** Sends a control message at once, even if packets are being dropped for lack of room. */
+    void sendUrgent(Peer peer, ByteBuffer packet) {
+        boolean _ = send(peer, packet, URGENT_BYTES);
+        flush(peer);
+    }
+
+    /** Renames this port's socket, replacing any other of that name. */
+    synchronized void rename(String name) throws IOException {
+        port = folder.rename(port, name);
+    }
+
+    /** Removes this port's socket; its connections stay. */
+    synchronized void unlist() {
+        folder.leave(port);
     }
 
     private void run() {
@@ -186,6 +215,7 @@ final class PortMesh implements AutoCloseable {
             for (ByteBuffer p = peer.stream.next(); p != null; p = peer.stream.next()) {
                 owner.received(peer, p);
             }
+            owner.drained();
         } catch (IOException e) {
             remove(peer);
         }
@@ -224,7 +254,7 @@ final class PortMesh implements AutoCloseable {
     @Override
     public void close() {
         closed = true;
-        folder.leave(port);
+        unlist();
         selector.wakeup();
         if (thread.getState() != Thread.State.NEW) {
             try {

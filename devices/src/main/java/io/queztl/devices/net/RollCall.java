@@ -43,6 +43,9 @@ public final class RollCall {
             }
             long end = System.nanoTime() + WAIT_NANOS;
             for (Map.Entry<String, SocketChannel> each : channels.entrySet()) {
+                if (!Character.isDigit(each.getKey().charAt(0))) {
+                    continue; // the link, or the target of a migration
+                }
                 NetworkMember member = new RollCall(each.getValue()).answer(end);
                 members.add(
                         member == null

@@ -7,6 +7,7 @@ import java.nio.channels.SocketChannel;
 import java.nio.file.Files;
 import java.nio.file.LinkOption;
 import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
 import java.util.Collection;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -35,8 +36,9 @@ final class SwitchFolder {
      * @param socket its own, on which later ones connect
      * @param server listens there
      * @param peers connections to the ports that there are, blocking
+     * @param inode of the socket, which another port may replace
      */
-    record Port(Path socket, ServerSocketChannel server, List<SocketChannel> peers) {
+    record Port(Path socket, ServerSocketChannel server, List<SocketChannel> peers, Object inode) {
         /** What it is called. */
         String name() {
             return SwitchFolder.name(socket);
@@ -86,7 +88,8 @@ final class SwitchFolder {
             Collection<SocketChannel> peers = connectToAll(most).values();
             try {
                 Path socket = socket(naming.choose(name -> isThere(socket(name))));
-                return new Port(socket, PrivateFolder.listen(socket, BACKLOG), List.copyOf(peers));
+                ServerSocketChannel server = PrivateFolder.listen(socket, BACKLOG);
+                return new Port(socket, server, List.copyOf(peers), inode(socket));
             } catch (IOException | IllegalArgumentException e) {
                 close(peers);
                 throw e;
@@ -138,15 +141,28 @@ final class SwitchFolder {
         return Files.exists(socket, LinkOption.NOFOLLOW_LINKS);
     }
 
-    /** Closes a port's socket and removes it. */
+    private static Object inode(Path socket) throws IOException {
+        return Files.getAttribute(socket, "unix:ino", LinkOption.NOFOLLOW_LINKS);
+    }
+
+    /** Renames the socket of a port that has not left, replacing any other of that name. */
+    Port rename(Port port, String name) throws IOException {
+        return folder.locked(() -> {
+            Path socket = Files.move(port.socket(), socket(name), StandardCopyOption.ATOMIC_MOVE);
+            return new Port(socket, port.server(), port.peers(), port.inode());
+        });
+    }
+
+    /** Closes a port's socket, and removes it unless another has replaced it. */
     void leave(Port port) {
-        try {
-            folder.locked(() -> {
-                // First the name: later it might be another's.
-                boolean there = Files.deleteIfExists(port.socket());
-                port.server().close();
-                return there;
-            });
+        if (!port.server().isOpen()) {
+            return;
+        }
+        try (ServerSocketChannel _ = port.server()) {
+            // First the name: later it might be another's.
+            folder.locked(() ->
+                    inode(port.socket()).equals(port.inode())
+                            && Files.deleteIfExists(port.socket()));
         } catch (IOException e) {
             // The next who joins removes it.
         }

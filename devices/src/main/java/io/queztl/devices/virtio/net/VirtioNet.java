@@ -284,6 +284,11 @@ public final class VirtioNet extends VirtioDevice implements Snapshottable<Virti
         configChanged();
     }
 
+    /** Asks the guest to announce its addresses, so that switches find it after a migration. */
+    public void announce() {
+        linkChanged();
+    }
+
     private void showStatus() {
         synchronized (linkLock) {
             int link = backend.linkUp() ? S_LINK_UP : 0;
