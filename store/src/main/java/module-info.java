@@ -15,6 +15,7 @@ module io.queztl.store {
     exports io.queztl.store.network;
     exports io.queztl.store.pool;
     exports io.queztl.store.snapshot;
+    exports io.queztl.store.transfer;
     exports io.queztl.store.vm;
     exports io.queztl.store.volume;
 }

@@ -4,6 +4,8 @@ import java.lang.foreign.Arena;
 import java.lang.foreign.MemorySegment;
 import java.lang.foreign.ValueLayout;
 import java.nio.charset.StandardCharsets;
+import java.util.Map;
+import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
 /** System calls on files by their descriptors, for {@link HostFolder} and what it opens. */
@@ -32,6 +34,9 @@ final class FileCalls {
     /** This number is identical on all architectures that Java supports. */
     private static final long SYS_OPENAT2 = 437;
 
+    /** The limit of a value, and of a file's list of names (xattr(7)). */
+    private static final int XATTR_MAX = 1 << 16;
+
     private static final long RESOLVE_NO_MAGICLINKS = 2;
     private static final long RESOLVE_NO_SYMLINKS = 4;
     private static final long RESOLVE_BENEATH = 8;
@@ -59,6 +64,7 @@ final class FileCalls {
     private static final LibcFunction GETEUID = LibcFunction.ofInt("geteuid");
     private static final LibcFunction GETEGID = LibcFunction.ofInt("getegid");
     private static final LibcFunction GETXATTR = LibcFunction.ofLong("getxattr");
+    private static final LibcFunction LISTXATTR = LibcFunction.ofLong("listxattr");
     private static final LibcFunction SETXATTR = LibcFunction.ofInt("setxattr");
     private static final LibcFunction REMOVEXATTR = LibcFunction.ofInt("removexattr");
     private static final LibcFunction GETDENTS = LibcFunction.systemCall("getdents64", 217, 61);
@@ -189,6 +195,31 @@ final class FileCalls {
             long n = GETXATTR.result(file, text(arena, name), value.address(), limit);
             return n < 0 ? null : string(value, n);
         }
+    }
+
+    /** The extended attributes whose names start with a prefix; none if the host keeps none. */
+    static Map<String, String> attributes(int descriptor, String prefix) {
+        Map<String, String> all = new TreeMap<>();
+        try (Arena arena = Arena.ofConfined()) {
+            long file = text(arena, procPath(descriptor));
+            if (LISTXATTR.result(file, 0, 0) <= 0) {
+                return all;
+            }
+            MemorySegment buffer = arena.allocate(XATTR_MAX);
+            long length = LISTXATTR.call(file, buffer.address(), XATTR_MAX);
+            for (String name : string(buffer, length).split("\0", -1)) {
+                long n =
+                        name.startsWith(prefix)
+                                ? GETXATTR.result(
+                                        file, text(arena, name), buffer.address(), XATTR_MAX)
+                                : -ENODATA;
+                if (n != -ENODATA) {
+                    LibcFunction.checked("getxattr", n);
+                    all.put(name, string(buffer, n));
+                }
+            }
+        }
+        return all;
     }
 
     static void setAttribute(int descriptor, String name, String value) {

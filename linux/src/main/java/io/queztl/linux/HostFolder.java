@@ -4,6 +4,7 @@ import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
+import java.util.Map;
 import java.util.concurrent.atomic.AtomicBoolean;
 import org.jspecify.annotations.Nullable;
 
@@ -270,6 +271,11 @@ public final class HostFolder implements AutoCloseable {
         /** An extended attribute of at most 255 bytes; null if there is none that can be read. */
         public @Nullable String attribute(String name) {
             return FileCalls.attribute(descriptor, name, MAX_ATTRIBUTE);
+        }
+
+        /** The extended attributes of the namespace {@code user}, by their full names. */
+        public Map<String, String> userAttributes() {
+            return FileCalls.attributes(descriptor, "user.");
         }
 
         /** Sets an extended attribute, or removes it. */

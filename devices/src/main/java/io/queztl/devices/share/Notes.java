@@ -105,6 +105,24 @@ public final class Notes {
         this.ownerGroup = ownerGroup;
     }
 
+    /**
+     * Returns the extended attributes that a copy of a file needs to look the same to a guest. The
+     * copy belongs to the user who makes it, has no set-id bits, and is a regular file if the
+     * original is a special one.
+     */
+    public static Map<String, String> attributesOfCopy(Inode inode, FileStatus s) {
+        Map<String, String> attributes = inode.userAttributes();
+        Notes notes = new Notes(s.device(), 0, 0);
+        boolean special = s.type() != FileStatus.REGULAR && s.type() != FileStatus.DIRECTORY;
+        int lost = s.mode() & (special ? SET_ID | TYPE : SET_ID);
+        if (!notes.ours(s) || lost != 0) {
+            Note seen = notes.of(inode, s);
+            Note note = new Note(seen.user, seen.group, seen.mode | lost, seen.deviceOf(s));
+            attributes.put(ATTRIBUTE, note.toString());
+        }
+        return attributes;
+    }
+
     private long key(FileStatus s) {
         return Share.number(s.inode(), s.device(), home);
     }

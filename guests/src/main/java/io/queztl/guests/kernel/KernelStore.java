@@ -4,6 +4,7 @@ import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
 import io.queztl.base.files.CacheFolder;
 import io.queztl.base.files.DataFolder;
+import io.queztl.base.files.FolderWriter;
 import io.queztl.base.files.Home;
 import io.queztl.base.files.WorkFolder;
 import io.queztl.guests.stock.StockModules;
@@ -223,27 +224,29 @@ public final class KernelStore {
         }
     }
 
-    /** Fills the folder of a kernel. */
-    @FunctionalInterface
-    interface Work {
-        /** Writes the kernel's files into an empty folder. */
-        void fill(Path folder) throws IOException;
-    }
-
     /**
      * Stores a kernel atomically, replacing one of the same name.
      *
      * @param release see {@link OwnKernel}
      * @param made see {@link OwnKernel}
      */
-    OwnKernel put(String name, String release, String made, Work work) {
+    OwnKernel put(String name, String release, String made, FolderWriter files) {
+        return put(
+                name,
+                folder -> {
+                    files.write(folder);
+                    new OwnKernel(name, folder, release, made).write();
+                });
+    }
+
+    /** Stores a kernel whose files include its metadata, such as one of another node. */
+    public OwnKernel put(String name, FolderWriter files) {
         checkName(name);
         try {
             Path folder = WorkFolder.make(DurableFiles.createFolders(root), WORK);
             try {
                 Path part = Files.createDirectory(folder.resolve(name));
-                work.fill(part);
-                new OwnKernel(name, part, release, made).write();
+                files.write(part);
                 Path target = root.resolve(name);
                 if (Files.exists(target)) {
                     DurableFiles.syncTree(part);

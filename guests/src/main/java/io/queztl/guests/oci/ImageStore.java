@@ -6,6 +6,7 @@ import io.queztl.api.spec.ImageReference;
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
 import io.queztl.base.files.CacheFolder;
+import io.queztl.base.files.FolderWriter;
 import io.queztl.base.files.Home;
 import io.queztl.guests.registry.ImageErrors;
 import io.queztl.guests.registry.LayerProgress;
@@ -366,6 +367,39 @@ public final class ImageStore {
                                 }
                             });
                 });
+    }
+
+    /** Returns the image that has a name; null if there is none, or it is damaged. */
+    public @Nullable Image find(ImageReference reference) {
+        ImageCatalog.Entry entry = catalog.find(reference.toString());
+        try {
+            return entry == null ? null : entry.image();
+        } catch (IOException e) {
+            return null;
+        }
+    }
+
+    /** Whether a name is that of a pulled image, which may be deleted with the cache. */
+    public boolean isPulled(ImageReference reference) {
+        ImageCatalog.Entry entry = catalog.find(reference.toString());
+        return entry != null && catalog.isCached(entry);
+    }
+
+    /**
+     * Stores an image of another node's store, unless one with this digest exists, and names it.
+     *
+     * @param files writes the files of the image's folder
+     */
+    public Image adopt(ImageReference name, String digest, boolean pulled, FolderWriter files) {
+        if (!Digest.isOne(digest)) {
+            throw CommandException.usage("invalid digest of image %s.".formatted(name));
+        }
+        return changed(
+                name,
+                () ->
+                        pulled
+                                ? catalog.addPulled(name.toString(), digest, files::write)
+                                : catalog.addOwn(name.toString(), digest, files::write));
     }
 
     private static void write(DiskConfig disk, byte[] document, Path work) throws IOException {

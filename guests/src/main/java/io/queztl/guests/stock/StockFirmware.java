@@ -3,6 +3,7 @@ package io.queztl.guests.stock;
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
 import io.queztl.base.files.CacheFolder;
+import io.queztl.base.files.FolderWriter;
 import io.queztl.base.files.Home;
 import io.queztl.base.files.WorkFolder;
 import io.queztl.linux.DurableFiles;
@@ -10,7 +11,11 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.Map;
+import java.util.Objects;
 import java.util.function.Consumer;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -53,6 +58,43 @@ public record StockFirmware(Path rom, @Nullable Path variables) {
     /** Finds or fetches OVMF, the UEFI firmware, like {@link #seabios}. */
     public static StockFirmware ovmf(CacheFolder cache, Consumer<String> progress) {
         return obtain(OVMF, cache, progress);
+    }
+
+    /** Whether a name selects stock firmware rather than a file. */
+    public static boolean isName(String name) {
+        return name.equals("seabios") || name.equals("ovmf");
+    }
+
+    private static List<Source> sources(String name) {
+        return name.equals("ovmf") ? OVMF : SEABIOS;
+    }
+
+    /** Returns the installed or cached files by their paths in the package; none if absent. */
+    public static Map<String, Path> localFiles(String name, CacheFolder cache) {
+        for (Path root : List.of(HOST, cache.folder("firmware"))) {
+            StockFirmware found = find(sources(name), root);
+            if (found != null) {
+                return Stream.of(found.rom, found.variables)
+                        .filter(Objects::nonNull)
+                        .collect(
+                                Collectors.toMap(
+                                        file -> root.relativize(file).toString(), file -> file));
+            }
+        }
+        return Map.of();
+    }
+
+    /** Caches the {@link #localFiles} of another node. */
+    public static void adopt(String name, CacheFolder cache, FolderWriter files)
+            throws IOException {
+        Path folder = cache.folder("firmware");
+        Path work = WorkFolder.make(folder, "apt");
+        try {
+            files.write(work);
+            cache.locked("firmware", () -> keepAll(sources(name), work, folder));
+        } finally {
+            CacheFolder.delete(work);
+        }
     }
 
     private static StockFirmware obtain(
@@ -116,19 +158,24 @@ public record StockFirmware(Path rom, @Nullable Path variables) {
             }
             new DebArchive(apt.download(name))
                     .extractAll(n -> requested.contains(n) ? unpacked.resolve(n) : null);
-            StockFirmware found = find(sources, unpacked);
-            if (found == null) {
-                throw new IOException("the package has no " + sources.getFirst().files.getFirst());
-            }
-            // Publish the code last: its presence marks the set as complete.
-            Path variables = found.variables;
-            if (variables != null) {
-                keep(variables, unpacked, folder);
-            }
-            keep(found.rom, unpacked, folder);
+            return keepAll(sources, unpacked, folder);
         } finally {
             CacheFolder.delete(work);
         }
+    }
+
+    private static StockFirmware keepAll(List<Source> sources, Path unpacked, Path folder)
+            throws IOException {
+        StockFirmware found = find(sources, unpacked);
+        if (found == null) {
+            throw new IOException("the package has no " + sources.getFirst().files.getFirst());
+        }
+        // Publish the code last: its presence marks the set as complete.
+        Path variables = found.variables;
+        if (variables != null) {
+            keep(variables, unpacked, folder);
+        }
+        keep(found.rom, unpacked, folder);
         StockFirmware kept = find(sources, folder);
         if (kept == null) {
             throw new IOException("files disappeared from the cache folder " + folder);

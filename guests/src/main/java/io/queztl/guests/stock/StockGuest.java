@@ -4,6 +4,7 @@ import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
 import io.queztl.base.files.CacheFolder;
 import io.queztl.base.files.FileIdentity;
+import io.queztl.base.files.FolderWriter;
 import io.queztl.base.files.Home;
 import io.queztl.base.files.WorkFolder;
 import io.queztl.linux.DurableFiles;
@@ -16,6 +17,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Properties;
 import java.util.function.Consumer;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -150,6 +152,52 @@ public record StockGuest(Path kernel, Path busybox, String release, Path modules
                             + FileIdentity.of(guest.modules.resolve(StockModules.INDEX));
         } catch (IOException e) {
             return null;
+        }
+    }
+
+    /** Returns the cached files of a flavour, which are in one folder; none if it is incomplete. */
+    public static List<Path> cachedFiles(CacheFolder cache, Flavour flavour) throws IOException {
+        Path folder = cache.folder(flavour.folder + AptSources.of(cache.home()).key());
+        StockGuest guest = cached(folder, false);
+        if (guest == null) {
+            return List.of();
+        }
+        List<Path> files =
+                new ArrayList<>(List.of(folder.resolve(PROPERTIES), guest.kernel, guest.busybox));
+        try (Stream<Path> modules = Files.list(guest.modules)) {
+            modules.filter(Files::isRegularFile).forEach(files::add);
+        }
+        return files;
+    }
+
+    /** Caches the {@link #cachedFiles} of another node, unless this node has its own. */
+    public static void adopt(CacheFolder cache, Flavour flavour, FolderWriter files)
+            throws IOException {
+        String name = flavour.folder + AptSources.of(cache.home()).key();
+        Path folder = cache.folder(name);
+        cache.locked(name, () -> cached(folder, false) != null || adopt(folder, files));
+    }
+
+    private static boolean adopt(Path folder, FolderWriter files) throws IOException {
+        Path work = WorkFolder.make(folder, "apt");
+        try {
+            files.write(work);
+            StockGuest guest = cached(work, false);
+            if (guest == null) {
+                throw new IOException("the files of the stock kernel are incomplete");
+            }
+            CacheFolder.delete(folder.resolve(PROPERTIES));
+            for (Path part :
+                    List.of(guest.kernel, guest.busybox, guest.modules, work.resolve(PROPERTIES))) {
+                if (!work.equals(part.getParent()) || !part.equals(part.normalize())) {
+                    throw new IOException("the stock kernel names a file outside its folder");
+                }
+                CacheFolder.delete(folder.resolve(work.relativize(part)));
+                DurableFiles.publish(part, folder.resolve(work.relativize(part)));
+            }
+            return true;
+        } finally {
+            CacheFolder.delete(work);
         }
     }
 

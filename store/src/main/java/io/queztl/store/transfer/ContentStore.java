@@ -1,0 +1,218 @@
+package io.queztl.store.transfer;
+
+import io.queztl.base.files.CacheFolder;
+import io.queztl.base.files.DataFolder;
+import io.queztl.base.files.Home;
+import io.queztl.base.files.WorkFolder;
+import io.queztl.linux.DurableFiles;
+import io.queztl.linux.FileStatus;
+import io.queztl.linux.HostFile;
+import io.queztl.linux.HostFolder;
+import io.queztl.linux.LinuxException;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.file.FileAlreadyExistsException;
+import java.nio.file.FileSystemException;
+import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
+import java.nio.file.Path;
+import java.nio.file.attribute.FileTime;
+import java.security.MessageDigest;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.HexFormat;
+import java.util.List;
+import java.util.Objects;
+import java.util.concurrent.TimeUnit;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The unchanging files that this node has sent or received, by the SHA-256 of their content ({@code
+ * docs/formats/transfer.md}). An entry is a hard link, so it takes no space while a VM or an image
+ * has the file. Digests are cached by inode, size and modification time, so each file is hashed
+ * once, and an entry that was modified through another link is noticed.
+ */
+public final class ContentStore {
+    private static final String NEW = ".new-";
+    private static final String DIGESTS = "digests";
+    private static final Duration DIGEST_LIFE = Duration.ofDays(30);
+    private static final int STAT_BLOCK = 512;
+
+    private final Path root;
+
+    private ContentStore(Path root) {
+        this.root = root;
+    }
+
+    /** Returns the store of a Home. */
+    public static ContentStore of(Home home) {
+        return new ContentStore(DataFolder.of(home).resolve("content"));
+    }
+
+    /** Returns about how much disk space a regular file takes. */
+    public static long allocatedBytes(Path file) throws IOException {
+        return status(file).blocks() * STAT_BLOCK;
+    }
+
+    private static FileStatus status(Path file) throws IOException {
+        try (HostFolder folder = HostFolder.ofFile(FileSender.bytes(file));
+                HostFolder.Entry entry = folder.findOpenable()) {
+            return entry.status();
+        } catch (LinuxException e) {
+            throw e.errno() == HostFolder.ENOENT
+                    ? new NoSuchFileException(file.toString(), null, "no such file")
+                    : new FileSystemException(file.toString(), null, e.getMessage());
+        }
+    }
+
+    private static long modified(FileStatus status) {
+        return TimeUnit.SECONDS.toNanos(status.modified()) + status.modifiedNanos();
+    }
+
+    private Path digestFile(FileStatus s) {
+        return root.resolve(DIGESTS)
+                .resolve("%x-%x-%x-%x".formatted(s.device(), s.inode(), s.size(), modified(s)));
+    }
+
+    /** Returns the cached digest, and records its use. */
+    private @Nullable String cached(FileStatus status) throws IOException {
+        Path file = digestFile(status);
+        try {
+            String digest = Files.readString(file);
+            Files.setLastModifiedTime(file, FileTime.from(Instant.now()));
+            return Content.isDigest(digest) ? digest : null;
+        } catch (NoSuchFileException e) {
+            return null;
+        }
+    }
+
+    /** Identifies a file, and reads it only if its digest is not cached. */
+    public Content identify(Path file) throws IOException {
+        FileStatus status = status(file);
+        String digest = cached(status);
+        if (digest == null) {
+            digest = hash(file, status.size());
+            DataFolder.createPrivate(root.resolve(DIGESTS));
+            DurableFiles.writeUnsynced(digestFile(status), digest);
+        }
+        return new Content(digest, status.blocks() * STAT_BLOCK, modified(status));
+    }
+
+    private static String hash(Path path, long size) throws IOException {
+        MessageDigest digest = FileBlocks.sha256();
+        ByteBuffer number = ByteBuffer.allocate(Long.BYTES);
+        digest.update(number.putLong(0, size).array());
+        try (HostFile file = HostFile.open(path.toString(), true)) {
+            FileBlocks.read(
+                    file,
+                    size,
+                    (index, data) -> {
+                        digest.update(number.putLong(0, index).array());
+                        digest.update(data);
+                    });
+        } catch (LinuxException e) {
+            throw new FileSystemException(path.toString(), null, e.getMessage());
+        }
+        return HexFormat.of().formatHex(digest.digest());
+    }
+
+    /** Adds a file of this node, so that it need not be received later, if it can be linked. */
+    public void offer(Path file, Content content) throws IOException {
+        if (!has(content)) {
+            try {
+                Files.createLink(root.resolve(content.digest()), file);
+            } catch (UnsupportedOperationException | FileSystemException e) {
+                // Another file system, or another thread was faster.
+            }
+        }
+    }
+
+    /** Returns whether the store has the content, and postpones its collection. */
+    public boolean has(Content content) throws IOException {
+        Path file = root.resolve(content.digest());
+        try {
+            if (identify(file).digest().equals(content.digest())) {
+                return true;
+            }
+            Files.delete(file);
+            return false;
+        } catch (NoSuchFileException e) {
+            return false;
+        }
+    }
+
+    /** Creates a folder for {@link #add}; the caller deletes it with {@link CacheFolder#delete}. */
+    public Path workFolder() throws IOException {
+        return WorkFolder.make(DataFolder.createPrivate(root), NEW);
+    }
+
+    /**
+     * Verifies a received file in a {@link #workFolder}, and moves it into the store.
+     *
+     * @throws IOException if it has another digest
+     */
+    public void add(Path file, Content content) throws IOException {
+        if (!identify(file).digest().equals(content.digest())) {
+            throw new IOException("a file has changed on its way: its SHA-256 is wrong");
+        }
+        try {
+            DurableFiles.publish(file, root.resolve(content.digest()));
+        } catch (FileAlreadyExistsException e) {
+            // Another migration has brought it.
+        }
+    }
+
+    /** Creates a file with stored content and its modification time: a hard link if possible. */
+    public void place(Content content, Path target) throws IOException {
+        Path file = root.resolve(content.digest());
+        Path folder = Files.createDirectories(Objects.requireNonNull(target.getParent()));
+        if (modified(status(file)) == content.modifiedNanos()) {
+            try {
+                Files.createLink(target, file);
+                return;
+            } catch (UnsupportedOperationException | FileSystemException e) {
+                // Another file system.
+            }
+        }
+        try (TreeReceiver copy = TreeReceiver.ofFiles(folder, _ -> true)) {
+            FileSender.send(file, String.valueOf(target.getFileName()), copy::receive);
+        }
+        Files.setLastModifiedTime(
+                target, FileTime.from(content.modifiedNanos(), TimeUnit.NANOSECONDS));
+        DurableFiles.writeUnsynced(digestFile(status(target)), content.digest());
+    }
+
+    /** Deletes the entries that have no other link, and were last used before a time. */
+    public void collect(Instant unusedSince) throws IOException {
+        WorkFolder.clean(root, NEW);
+        for (Path file : list(root)) {
+            if (Content.isDigest(String.valueOf(file.getFileName()))) {
+                FileStatus status = status(file);
+                if (status.links() == 1 && isOlder(digestFile(status), unusedSince)) {
+                    Files.deleteIfExists(digestFile(status));
+                    Files.deleteIfExists(file);
+                } else if (status.links() > 1) {
+                    cached(status); // the time without a user starts when the last link goes
+                }
+            }
+        }
+        for (Path file : list(root.resolve(DIGESTS))) {
+            if (isOlder(file, Instant.now().minus(DIGEST_LIFE))) {
+                Files.deleteIfExists(file);
+            }
+        }
+    }
+
+    private static boolean isOlder(Path file, Instant time) {
+        return file.toFile().lastModified() < time.toEpochMilli();
+    }
+
+    private static List<Path> list(Path folder) throws IOException {
+        try (Stream<Path> files = Files.list(folder)) {
+            return files.toList();
+        } catch (NoSuchFileException e) {
+            return List.of();
+        }
+    }
+}

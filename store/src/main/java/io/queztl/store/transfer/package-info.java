@@ -1,0 +1,2 @@
+/** Copies files and folders to another host as messages, and stores files by their content. */
+package io.queztl.store.transfer;
