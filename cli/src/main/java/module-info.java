@@ -27,6 +27,8 @@ module io.queztl.cli {
             info.picocli;
     opens io.queztl.cli.image to
             info.picocli;
+    opens io.queztl.cli.migration to
+            info.picocli;
     opens io.queztl.cli.resource to
             info.picocli;
     opens io.queztl.cli.run to

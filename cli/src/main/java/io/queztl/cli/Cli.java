@@ -11,6 +11,7 @@ import io.queztl.cli.common.Version;
 import io.queztl.cli.help.CommandList;
 import io.queztl.cli.image.ImageCommand;
 import io.queztl.cli.image.ImageStoreCommands;
+import io.queztl.cli.migration.MigrateCommand;
 import io.queztl.cli.resource.KernelCommands;
 import io.queztl.cli.resource.NetworkCommands;
 import io.queztl.cli.resource.VolumeCommands;
@@ -122,6 +123,7 @@ public final class Cli extends CommandGroup {
             case "doctor" -> new CommandLine(new DoctorCommand(home, io));
             case "web" -> new CommandLine(new WebCommand(home, io));
             case "docker" -> new CommandLine(new DockerCommand(home, io));
+            case "migrate" -> new CommandLine(new MigrateCommand(home, io));
             default -> VmCommands.create(name, home, io);
         };
     }

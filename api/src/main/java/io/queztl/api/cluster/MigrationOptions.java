@@ -1,6 +1,7 @@
 package io.queztl.api.cluster;
 
 import io.queztl.base.CommandException;
+import java.util.List;
 
 /**
  * How a VM is migrated.
@@ -8,15 +9,27 @@ import io.queztl.base.CommandException;
  * @param check only check that the migration is possible
  * @param postCopy start the guest at the target early, and send the rest of its memory afterwards
  * @param lingerSeconds how long the source relays connections to the outside that were open
- * @param bytesPerSecond a limit for pre-copy; 0 for none
+ * @param bytesPerSecond a limit for copying files and for pre-copy; 0 for none
+ * @param shared absolute folders, and names of volumes, that are the same storage on both nodes
  */
 public record MigrationOptions(
-        boolean check, boolean postCopy, int lingerSeconds, long bytesPerSecond) {
+        boolean check,
+        boolean postCopy,
+        int lingerSeconds,
+        long bytesPerSecond,
+        List<String> shared) {
     /** Pre-copy without a bandwidth limit. */
     public static final MigrationOptions DEFAULT = new MigrationOptions(false, false, 600, 0);
 
+    /** Creates options for nodes that share no storage. */
+    public MigrationOptions(
+            boolean check, boolean postCopy, int lingerSeconds, long bytesPerSecond) {
+        this(check, postCopy, lingerSeconds, bytesPerSecond, List.of());
+    }
+
     /** Checks the numbers. */
     public MigrationOptions {
+        shared = List.copyOf(shared);
         if (lingerSeconds < 0 || bytesPerSecond < 0) {
             throw CommandException.usage("the linger time and the bandwidth must not be negative.");
         }

@@ -28,6 +28,14 @@ public interface MigrationService {
      */
     void cancel(String vm) throws InterruptedException;
 
+    /**
+     * Cancels a migration even if its target does not answer, so that a paused source resumes. If
+     * the guest has run at the target, that copy is deleted when the target returns.
+     */
+    default void forceCancel(String vm) throws InterruptedException {
+        cancel(vm);
+    }
+
     /** Keeps new VMs off a node, and migrates its VMs to the other nodes. */
     DrainResult drain(String node, MigrationOptions options, Consumer<MigrationProgress> progress)
             throws IOException, InterruptedException;

@@ -25,7 +25,7 @@ public record VmRecord(
      *
      * @param epoch the VM's epoch at the target
      */
-    public record Migration(String target, long epoch) {}
+    public record Migration(String id, String target, long epoch) {}
 
     /** Returns a copy with another node, epoch and migration. */
     public VmRecord placed(String otherNode, long otherEpoch, @Nullable Migration other) {
