@@ -12,4 +12,12 @@ public sealed interface Change permits MemberChange, VmChange, MigrationChange, 
      * @throws CommandException to refuse the change; the state then stays as it is
      */
     ClusterState apply(ClusterState state);
+
+    /**
+     * Returns the state version that introduced this change, or last altered what it does. It is
+     * refused until every member supports that version.
+     */
+    default int version() {
+        return 1;
+    }
 }

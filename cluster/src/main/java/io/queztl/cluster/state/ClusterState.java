@@ -14,9 +14,17 @@ import org.jspecify.annotations.Nullable;
  * @param vms by id
  */
 public record ClusterState(
-        long index, Map<String, Member> members, Map<String, VmRecord> vms, Networks networks) {
+        long index,
+        Map<String, Member> members,
+        Map<String, VmRecord> vms,
+        Networks networks,
+        Roster roster) {
+    /** The highest {@link Change#version} that this Queztl supports. */
+    public static final int VERSION = 1;
+
     /** The state before the first change. */
-    public static final ClusterState EMPTY = new ClusterState(0, Map.of(), Map.of(), Networks.NONE);
+    public static final ClusterState EMPTY =
+            new ClusterState(0, Map.of(), Map.of(), Networks.NONE, Roster.EMPTY);
 
     /** Copies the maps. Their order is unspecified, so a change must not depend on it. */
     public ClusterState {
@@ -42,22 +50,32 @@ public record ClusterState(
 
     /** Returns a copy with another index. */
     public ClusterState at(long other) {
-        return new ClusterState(other, members, vms, networks);
+        return new ClusterState(other, members, vms, networks, roster);
     }
 
     /** Returns a copy in which a member is added or replaced; null removes it. */
     public ClusterState withMember(String name, @Nullable Member member) {
-        return new ClusterState(index, with(members, name, member), vms, networks);
+        return new ClusterState(index, with(members, name, member), vms, networks, roster);
     }
 
     /** Returns a copy in which a VM is added or replaced; null removes it. */
     public ClusterState withVm(String id, @Nullable VmRecord vm) {
-        return new ClusterState(index, members, with(vms, id, vm), networks);
+        return new ClusterState(index, members, with(vms, id, vm), networks, roster);
     }
 
     /** Returns a copy with other networks. */
     public ClusterState withNetworks(Networks other) {
-        return new ClusterState(index, members, vms, other);
+        return new ClusterState(index, members, vms, other, roster);
+    }
+
+    /** Returns a copy with other VMs. */
+    public ClusterState withVms(Map<String, VmRecord> other) {
+        return new ClusterState(index, members, other, networks, roster);
+    }
+
+    /** Returns a copy with another roster. */
+    public ClusterState withRoster(Roster other) {
+        return new ClusterState(index, members, vms, networks, other);
     }
 
     /** Returns a copy of a map in which one entry is set; null removes it. */
