@@ -12,4 +12,5 @@ module io.queztl.node {
     requires io.queztl.guests;
 
     exports io.queztl.node;
+    exports io.queztl.node.migration;
 }

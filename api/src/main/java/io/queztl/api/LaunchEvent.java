@@ -25,6 +25,9 @@ public sealed interface LaunchEvent {
     /** The guest's command has been executed, or there is none to wait for. */
     record Running() implements LaunchEvent {}
 
+    /** The target of a migration waits for its source at this port. No event follows. */
+    record Listening(int port) implements LaunchEvent {}
+
     /** The VM or its command could not start. The runner has released the VM and its name. */
     record Failed(ErrorCode code, String message) implements LaunchEvent {}
 

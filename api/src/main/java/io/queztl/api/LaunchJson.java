@@ -1,5 +1,6 @@
 package io.queztl.api;
 
+import io.queztl.api.migration.TargetTask;
 import io.queztl.api.spec.VmSpecJson;
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
@@ -27,7 +28,8 @@ public final class LaunchJson {
             @Nullable String log,
             @Nullable Long parent,
             boolean quiet,
-            @Nullable String pool) {}
+            @Nullable String pool,
+            @Nullable TargetTask migration) {}
 
     /** Gives {@link RecordJson} the declared type from which it derives {@code kind}. */
     public record Envelope(LaunchEvent event) {}
@@ -45,7 +47,8 @@ public final class LaunchJson {
                                 log == null ? null : log.toString(),
                                 request.parent(),
                                 request.quiet(),
-                                request.pool())));
+                                request.pool(),
+                                request.migration())));
         return encode(members);
     }
 
@@ -77,7 +80,8 @@ public final class LaunchJson {
                     log == null ? null : Path.of(log),
                     options.parent(),
                     options.quiet(),
-                    options.pool());
+                    options.pool(),
+                    options.migration());
         } catch (Json.SyntaxException | RecordJson.ShapeException | IllegalArgumentException e) {
             throw malformed(e.getMessage());
         }

@@ -1,5 +1,6 @@
 package io.queztl.api;
 
+import io.queztl.api.migration.TargetTask;
 import java.nio.file.Path;
 import org.jspecify.annotations.Nullable;
 
@@ -14,6 +15,7 @@ import org.jspecify.annotations.Nullable;
  * @param parent the VM ends when the process with this pid does; null if it outlives all others
  * @param quiet the runner reports warnings, but not the steps of the start
  * @param pool the key of the pool that the receiver must belong to; null for a new process
+ * @param migration what the runner does as the target of a migration; null to start the guest
  */
 public record LaunchRequest(
         VmDefinition vm,
@@ -21,9 +23,21 @@ public record LaunchRequest(
         @Nullable Path log,
         @Nullable Long parent,
         boolean quiet,
-        @Nullable String pool) {
+        @Nullable String pool,
+        @Nullable TargetTask migration) {
     /** The version of the protocol. A runner rejects requests of any other. */
     public static final int VERSION = 1;
+
+    /** Creates a request to start a guest. */
+    public LaunchRequest(
+            VmDefinition vm,
+            @Nullable String id,
+            @Nullable Path log,
+            @Nullable Long parent,
+            boolean quiet,
+            @Nullable String pool) {
+        this(vm, id, log, parent, quiet, pool, null);
+    }
 
     /** Returns the request for a foreground run in a pool worker. */
     public static LaunchRequest foreground(VmDefinition vm, boolean quiet) {

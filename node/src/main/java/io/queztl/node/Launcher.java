@@ -11,15 +11,15 @@ import io.queztl.base.files.LockFile;
 import io.queztl.base.files.RuntimeFolder;
 import io.queztl.base.process.AotCache;
 import io.queztl.linux.DescriptorSocket;
+import io.queztl.node.process.RunnerConnection;
 import io.queztl.store.snapshot.RestoredState;
+import io.queztl.store.vm.MigrationFiles;
 import io.queztl.store.vm.PendingFiles;
 import io.queztl.store.vm.StoredDefinition;
 import io.queztl.store.vm.StoredVm;
 import io.queztl.store.vm.TransientLogs;
 import io.queztl.store.vm.VmLock;
 import java.io.IOException;
-import java.io.InputStream;
-import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -36,14 +36,8 @@ import org.jspecify.annotations.Nullable;
  * a stored VM has a recorded run.
  */
 public final class Launcher {
-    /** The file in a VM's folder that is locked during a start. */
-    private static final String STARTING = "starting";
-
     /** A guest that hangs or is paused before its command counts as started after this time. */
     private static final Duration COMMAND_TIMEOUT = Duration.ofMinutes(10);
-
-    /** How much of a crashed runner's output an error message quotes. */
-    private static final int QUOTED_BYTES = 600;
 
     private final Home home;
     private final @Nullable Long parent;
@@ -87,7 +81,7 @@ public final class Launcher {
         vm.requireHere();
         VmDamage.requireStartable(vm, home);
         // Two starts would share the log, so the second one waits, and is then refused.
-        try (LockFile _ = LockFile.exclusive(vm.folder().resolve(STARTING))) {
+        try (LockFile _ = LockFile.exclusive(vm.folder().resolve(MigrationFiles.STARTING))) {
             if (vm.running()) {
                 VmLock.take(vm).close(); // a copy or a rename holds it only for a moment
             }
@@ -131,7 +125,7 @@ public final class Launcher {
         try (RunnerConnection runner = connect(request, log, pristine)) {
             String name = follow(runner, progress);
             if (name == null) {
-                throw crashed(runner.awaitExit(), log, logStart);
+                throw runner.crashed(log, logStart);
             }
             AotCache.make(home);
             return name;
@@ -166,7 +160,7 @@ public final class Launcher {
                     runner.awaitExit();
                     throw new CommandException(failed.code(), failed.message());
                 }
-                case LaunchEvent.Running _, LaunchEvent.Exited _ -> {
+                case LaunchEvent.Running _, LaunchEvent.Exited _, LaunchEvent.Listening _ -> {
                     return name;
                 }
                 case null -> {
@@ -174,23 +168,5 @@ public final class Launcher {
                 }
             }
         }
-    }
-
-    /** The error for a runner that has ended without an event, such as a JVM that cannot start. */
-    private static CommandException crashed(@Nullable Integer status, Path log, long logStart) {
-        String output;
-        try (InputStream in = Files.newInputStream(log)) {
-            in.skipNBytes(logStart);
-            output = new String(in.readNBytes(QUOTED_BYTES), StandardCharsets.UTF_8);
-        } catch (IOException e) {
-            output = ""; // the VM was deleted meanwhile
-        }
-        output = output.replaceAll("[\\p{Cc}\\s]+", " ").strip();
-        return new CommandException(
-                status == null ? ErrorCode.INTERNAL : ErrorCode.ofExitStatus(status),
-                "the VM's process ended%s before its guest started%s"
-                        .formatted(
-                                status == null ? "" : " with status " + status,
-                                output.isEmpty() ? "." : ": " + output));
     }
 }

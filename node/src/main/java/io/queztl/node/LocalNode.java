@@ -26,7 +26,9 @@ import io.queztl.base.CommandException;
 import io.queztl.base.DebugLog;
 import io.queztl.base.ErrorCode;
 import io.queztl.base.files.Home;
+import io.queztl.node.migration.LocalMigrations;
 import io.queztl.store.vm.Restarts;
+import io.queztl.store.vm.RunWatch;
 import io.queztl.store.vm.StoredDefinition;
 import io.queztl.store.vm.StoredVm;
 import io.queztl.store.vm.VmRun;
@@ -122,7 +124,8 @@ public final class LocalNode implements Node {
 
     @Override
     public MigrationService migrations() {
-        return new DaemonClient(home).service(MigrationService.class);
+        return new LocalMigrations(
+                home, () -> new DaemonClient(home).service(MigrationService.class));
     }
 
     // ---- creating and starting
@@ -275,12 +278,15 @@ public final class LocalNode implements Node {
         while (queue.isLaunching(vm.id()) && !vm.running()) {
             TimeUnit.MILLISECONDS.sleep(POLL_MILLIS);
         }
-        if (vm.running()) {
+        RunWatch watch = new RunWatch(vm);
+        if (watch.running()) {
             active = true;
             try (VmStopper stopper = VmStopper.ofPersistent(catalog, vm)) {
                 stopper.stop(how);
             }
         }
+        watch.running();
+        watch.requireNotLeft();
         // A runner that was still starting has marked the VM as wanted again.
         suppressRestart(vm);
         return active;

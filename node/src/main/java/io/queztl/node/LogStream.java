@@ -69,6 +69,9 @@ final class LogStream implements VmStream {
             // The VM may have written its last bytes between the read and its end.
             length = log.read(buffer);
             if (length <= 0) {
+                if (follow) {
+                    log.requireComplete();
+                }
                 return null;
             }
         }

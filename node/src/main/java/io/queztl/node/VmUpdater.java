@@ -37,6 +37,9 @@ final class VmUpdater {
         VmStore store = catalog.store();
         Restart restart = change.restart();
         StoredVm stored = target(vm, change);
+        if (stored != null) {
+            stored.requireHere();
+        }
         String key = stored == null ? vm : stored.id();
         String name =
                 Objects.equals(change.name(), stored == null ? vm : stored.name())

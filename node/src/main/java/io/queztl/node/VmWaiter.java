@@ -1,6 +1,7 @@
 package io.queztl.node;
 
 import io.queztl.api.VmExit;
+import io.queztl.store.vm.RunWatch;
 import io.queztl.store.vm.StoredVm;
 import io.queztl.store.vm.VmRun;
 import java.nio.file.Files;
@@ -35,9 +36,11 @@ final class VmWaiter {
 
     /** Waits until a persistent VM is not running. */
     VmExit awaitStopped(StoredVm vm) throws InterruptedException {
-        while (vm.running()) {
+        RunWatch watch = new RunWatch(vm);
+        while (watch.running()) {
             TimeUnit.MILLISECONDS.sleep(POLL_MILLIS);
         }
+        watch.requireNotLeft();
         VmRun run = vm.run();
         return run == null ? afterRemoval(vm, VmExit.UNKNOWN) : exit(run);
     }
@@ -45,19 +48,25 @@ final class VmWaiter {
     /** See {@link LocalNode#awaitRun}. */
     VmExit awaitRun(StoredVm vm, long after) throws InterruptedException {
         VmExit seen = VmExit.UNKNOWN;
+        RunWatch watch = new RunWatch(vm);
         while (Files.exists(vm.folder())) {
             VmRun run = vm.run();
+            // After the run is read: one that has migrated looks killed.
+            boolean running = watch.running();
+            watch.requireNotLeft();
             if (run == null && vm.runDamage() != null && !vm.running()) {
                 break;
             }
             if (run != null && run.number() > after && run.ended() != null) {
                 seen = exit(run);
-                if (!vm.running()) {
+                if (!running) {
                     return seen;
                 }
             }
             TimeUnit.MILLISECONDS.sleep(POLL_MILLIS);
         }
+        watch.running();
+        watch.requireNotLeft();
         return afterRemoval(vm, seen);
     }
 

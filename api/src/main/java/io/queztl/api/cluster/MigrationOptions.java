@@ -1,7 +1,9 @@
 package io.queztl.api.cluster;
 
+import io.queztl.api.spec.AcceleratorChoice;
 import io.queztl.base.CommandException;
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 
 /**
  * How a VM is migrated.
@@ -11,13 +13,15 @@ import java.util.List;
  * @param lingerSeconds how long the source relays connections to the outside that were open
  * @param bytesPerSecond a limit for copying files and for pre-copy; 0 for none
  * @param shared absolute folders, and names of volumes, that are the same storage on both nodes
+ * @param accelerator for the rest of this run; null for the one that the VM has requested
  */
 public record MigrationOptions(
         boolean check,
         boolean postCopy,
         int lingerSeconds,
         long bytesPerSecond,
-        List<String> shared) {
+        List<String> shared,
+        @Nullable AcceleratorChoice accelerator) {
     /** Pre-copy without a bandwidth limit. */
     public static final MigrationOptions DEFAULT = new MigrationOptions(false, false, 600, 0);
 
@@ -25,6 +29,16 @@ public record MigrationOptions(
     public MigrationOptions(
             boolean check, boolean postCopy, int lingerSeconds, long bytesPerSecond) {
         this(check, postCopy, lingerSeconds, bytesPerSecond, List.of());
+    }
+
+    /** Creates options that keep the VM's accelerator. */
+    public MigrationOptions(
+            boolean check,
+            boolean postCopy,
+            int lingerSeconds,
+            long bytesPerSecond,
+            List<String> shared) {
+        this(check, postCopy, lingerSeconds, bytesPerSecond, shared, null);
     }
 
     /** Checks the numbers. */

@@ -1,5 +1,8 @@
 package io.queztl.api.control;
 
+import io.queztl.api.migration.MigrationStatus;
+import io.queztl.api.migration.RunnerDescription;
+import io.queztl.api.migration.SendRequest;
 import java.util.List;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
@@ -385,6 +388,60 @@ public sealed interface Operation<R extends Record> {
             return AGENT_MOST_SECONDS + ANSWER_SECONDS;
         }
     }
+
+    /** Queries what a migration of the VM needs. Waits briefly for a guest that is starting. */
+    record MigrationDescribe() implements Operation<RunnerDescription> {
+        @Override
+        public int seconds() {
+            return 3 * ANSWER_SECONDS;
+        }
+
+        @Override
+        public Class<RunnerDescription> result() {
+            return RunnerDescription.class;
+        }
+    }
+
+    /** Starts a migration, unless one with this id has been started. */
+    record MigrationSend(SendRequest request) implements Plain {}
+
+    /**
+     * Queries a migration.
+     *
+     * @param waitMillis how long to wait for the end of an active one
+     */
+    record MigrationQuery(String migration, long waitMillis) implements Operation<MigrationStatus> {
+        @Override
+        public Class<MigrationStatus> result() {
+            return MigrationStatus.class;
+        }
+    }
+
+    /**
+     * Cancels a migration.
+     *
+     * @param migration null for the one that is under way
+     */
+    record MigrationCancel(@Nullable String migration) implements Operation<Cancellation> {
+        @Override
+        public Class<Cancellation> result() {
+            return Cancellation.class;
+        }
+    }
+
+    /**
+     * The result of a cancel.
+     *
+     * @param cancelled false if the target may already run the guest
+     */
+    record Cancellation(boolean cancelled) {}
+
+    /**
+     * Passes the target's verdict to the source of a migration.
+     *
+     * @param ran true to release the guest, false to resume it
+     */
+    record MigrationFinish(String migration, boolean ran) implements Plain {}
 
     /** An operation without a result. */
     sealed interface Plain extends Operation<Done> {

@@ -39,6 +39,11 @@ public final class Operations {
         all.put("attach", Operation.Attach.class);
         all.put("signal", Operation.Signal.class);
         all.put("begun", Operation.Begun.class);
+        all.put("migration describe", Operation.MigrationDescribe.class);
+        all.put("migration send", Operation.MigrationSend.class);
+        all.put("migration status", Operation.MigrationQuery.class);
+        all.put("migration cancel", Operation.MigrationCancel.class);
+        all.put("migration finish", Operation.MigrationFinish.class);
         return all;
     }
 

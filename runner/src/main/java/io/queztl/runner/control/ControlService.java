@@ -99,6 +99,14 @@ public final class ControlService implements ControlServer.Handler {
             case Operation.Signal signal -> terminal.signal(signal.number());
             case Operation.DiskCopy copy -> resources.copyDisk(copy.disk(), copy.file());
             case Operation.DiskResize disk -> resources.resizeDisk(disk.disk(), disk.bytes());
+            case Operation.MigrationDescribe _,
+                    Operation.MigrationSend _,
+                    Operation.MigrationQuery _,
+                    Operation.MigrationCancel _,
+                    Operation.MigrationFinish _ ->
+                    throw new ControlException(
+                            "VM '%s' cannot be migrated: only persistent VMs in the background can."
+                                    .formatted(vm.name()));
             case Operation.Exec _, Operation.Attach _ ->
                     throw new IllegalStateException("streaming operations have no single result");
         }

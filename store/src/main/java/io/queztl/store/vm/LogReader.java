@@ -1,5 +1,6 @@
 package io.queztl.store.vm;
 
+import io.queztl.base.CommandException;
 import io.queztl.base.files.Home;
 import io.queztl.base.files.RuntimeFolder;
 import java.io.IOException;
@@ -16,12 +17,14 @@ public final class LogReader implements AutoCloseable {
     private final RandomAccessFile file;
     private final long first;
     private final Running running;
+    private final @Nullable RunWatch watch;
 
     private interface Running {
         boolean now() throws IOException;
     }
 
-    private LogReader(Path log, Running running) throws IOException {
+    private LogReader(Path log, Running running, @Nullable RunWatch watch) throws IOException {
+        this.watch = watch;
         this.running = running;
         first = CappedLog.start(log);
         file = new RandomAccessFile(log.toFile(), "r");
@@ -39,12 +42,16 @@ public final class LogReader implements AutoCloseable {
         List<String> names = RuntimeFolder.of(home).names();
         // A transient VM may have the name of a stopped one.
         if (stored != null && (stored.running() || !names.contains(vm))) {
-            return Files.exists(stored.log()) ? new LogReader(stored.log(), stored::running) : null;
+            RunWatch watch = new RunWatch(stored);
+            watch.running();
+            return Files.exists(stored.log())
+                    ? new LogReader(stored.log(), watch::running, watch)
+                    : null;
         }
         Path log = RuntimeFolder.NAME.matcher(vm).matches() ? TransientLogs.file(home, vm) : null;
         return log == null || !Files.exists(log)
                 ? null
-                : new LogReader(log, () -> RuntimeFolder.of(home).names().contains(vm));
+                : new LogReader(log, () -> RuntimeFolder.of(home).names().contains(vm), null);
     }
 
     /** Returns how many bytes at the start have been discarded. */
@@ -55,6 +62,17 @@ public final class LogReader implements AutoCloseable {
     /** Returns whether the VM may still write more. */
     public boolean running() throws IOException {
         return running.now();
+    }
+
+    /**
+     * Refuses a log that continues on another node; for use once the VM is not {@link #running}.
+     *
+     * @throws CommandException if the VM has migrated
+     */
+    public void requireComplete() {
+        if (watch != null) {
+            watch.requireNotLeft();
+        }
     }
 
     /** Skips all but the last lines. */

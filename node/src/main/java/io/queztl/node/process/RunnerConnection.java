@@ -1,17 +1,21 @@
-package io.queztl.node;
+package io.queztl.node.process;
 
 import io.queztl.api.LaunchEvent;
 import io.queztl.api.LaunchJson;
 import io.queztl.api.LaunchRequest;
+import io.queztl.base.CommandException;
 import io.queztl.base.DebugLog;
+import io.queztl.base.ErrorCode;
 import io.queztl.base.files.Home;
 import io.queztl.base.process.QueztlProgram;
 import io.queztl.base.process.ShutdownHook;
 import io.queztl.linux.DescriptorSocket;
 import java.io.BufferedReader;
 import java.io.IOException;
+import java.io.InputStream;
 import java.io.OutputStream;
 import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Optional;
@@ -24,9 +28,12 @@ import org.jspecify.annotations.Nullable;
  * The events of one starting runner. Reads of pipes and sockets cannot be interrupted, so a thread
  * of its own reads them, until the runner closes its end.
  */
-final class RunnerConnection implements AutoCloseable {
+public final class RunnerConnection implements AutoCloseable {
     /** How long a runner may take to exit after its last event. */
     private static final Duration EXIT_TIMEOUT = Duration.ofSeconds(30);
+
+    /** How much of a crashed runner's output an error message quotes. */
+    private static final int QUOTED_BYTES = 600;
 
     /** An empty element marks the end. */
     private final BlockingQueue<Optional<LaunchEvent>> events = new LinkedBlockingQueue<>();
@@ -51,7 +58,7 @@ final class RunnerConnection implements AutoCloseable {
     }
 
     /** Follows a pool worker that has accepted a request. */
-    static RunnerConnection toWorker(DescriptorSocket socket) {
+    public static RunnerConnection toWorker(DescriptorSocket socket) {
         return new RunnerConnection(
                 null,
                 events -> {
@@ -64,7 +71,7 @@ final class RunnerConnection implements AutoCloseable {
     }
 
     /** Starts a runner process, and sends it the request. */
-    static RunnerConnection toNewProcess(Home home, LaunchRequest request, Path log)
+    public static RunnerConnection toNewProcess(Home home, LaunchRequest request, Path log)
             throws IOException {
         byte[] bytes = LaunchJson.write(request, home);
         Path folder = request.vm().folder();
@@ -114,23 +121,42 @@ final class RunnerConnection implements AutoCloseable {
     }
 
     /** Waits for the next event; null if the runner has closed the connection. */
-    @Nullable LaunchEvent next() throws InterruptedException {
+    public @Nullable LaunchEvent next() throws InterruptedException {
         return events.take().orElse(null);
     }
 
     /** Waits for the next event; null if none arrives in time. */
-    @Nullable LaunchEvent next(Duration timeout) throws InterruptedException {
+    public @Nullable LaunchEvent next(Duration timeout) throws InterruptedException {
         Optional<LaunchEvent> event = events.poll(timeout.toMillis(), TimeUnit.MILLISECONDS);
         return event == null ? null : event.orElse(null);
     }
 
     /** Waits for a failed runner to exit; returns its status, or null if that is unknown. */
-    @Nullable Integer awaitExit() throws InterruptedException {
+    public @Nullable Integer awaitExit() throws InterruptedException {
         if (process == null) {
             reader.join(EXIT_TIMEOUT);
             return null;
         }
         return process.waitFor(EXIT_TIMEOUT) ? process.exitValue() : null;
+    }
+
+    /** The error for a runner that has ended without an event, such as a JVM that cannot start. */
+    public CommandException crashed(Path log, long logStart) throws InterruptedException {
+        Integer status = awaitExit();
+        String output;
+        try (InputStream in = Files.newInputStream(log)) {
+            in.skipNBytes(logStart);
+            output = new String(in.readNBytes(QUOTED_BYTES), StandardCharsets.UTF_8);
+        } catch (IOException e) {
+            output = ""; // the VM was deleted meanwhile
+        }
+        output = output.replaceAll("[\\p{Cc}\\s]+", " ").strip();
+        return new CommandException(
+                status == null ? ErrorCode.INTERNAL : ErrorCode.ofExitStatus(status),
+                "the VM's process ended%s before its guest started%s"
+                        .formatted(
+                                status == null ? "" : " with status " + status,
+                                output.isEmpty() ? "." : ": " + output));
     }
 
     /** From now on the runner outlives this process. */

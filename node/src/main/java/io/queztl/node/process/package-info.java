@@ -1,0 +1,2 @@
+/** The connection to a runner that is starting. */
+package io.queztl.node.process;
