@@ -110,6 +110,20 @@ public interface Node {
     VmStream open(String vm, StreamRequest request) throws IOException;
 
     /**
+     * Starts a program in the guest, and returns its stream for an {@link ExecClient}. The stream
+     * continues when the VM migrates. The caller closes it.
+     */
+    default VmStream openExec(String vm, Operation.Exec program) throws IOException {
+        return new ResumingExec(
+                program,
+                request -> open(vm, request),
+                () ->
+                        find(vm) instanceof VmInfo info
+                                && info.active()
+                                && !info.state().equals(VmInfo.UNKNOWN));
+    }
+
+    /**
      * Runs a program in the guest and returns its exit status.
      *
      * @param in its standard input; null for none
@@ -121,7 +135,7 @@ public interface Node {
             OutputStream out,
             OutputStream err)
             throws IOException {
-        try (VmStream stream = open(vm, new StreamRequest.Exec(program))) {
+        try (VmStream stream = openExec(vm, program)) {
             return new ExecClient(stream).run(in, out, err);
         }
     }

@@ -1,14 +1,18 @@
 package io.queztl.api;
 
-import io.queztl.api.control.ExecClient;
 import io.queztl.api.control.ExecFrames;
 import io.queztl.api.control.Operation;
 import org.jspecify.annotations.Nullable;
 
 /** The streams that {@link Node#open} opens. {@link ExecFrames} names the kinds of frames. */
 public sealed interface StreamRequest {
-    /** Runs a program in the guest; {@link ExecClient} drives the stream. */
+    /**
+     * Runs a program in the guest. {@link Node#openExec} uses this, and also follows migrations.
+     */
     record Exec(Operation.Exec program) implements StreamRequest {}
+
+    /** Connects again to a program after the VM has migrated. */
+    record ResumeExec(Operation.ResumeExec position) implements StreamRequest {}
 
     /** Writes {@code INPUT} frames to the standard input of a container's command. */
     record Attach() implements StreamRequest {}

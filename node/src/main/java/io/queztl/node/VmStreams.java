@@ -32,11 +32,16 @@ final class VmStreams {
             VmStream stream;
             if (request instanceof StreamRequest.Console console) {
                 stream = LogStream.ofConsole(log(vm), client, console);
+            } else if (request instanceof StreamRequest.Exec exec) {
+                stream =
+                        ExecFrames.over(
+                                client.connection(),
+                                Operations.ask(client, exec.program()).session());
             } else {
                 Operations.ask(
                         client,
-                        request instanceof StreamRequest.Exec exec
-                                ? exec.program()
+                        request instanceof StreamRequest.ResumeExec resume
+                                ? resume.position()
                                 : new Operation.Attach());
                 stream = ExecFrames.over(client.connection());
             }

@@ -14,7 +14,7 @@ import org.jspecify.annotations.Nullable;
 /**
  * The client side of {@code exec}: forwards a program's streams until it has ended. The program may
  * end while input is still on its way, so a failed write is no error; only the frames from the VM
- * trySend how the program ended.
+ * say how the program ended.
  */
 public final class ExecClient implements InputPump.Reader {
     private final VmStream stream;
@@ -66,6 +66,7 @@ public final class ExecClient implements InputPump.Reader {
                 case ExecFrames.OUTPUT -> output = write(frame, output);
                 case ExecFrames.ERROR -> errors = write(frame, errors);
                 case ExecFrames.CONSUMED -> consumed(ByteBuffer.wrap(frame.data()).getLong());
+                case ExecFrames.SESSION -> {}
                 case ExecFrames.STATUS -> {
                     return ByteBuffer.wrap(frame.data()).getInt();
                 }

@@ -4,6 +4,7 @@ import java.io.EOFException;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.nio.ByteBuffer;
+import java.nio.charset.StandardCharsets;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -34,6 +35,18 @@ public final class ExecFrames {
 
     /** From the VM, if requested: how many bytes [8] of its input the command has read. */
     public static final int CONSUMED = 7;
+
+    /**
+     * From the VM, the first frame of a resumed program: how many bytes [8] of input it has been
+     * sent, and whether [1] that input has ended.
+     */
+    public static final int RESUMED = 8;
+
+    /** From the VM, the last frame: the VM has migrated before the program started. */
+    public static final int NOT_STARTED = 9;
+
+    /** From the node, the first frame: {@link Operation.ExecStarted#session}. */
+    public static final int SESSION = 10;
 
     /** The longest frame, in bytes. */
     public static final int MAX = 1 << 16;
@@ -88,9 +101,24 @@ public final class ExecFrames {
 
     /** Returns the frames of a connection as a stream, which owns the connection. */
     public static VmStream over(ControlConnection connection) {
+        return over(connection, null);
+    }
+
+    /**
+     * Like {@link #over(ControlConnection)}, but starts with a {@link #SESSION} frame unless that
+     * is null.
+     */
+    public static VmStream over(ControlConnection connection, @Nullable String session) {
         return new VmStream() {
+            private @Nullable String unread = session;
+
             @Override
             public @Nullable Frame read() throws IOException {
+                if (unread != null) {
+                    Frame first = new Frame(SESSION, unread.getBytes(StandardCharsets.UTF_8));
+                    unread = null;
+                    return first;
+                }
                 try {
                     return ExecFrames.read(connection);
                 } catch (EOFException e) {

@@ -358,7 +358,7 @@ public sealed interface Operation<R extends Record> {
             boolean consumed,
             boolean detached,
             boolean privileged)
-            implements Plain {
+            implements Operation<ExecStarted> {
         /** Creates a request that runs with the container's capabilities. */
         public Exec(
                 List<String> words,
@@ -386,6 +386,26 @@ public sealed interface Operation<R extends Record> {
         @Override
         public int seconds() {
             return AGENT_MOST_SECONDS + ANSWER_SECONDS;
+        }
+
+        @Override
+        public Class<ExecStarted> result() {
+            return ExecStarted.class;
+        }
+
+        /** Returns a copy that reports how much of its input the program has read. */
+        public Exec reportingConsumed() {
+            return new Exec(
+                    words,
+                    script,
+                    variables,
+                    folder,
+                    user,
+                    rows,
+                    columns,
+                    true,
+                    detached,
+                    privileged);
         }
     }
 
@@ -442,6 +462,22 @@ public sealed interface Operation<R extends Record> {
      * @param ran true to release the guest, false to resume it
      */
     record MigrationFinish(String migration, boolean ran) implements Plain {}
+    /**
+     * The answer to {@link Exec}.
+     *
+     * @param session names the program in {@link ResumeExec}; null from a runner that cannot
+     *     migrate
+     */
+    record ExecStarted(@Nullable String session) {}
+
+    /**
+     * Connects again to the program of an {@link Exec}, after the VM has migrated. After the
+     * answer, the connection carries {@link ExecFrames}, starting with {@link ExecFrames#RESUMED}.
+     *
+     * @param output how many bytes of standard output the client has received
+     * @param errors likewise for standard error
+     */
+    record ResumeExec(String session, long output, long errors) implements Plain {}
 
     /** An operation without a result. */
     sealed interface Plain extends Operation<Done> {

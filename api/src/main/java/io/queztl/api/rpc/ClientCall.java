@@ -193,6 +193,9 @@ final class ClientCall {
                         throw error(frame);
                     }
                     ended = frame.kind() == RpcConnection.END;
+                    if (ended && RpcConnection.json(frame) instanceof String failure) {
+                        throw new IOException(failure);
+                    }
                 }
                 return null;
             } catch (InterruptedException e) {

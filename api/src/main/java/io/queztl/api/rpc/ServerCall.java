@@ -167,11 +167,16 @@ final class ServerCall {
                 return;
             }
             connection.send(RpcConnection.STREAM);
-            for (ExecFrames.Frame frame = opened.read(); frame != null; frame = opened.read()) {
-                connection.send(frame.kind(), frame.data(), frame.data().length);
+            String failure = null;
+            try {
+                for (ExecFrames.Frame frame = opened.read(); frame != null; frame = opened.read()) {
+                    connection.send(frame.kind(), frame.data(), frame.data().length);
+                }
+            } catch (IOException e) {
+                failure = String.valueOf(e.getMessage());
             }
             // The client closes the connection. Closing it here could discard the last frames.
-            connection.send(RpcConnection.END);
+            connection.send(RpcConnection.END, failure);
         } catch (IOException e) {
             connection.close();
         } finally {

@@ -20,6 +20,12 @@ public final class DataFolder {
      * @param home of the node
      */
     public static Path of(Home home) {
+        Path own = ofUser(home);
+        return DemoNode.within(own, own, home);
+    }
+
+    /** The folder that the XDG variables name, whichever {@link DemoNode} is selected. */
+    static Path ofUser(Home home) {
         String data = home.environment().getOrDefault("XDG_DATA_HOME", "");
         // The specification says that a relative path is to be ignored.
         Path base =

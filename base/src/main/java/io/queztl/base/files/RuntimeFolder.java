@@ -55,6 +55,12 @@ public final class RuntimeFolder {
                     xdg.startsWith("/")
                             ? Path.of(xdg, "queztl")
                             : Path.of("/tmp", "queztl-" + PrivateFolder.user());
+            PrivateFolder own = PrivateFolder.open(path, LOCK);
+            if (!home.environment().containsKey(DemoNode.VARIABLE)) {
+                return new RuntimeFolder(own);
+            }
+            path = DemoNode.within(path, DataFolder.ofUser(home), home);
+            DataFolder.createPrivate(path);
             return new RuntimeFolder(PrivateFolder.open(path, LOCK));
         } catch (IOException | UnsupportedOperationException e) {
             throw new CommandException(

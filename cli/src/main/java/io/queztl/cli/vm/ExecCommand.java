@@ -1,6 +1,5 @@
 package io.queztl.cli.vm;
 
-import io.queztl.api.StreamRequest;
 import io.queztl.api.control.ExecClient;
 import io.queztl.api.control.Operation;
 import io.queztl.api.control.VmStream;
@@ -110,7 +109,7 @@ final class ExecCommand extends VmCommand {
 
     @Override
     int run(String vm) throws IOException {
-        try (VmStream stream = node().open(vm, new StreamRequest.Exec(program()))) {
+        try (VmStream stream = node().openExec(vm, program())) {
             return forwardStreams(new ExecClient(stream));
         }
     }

@@ -1,6 +1,5 @@
 package io.queztl.docker.stream;
 
-import io.queztl.api.StreamRequest;
 import io.queztl.api.control.ExecClient;
 import io.queztl.api.control.Operation;
 import io.queztl.api.control.VmStream;
@@ -177,11 +176,7 @@ public final class ExecRoutes {
         }
         int status = ErrorCode.CONFLICT.exitStatus();
         try (VmStream stream =
-                containers
-                        .node()
-                        .open(
-                                exec.container.id(),
-                                new StreamRequest.Exec(operation(exec, detached)))) {
+                containers.node().openExec(exec.container.id(), operation(exec, detached))) {
             ExecClient program = new ExecClient(stream);
             if (detached) {
                 OutputStream nothing = OutputStream.nullOutputStream();

@@ -68,6 +68,11 @@ final class AgentLink implements AgentChannel, PortOutput, Snapshottable<AgentLi
     /** The agent has not yet been notified that it was restored. */
     private boolean restored; // guarded by sending
 
+    /**
+     * The states are those of a migration: it is the same machine, whose clock has kept running.
+     */
+    private volatile boolean migrated;
+
     /** The unsent rest of a frame that did not fit into the port. */
     private byte[] rest = new byte[0]; // guarded by step
 
@@ -154,9 +159,19 @@ final class AgentLink implements AgentChannel, PortOutput, Snapshottable<AgentLi
             }
             int now = generation;
             int number = Math.max(id, 0);
+            AgentSession session = sessions.get(id);
+            Runnable queued =
+                    () -> {
+                        if (session != null) {
+                            session.queued(
+                                    kind,
+                                    ByteBuffer.wrap(bytes, start, length)
+                                            .order(ByteOrder.LITTLE_ENDIAN));
+                        }
+                    };
             return greeted
                     && resume(now)
-                    && sendAll(frame(number, kind, bytes, start, length), now);
+                    && sendAll(frame(number, kind, bytes, start, length), now, queued);
         }
     }
 
@@ -178,7 +193,7 @@ final class AgentLink implements AgentChannel, PortOutput, Snapshottable<AgentLi
         synchronized (step) {
             unsent = rest;
         }
-        if (unsent.length > 0 && !sendAll(unsent, now)) {
+        if (unsent.length > 0 && !sendAll(unsent, now, () -> {})) {
             return false;
         }
         if (restored) {
@@ -194,7 +209,7 @@ final class AgentLink implements AgentChannel, PortOutput, Snapshottable<AgentLi
                                             + time.getNano())
                             .put(entropy)
                             .array();
-            return sendAll(frame(0, RESTORED, notice, 0, notice.length), now);
+            return sendAll(frame(0, RESTORED, notice, 0, notice.length), now, () -> {});
         }
         return true;
     }
@@ -208,8 +223,10 @@ final class AgentLink implements AgentChannel, PortOutput, Snapshottable<AgentLi
         return send(id, kind, b.array(), 0, 4 * numbers.length);
     }
 
-    private boolean sendAll(byte[] frame, int now) throws InterruptedException {
+    /** Runs {@code queued} in the step that makes the frame part of the saved state. */
+    private boolean sendAll(byte[] frame, int now, Runnable queued) throws InterruptedException {
         int sent = 0;
+        boolean first = true;
         while (sent < frame.length) {
             if (generation != now || !port.guestOpen()) {
                 synchronized (step) {
@@ -218,6 +235,10 @@ final class AgentLink implements AgentChannel, PortOutput, Snapshottable<AgentLi
                 return false;
             }
             synchronized (step) {
+                if (first) {
+                    queued.run();
+                    first = false;
+                }
                 sent += port.send(frame, sent, frame.length - sent);
                 rest =
                         sent == frame.length
@@ -236,8 +257,12 @@ final class AgentLink implements AgentChannel, PortOutput, Snapshottable<AgentLi
     @Override
     public AgentLinkState state() {
         List<AgentSessionState> all = new ArrayList<>();
-        new TreeMap<>(sessions).forEach((id, session) -> all.add(session.state()));
         synchronized (step) {
+            for (AgentSession session : new TreeMap<>(sessions).values()) {
+                if (session.state() instanceof AgentSessionState state) {
+                    all.add(state);
+                }
+            }
             return new AgentLinkState(
                     greeted,
                     Bytes.of(Arrays.copyOf(header, left > 0 ? HEADER : headerBytes)),
@@ -270,7 +295,7 @@ final class AgentLink implements AgentChannel, PortOutput, Snapshottable<AgentLi
         for (AgentSessionState each : state.sessions()) {
             AgentSession session = sessions.get(each.id());
             if (session != null) {
-                session.restore(each);
+                session.restore(each, migrated);
             }
         }
         synchronized (sending) {
@@ -279,9 +304,30 @@ final class AgentLink implements AgentChannel, PortOutput, Snapshottable<AgentLi
             }
             greeted = state.greeted();
             known = greeted;
-            restored = greeted;
+            restored = greeted && !migrated;
             sending.notifyAll();
         }
+    }
+
+    /** Declares that the following restores are those of a migration. */
+    void expectMigration() {
+        migrated = true;
+    }
+
+    /** Applies the final state of a migration, before the guest runs. */
+    void arrive() {
+        List.copyOf(sessions.values()).forEach(AgentSession::arrive);
+    }
+
+    /** Forgets the programs of a rehearsed state. */
+    void removeClients() {
+        sessions.keySet().removeIf(id -> id > 0);
+    }
+
+    /** Waits until the output of the VM's own command is written; returns false on timeout. */
+    boolean drain(long millis) throws InterruptedException {
+        AgentSession command = sessions.get(0);
+        return command == null || command.drain(millis);
     }
 
     /** The guest reboots: its agent will send nothing more. */

@@ -1,8 +1,10 @@
 package io.queztl.runner.agent;
 
+import io.queztl.api.control.ExecFrames;
 import io.queztl.linux.Terminal;
 import java.io.IOException;
 import java.io.OutputStream;
+import java.nio.ByteBuffer;
 import java.util.List;
 import java.util.OptionalInt;
 import java.util.concurrent.CompletableFuture;
@@ -39,6 +41,20 @@ public final class AgentSession implements AutoCloseable {
     private boolean finished;
     private boolean detached;
 
+    /** The name under which a client resumes the program after a migration; null for none. */
+    private @Nullable String name;
+
+    // What has entered the port, and so is in a saved state.
+    private boolean started = true;
+    private long queuedInput;
+    private boolean inputEnded;
+
+    /** Whether the last saved state had the program. */
+    private boolean saved;
+
+    /** From a restore until {@link #resume}. */
+    private @Nullable AgentSessionState restored;
+
     /** Per stream: the bytes received, minus the window credit returned for them. */
     private final long[] owed = new long[2];
 
@@ -65,7 +81,7 @@ public final class AgentSession implements AutoCloseable {
                     public void written(int bytes) {
                         granted += bytes;
                         if (granted >= GRANT_BYTES) {
-                            grant(which, granted);
+                            sendQuietly(AgentChannel.ROOM, which, granted);
                             granted = 0;
                         }
                     }
@@ -77,11 +93,21 @@ public final class AgentSession implements AutoCloseable {
                 });
     }
 
-    private void grant(int stream, int bytes) {
-        synchronized (this) {
-            owed[stream] -= bytes;
+    /** Prepares a session whose program is yet to be started. */
+    synchronized void starting(@Nullable String resumeName) {
+        name = resumeName;
+        started = false;
+    }
+
+    /** Called when the first byte of a frame to the program enters the port's state. */
+    synchronized void queued(int kind, ByteBuffer payload) {
+        switch (kind) {
+            case AgentChannel.START -> started = true;
+            case AgentChannel.INPUT -> queuedInput += payload.remaining();
+            case AgentChannel.END_OF_INPUT -> inputEnded = true;
+            case AgentChannel.ROOM -> owed[payload.getInt()] -= payload.getInt();
+            default -> {}
         }
-        sendQuietly(AgentChannel.ROOM, stream, bytes);
     }
 
     private void sendQuietly(int kind, int... numbers) {
@@ -250,35 +276,93 @@ public final class AgentSession implements AutoCloseable {
 
     // ---- saved and restored
 
-    synchronized AgentSessionState state() {
+    /** Returns null for a program that the guest has not been asked to start. */
+    synchronized @Nullable AgentSessionState state() {
+        saved = started;
+        if (!started) {
+            return null;
+        }
         Integer status = end.isDone() ? end.join() : null;
-        return new AgentSessionState(id, sent, consumed, owed[0], owed[1], detached, status);
+        AgentSessionState.Client client =
+                name == null
+                        ? null
+                        : new AgentSessionState.Client(
+                                name,
+                                inputEnded,
+                                writers.get(0).unwritten(),
+                                writers.get(1).unwritten());
+        return new AgentSessionState(
+                id, queuedInput, consumed, owed[0], owed[1], detached, status, client);
     }
 
-    /** Earlier output went to another process; {@link #resume} returns the window credit for it. */
-    synchronized void restore(AgentSessionState state) {
+    /** After the VM has migrated away: whether the program exists at the target. */
+    public synchronized boolean hasMigrated() {
+        return saved;
+    }
+
+    /** Returns the payload of {@link ExecFrames#RESUMED}. */
+    public synchronized ByteBuffer inputPosition() {
+        return ByteBuffer.allocate(Long.BYTES + 1).putLong(sent).put((byte) (inputEnded ? 1 : 0));
+    }
+
+    /** Waits until the received output is written; returns false on timeout. */
+    boolean drain(long millis) throws InterruptedException {
+        return writers.get(0).awaitIdle(millis) && writers.get(1).awaitIdle(millis);
+    }
+
+    /**
+     * Earlier output went to another process; {@link #resume} returns the window credit for it.
+     *
+     * @param migrated the state may be a rehearsal, so it has no effect before {@link #arrive}
+     */
+    synchronized void restore(AgentSessionState state, boolean migrated) {
         if (state.consumed() < 0 || state.sent() < state.consumed()) {
             throw new IllegalArgumentException("a program has read more input than it was sent");
         }
         sent = state.sent();
+        queuedInput = sent;
+        restored = state;
         consumed = state.consumed();
         detached = state.alone();
         owed[0] = Math.clamp(state.output(), 0, OUTPUT_WINDOW);
         owed[1] = Math.clamp(state.errors(), 0, OUTPUT_WINDOW);
-        Integer status = state.status();
-        if (status != null) {
+        if (!migrated && state.status() instanceof Integer status) {
+            ended(status & 0xff);
+        }
+    }
+
+    /** Applies the final state of a migration, before the guest runs. */
+    synchronized void arrive() {
+        if (restored == null) {
+            return;
+        }
+        if (restored.client() instanceof AgentSessionState.Client client) {
+            name = client.session();
+            inputEnded = client.inputEnded();
+            writers.get(0).continueAt(client.output());
+            writers.get(1).continueAt(client.errors());
+        }
+        if (restored.status() instanceof Integer status) {
             ended(status & 0xff);
         }
     }
 
     /** Called after a restore, once the guest runs. */
     void resume() {
-        for (int stream = 0; stream < owed.length; stream++) {
-            int bytes;
-            synchronized (this) {
-                bytes = (int) owed[stream];
-            }
-            grant(stream, bytes);
+        AgentSessionState state;
+        AgentSessionState.Client client;
+        synchronized (this) {
+            state = restored;
+            client = state == null || name == null ? null : state.client();
+            restored = null;
+        }
+        if (state != null) {
+            // The credit for output that has migrated with the program is returned when it is
+            // written.
+            long output = state.output() - (client == null ? 0 : client.output().bytes().size());
+            long errors = state.errors() - (client == null ? 0 : client.errors().bytes().size());
+            sendQuietly(AgentChannel.ROOM, 0, Math.clamp(output, 0, OUTPUT_WINDOW));
+            sendQuietly(AgentChannel.ROOM, 1, Math.clamp(errors, 0, OUTPUT_WINDOW));
         }
     }
 

@@ -1,5 +1,6 @@
 package io.queztl.runner.agent;
 
+import io.queztl.machine.state.Bytes;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -11,6 +12,7 @@ import org.jspecify.annotations.Nullable;
  * @param errors likewise for standard error
  * @param alone it is detached
  * @param status its exit status, once it has exited
+ * @param client null unless a client can resume it after a migration
  */
 public record AgentSessionState(
         int id,
@@ -19,4 +21,19 @@ public record AgentSessionState(
         long output,
         long errors,
         boolean alone,
-        @Nullable Integer status) {}
+        @Nullable Integer status,
+        @Nullable Client client) {
+    /**
+     * What the client of a program needs after a migration.
+     *
+     * @param session the name under which it resumes the program
+     */
+    public record Client(String session, boolean inputEnded, Unwritten output, Unwritten errors) {}
+
+    /**
+     * Output that the client may not have received.
+     *
+     * @param offset how many bytes of the stream precede it
+     */
+    public record Unwritten(long offset, Bytes bytes) {}
+}

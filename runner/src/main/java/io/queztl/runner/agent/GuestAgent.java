@@ -1,6 +1,7 @@
 package io.queztl.runner.agent;
 
 import io.queztl.api.control.ControlException;
+import io.queztl.api.control.Operation;
 import io.queztl.devices.virtio.console.ConsolePort;
 import io.queztl.machine.state.Bytes;
 import io.queztl.machine.state.Snapshottable;
@@ -65,6 +66,10 @@ public final class GuestAgent implements Snapshottable<GuestAgentState> {
 
     /** Programs whose clients were connected to the saved VM; not the detached ones. */
     private List<AgentSession> orphans = List.of();
+
+    private final MigratedPrograms arrived = new MigratedPrograms();
+    private boolean incoming;
+    private volatile boolean migratedAway;
 
     /** Listens for an agent on this port. */
     public GuestAgent(ConsolePort port) {
@@ -233,9 +238,22 @@ public final class GuestAgent implements Snapshottable<GuestAgentState> {
      */
     public AgentSession start(GuestProgram program, OutputStream out, OutputStream err)
             throws ControlException, InterruptedException {
+        return start(program, out, err, null);
+    }
+
+    /**
+     * Starts a program that its client can {@link #claim} after a migration.
+     *
+     * @param name unique to the program; null if it ends with a migration
+     */
+    public AgentSession start(
+            GuestProgram program, OutputStream out, OutputStream err, @Nullable String name)
+            throws ControlException, InterruptedException {
         byte[] encoded = program.encoded();
         int id = next.incrementAndGet();
-        AgentSession session = session(id, out, err, () -> {});
+        AgentSession session = new AgentSession(link, id, out, err, () -> {});
+        session.starting(name);
+        link.add(id, session);
         link.send(id, AgentChannel.START, encoded, 0, encoded.length);
         return session;
     }
@@ -256,8 +274,14 @@ public final class GuestAgent implements Snapshottable<GuestAgentState> {
     public void restore(GuestAgentState state) {
         OutputStream nothing = OutputStream.nullOutputStream();
         List<AgentSession> attached = new ArrayList<>();
+        link.removeClients();
+        arrived.clear();
         for (AgentSessionState each : state.link().sessions()) {
             if (each.id() <= MAIN) {
+                continue;
+            }
+            if (incoming && each.client() instanceof AgentSessionState.Client client) {
+                link.add(each.id(), arrived.add(link, each.id(), client));
                 continue;
             }
             AgentSession session = session(each.id(), nothing, nothing, () -> {});
@@ -322,10 +346,60 @@ public final class GuestAgent implements Snapshottable<GuestAgentState> {
                             orphan.close();
                         }
                         runSetup();
+                        arrived.expire();
                     } catch (InterruptedException e) {
                         Thread.currentThread().interrupt();
                     }
                 });
+    }
+
+    // ---- migration
+
+    /**
+     * At the source, with the guest paused: waits until the output of the VM's own command is
+     * written. Returns false on timeout.
+     */
+    public boolean drain(long millis) throws InterruptedException {
+        return link.drain(millis);
+    }
+
+    /** At the source: the guest runs at the target now. */
+    public void markMigrated() {
+        migratedAway = true;
+    }
+
+    /** Whether the guest has left this process. */
+    public boolean hasMigrated() {
+        return migratedAway;
+    }
+
+    /**
+     * At the target, before the first restore: states may be rehearsals, and clients' programs live
+     * on.
+     */
+    public void expectMigration() {
+        incoming = true;
+        link.expectMigration();
+    }
+
+    /**
+     * At the target, after the last restore and before the vCPUs start; in place of {@link
+     * #resume}.
+     */
+    public void resumeMigrated() {
+        pendingSetup = null;
+        link.arrive();
+        resume();
+    }
+
+    /**
+     * Gives a program that has migrated to its client.
+     *
+     * @throws ControlException if there is no such program, or output is missing
+     */
+    public AgentSession claim(Operation.ResumeExec position, OutputStream out, OutputStream err)
+            throws ControlException {
+        return arrived.claim(position, out, err);
     }
 
     private void runSetup() throws InterruptedException {

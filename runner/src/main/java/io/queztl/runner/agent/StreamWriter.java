@@ -1,10 +1,12 @@
 package io.queztl.runner.agent;
 
 import io.queztl.base.DebugLog;
+import io.queztl.machine.state.Bytes;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.util.Arrays;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -31,6 +33,9 @@ final class StreamWriter {
     // guarded by this
     private byte[] waiting = new byte[0];
     private int count;
+    private byte[] writing = new byte[0];
+    private int writingCount;
+    private long offset;
     private boolean ended;
     private @Nullable Thread thread;
     private @Nullable IOException failure;
@@ -71,6 +76,28 @@ final class StreamWriter {
         notifyAll();
     }
 
+    /** Returns the bytes that are buffered or being written. */
+    synchronized AgentSessionState.Unwritten unwritten() {
+        byte[] bytes = Arrays.copyOf(writing, writingCount + count);
+        System.arraycopy(waiting, 0, bytes, writingCount, count);
+        return new AgentSessionState.Unwritten(offset, Bytes.of(bytes));
+    }
+
+    /** Continues a stream that another process has begun. */
+    synchronized void continueAt(AgentSessionState.Unwritten rest) {
+        offset = rest.offset();
+        offer(rest.bytes().toArray(), 0, rest.bytes().size());
+    }
+
+    /** Waits until all that was offered is written; returns false on timeout. */
+    synchronized boolean awaitIdle(long millis) throws InterruptedException {
+        long end = System.nanoTime() + TimeUnit.MILLISECONDS.toNanos(millis);
+        while (count + writingCount > 0 && end - System.nanoTime() > 0) {
+            TimeUnit.NANOSECONDS.timedWait(this, end - System.nanoTime());
+        }
+        return count + writingCount == 0;
+    }
+
     /** Completes once everything is written after {@link #end}. */
     CompletableFuture<Boolean> drained() {
         return drained;
@@ -99,8 +126,15 @@ final class StreamWriter {
                     waiting = spare;
                     count = 0;
                     spare = bytes;
+                    writing = bytes;
+                    writingCount = length;
                 }
                 write(bytes, length);
+                synchronized (this) {
+                    offset += length;
+                    writingCount = 0;
+                    notifyAll();
+                }
                 listener.written(length);
             }
         } catch (InterruptedException e) {

@@ -47,6 +47,8 @@ public final class ControlService implements ControlServer.Handler {
         Operation<?> operation = Operations.read(name, arguments);
         if (operation instanceof Operation.Exec exec) {
             ExecService.serve(vm.agent(), vm.settings(), exec, connection);
+        } else if (operation instanceof Operation.ResumeExec position) {
+            ExecService.resume(vm.agent(), position, connection);
         } else if (operation instanceof Operation.Attach) {
             terminal.attach(connection);
         } else {
@@ -107,7 +109,7 @@ public final class ControlService implements ControlServer.Handler {
                     throw new ControlException(
                             "VM '%s' cannot be migrated: only persistent VMs in the background can."
                                     .formatted(vm.name()));
-            case Operation.Exec _, Operation.Attach _ ->
+            case Operation.Exec _, Operation.ResumeExec _, Operation.Attach _ ->
                     throw new IllegalStateException("streaming operations have no single result");
         }
         return new Operation.Done();

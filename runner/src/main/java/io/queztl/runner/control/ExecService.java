@@ -6,20 +6,25 @@ import io.queztl.api.control.ExecFrames;
 import io.queztl.api.control.Operation;
 import io.queztl.api.spec.ProcessSettings;
 import io.queztl.base.DebugLog;
+import io.queztl.base.json.RecordJson;
 import io.queztl.linux.Terminal;
 import io.queztl.runner.agent.AgentSession;
 import io.queztl.runner.agent.GuestAgent;
 import io.queztl.runner.agent.GuestProgram;
+import java.io.FilterOutputStream;
 import java.io.IOException;
+import java.io.InterruptedIOException;
 import java.io.OutputStream;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.util.Map;
 import java.util.OptionalInt;
+import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.ThreadLocalRandom;
 
 /** The runner's side of {@code exec}: connects a program in the guest to a control connection. */
 public final class ExecService {
-    private static final int POLL_MILLIS = 250;
+    private static final int POLL_MILLIS = 50;
     private static final int WAIT_MILLIS = 60_000;
 
     private ExecService() {}
@@ -40,13 +45,25 @@ public final class ExecService {
         if (exec.user() != null) {
             program = GuestUser.runAs(program, exec.user(), agent);
         }
-        connection.answer(Map.of());
+        // Unique, but no secret: all clients of the socket are equally trusted.
+        String name =
+                exec.detached() ? null : Long.toHexString(ThreadLocalRandom.current().nextLong());
+        connection.answer(RecordJson.PLAIN.write(new Operation.ExecStarted(name)));
         try {
             if (exec.detached()) {
-                detach(agent, program);
-                status(connection, 0);
+                AgentSession session = detach(agent, program);
+                if (!reportNotStarted(agent, session, connection)) {
+                    status(connection, 0);
+                }
             } else {
-                run(agent, program, exec.consumed(), connection);
+                try (AgentSession session =
+                        agent.start(
+                                program,
+                                ExecFrames.stream(connection, ExecFrames.OUTPUT),
+                                ExecFrames.stream(connection, ExecFrames.ERROR),
+                                name)) {
+                    run(agent, session, exec.consumed(), connection);
+                }
             }
         } catch (ControlException e) {
             fail(connection, String.valueOf(e.getMessage()));
@@ -54,6 +71,60 @@ public final class ExecService {
             // The input thread may still be reading, so no further request can follow.
             connection.close();
         }
+    }
+
+    /**
+     * Connects a program that has migrated with the VM to its client again.
+     *
+     * @throws ControlException before the request is answered, if that is not possible
+     */
+    public static void resume(
+            GuestAgent agent, Operation.ResumeExec position, ControlConnection connection)
+            throws ControlException, IOException, InterruptedException {
+        CountDownLatch answered = new CountDownLatch(1);
+        AgentSession session =
+                agent.claim(
+                        position,
+                        after(answered, connection, ExecFrames.OUTPUT),
+                        after(answered, connection, ExecFrames.ERROR));
+        try (session;
+                connection) {
+            try {
+                connection.answer(Map.of());
+                ExecFrames.send(connection, ExecFrames.RESUMED, session.inputPosition());
+            } finally {
+                answered.countDown();
+            }
+            run(agent, session, true, connection);
+        }
+    }
+
+    /** Returns a stream of frames whose writes wait for a latch. */
+    private static OutputStream after(
+            CountDownLatch latch, ControlConnection connection, int kind) {
+        return new FilterOutputStream(ExecFrames.stream(connection, kind)) {
+            @Override
+            public void write(byte[] bytes, int start, int length) throws IOException {
+                try {
+                    latch.await();
+                } catch (InterruptedException e) {
+                    Thread.currentThread().interrupt();
+                    throw new InterruptedIOException();
+                }
+                out.write(bytes, start, length);
+            }
+        };
+    }
+
+    /** Asks the client to start the program again at the target, if the VM has left without it. */
+    private static boolean reportNotStarted(
+            GuestAgent agent, AgentSession session, ControlConnection connection)
+            throws IOException {
+        boolean missed = agent.hasMigrated() && !session.hasMigrated();
+        if (missed) {
+            ExecFrames.send(connection, ExecFrames.NOT_STARTED, ByteBuffer.allocate(0));
+        }
+        return missed;
     }
 
     private static GuestProgram program(Operation.Exec exec, ProcessSettings settings)
@@ -78,7 +149,7 @@ public final class ExecService {
     }
 
     /** Starts a program in the background and discards its output. */
-    private static void detach(GuestAgent agent, GuestProgram program)
+    private static AgentSession detach(GuestAgent agent, GuestProgram program)
             throws ControlException, InterruptedException {
         OutputStream nothing = OutputStream.nullOutputStream();
         AgentSession session = agent.start(program, nothing, nothing);
@@ -95,6 +166,7 @@ public final class ExecService {
                         Thread.currentThread().interrupt();
                     }
                 });
+        return session;
     }
 
     private static void status(ControlConnection connection, int status) throws IOException {
@@ -103,33 +175,31 @@ public final class ExecService {
 
     private static void run(
             GuestAgent agent,
-            GuestProgram program,
+            AgentSession session,
             boolean reportsConsumed,
             ControlConnection connection)
-            throws ControlException, IOException, InterruptedException {
-        try (AgentSession session =
-                agent.start(
-                        program,
-                        ExecFrames.stream(connection, ExecFrames.OUTPUT),
-                        ExecFrames.stream(connection, ExecFrames.ERROR))) {
-            Thread reader = start("input", () -> read(connection, session));
+            throws IOException, InterruptedException {
+        Thread reader = start("input", () -> read(connection, session));
+        if (reportsConsumed) {
+            start("consumed", () -> reportConsumed(connection, session));
+        }
+        OptionalInt status;
+        do {
+            status = session.await(POLL_MILLIS);
+        } while (status.isEmpty() && agent.isReady() && reader.isAlive() && !agent.hasMigrated());
+        if (status.isPresent()) {
             if (reportsConsumed) {
-                start("consumed", () -> reportConsumed(connection, session));
+                reportConsumed(connection, session.consumed());
             }
-            OptionalInt status;
-            do {
-                status = session.await(POLL_MILLIS);
-            } while (status.isEmpty() && agent.isReady() && reader.isAlive());
-            if (status.isPresent()) {
-                if (reportsConsumed) {
-                    reportConsumed(connection, session.consumed());
-                }
-                status(connection, status.getAsInt());
-            } else if (!agent.isReady()) {
-                fail(connection, "the command was lost because the guest's agent has exited.");
-            } else {
-                session.kill(); // the client has disconnected
-            }
+            status(connection, status.getAsInt());
+        } else if (agent.hasMigrated()) {
+            reportNotStarted(agent, session, connection);
+            // Now, because closing the session waits for a guest that no longer runs here.
+            connection.close();
+        } else if (!agent.isReady()) {
+            fail(connection, "the command was lost because the guest's agent has exited.");
+        } else {
+            session.kill(); // the client has disconnected
         }
     }
 
