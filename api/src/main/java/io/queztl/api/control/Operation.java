@@ -462,6 +462,7 @@ public sealed interface Operation<R extends Record> {
      * @param ran true to release the guest, false to resume it
      */
     record MigrationFinish(String migration, boolean ran) implements Plain {}
+
     /**
      * The answer to {@link Exec}.
      *

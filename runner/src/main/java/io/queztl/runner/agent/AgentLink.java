@@ -76,6 +76,9 @@ final class AgentLink implements AgentChannel, PortOutput, Snapshottable<AgentLi
     /** The unsent rest of a frame that did not fit into the port. */
     private byte[] rest = new byte[0]; // guarded by step
 
+    /** Nothing enters the port, so that its state and this link's state fit together. */
+    private boolean frozen; // guarded by step
+
     // The device's thread only.
     private final byte[] header = new byte[Math.max(HEADER, HELLO.length)];
     private final byte[] small = new byte[12];
@@ -235,6 +238,12 @@ final class AgentLink implements AgentChannel, PortOutput, Snapshottable<AgentLi
                 return false;
             }
             synchronized (step) {
+                while (frozen && generation == now) {
+                    step.wait(ROOM_MILLIS);
+                }
+                if (generation != now) {
+                    continue;
+                }
                 if (first) {
                     queued.run();
                     first = false;
@@ -324,10 +333,33 @@ final class AgentLink implements AgentChannel, PortOutput, Snapshottable<AgentLi
         sessions.keySet().removeIf(id -> id > 0);
     }
 
-    /** Waits until the output of the VM's own command is written; returns false on timeout. */
+    /**
+     * Waits until the output of the VM's own command is written, and then blocks senders. Returns
+     * false on timeout.
+     */
     boolean drain(long millis) throws InterruptedException {
         AgentSession command = sessions.get(0);
-        return command == null || command.drain(millis);
+        boolean drained = command == null || command.drain(millis);
+        synchronized (step) {
+            frozen = true;
+        }
+        return drained;
+    }
+
+    /**
+     * Wakes the senders that {@link #drain} has blocked.
+     *
+     * @param left the guest has migrated, so their frames are dropped
+     */
+    void thaw(boolean left) {
+        synchronized (step) {
+            if (left) {
+                greeted = false;
+                generation++;
+            }
+            frozen = false;
+            step.notifyAll();
+        }
     }
 
     /** The guest reboots: its agent will send nothing more. */

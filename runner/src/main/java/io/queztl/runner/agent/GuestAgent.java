@@ -357,7 +357,8 @@ public final class GuestAgent implements Snapshottable<GuestAgentState> {
 
     /**
      * At the source, with the guest paused: waits until the output of the VM's own command is
-     * written. Returns false on timeout.
+     * written. Nothing more is sent to the guest until {@link #markMigrated} or {@link
+     * #migrationFailed}. Returns false on timeout.
      */
     public boolean drain(long millis) throws InterruptedException {
         return link.drain(millis);
@@ -366,6 +367,12 @@ public final class GuestAgent implements Snapshottable<GuestAgentState> {
     /** At the source: the guest runs at the target now. */
     public void markMigrated() {
         migratedAway = true;
+        link.thaw(true);
+    }
+
+    /** At the source: the migration has failed or was cancelled, and the guest stays. */
+    public void migrationFailed() {
+        link.thaw(false);
     }
 
     /** Whether the guest has left this process. */
