@@ -21,6 +21,8 @@ module io.queztl.cli {
 
     opens io.queztl.cli to
             info.picocli;
+    opens io.queztl.cli.cluster to
+            info.picocli;
     opens io.queztl.cli.common to
             info.picocli;
     opens io.queztl.cli.help to

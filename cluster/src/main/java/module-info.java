@@ -13,7 +13,10 @@ module io.queztl.cluster {
     requires java.logging;
 
     // Services and their records are reached by reflection, so their packages must be exported.
+    exports io.queztl.cluster;
     exports io.queztl.cluster.member;
     exports io.queztl.cluster.peer;
+    exports io.queztl.cluster.raft;
+    exports io.queztl.cluster.replica;
     exports io.queztl.cluster.state;
 }

@@ -5,6 +5,7 @@ import io.queztl.api.spec.VmSpec;
 import io.queztl.base.ErrorCode;
 import io.queztl.base.files.Home;
 import io.queztl.base.process.HostIo;
+import io.queztl.cli.cluster.ClusterCommands;
 import io.queztl.cli.common.CommandGroup;
 import io.queztl.cli.common.Suggestion;
 import io.queztl.cli.common.Version;
@@ -123,6 +124,7 @@ public final class Cli extends CommandGroup {
             case "doctor" -> new CommandLine(new DoctorCommand(home, io));
             case "web" -> new CommandLine(new WebCommand(home, io));
             case "docker" -> new CommandLine(new DockerCommand(home, io));
+            case "cluster" -> ClusterCommands.line(home, io);
             case "migrate" -> new CommandLine(new MigrateCommand(home, io));
             default -> VmCommands.create(name, home, io);
         };

@@ -8,6 +8,7 @@ import io.queztl.base.files.DataFolder;
 import io.queztl.base.files.Home;
 import io.queztl.base.files.RuntimeFolder;
 import io.queztl.base.process.ShutdownHook;
+import io.queztl.cluster.ClusterHost;
 import io.queztl.docker.DockerService;
 import io.queztl.docker.request.Limit;
 import io.queztl.node.Launcher;
@@ -25,6 +26,7 @@ import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import java.nio.file.attribute.BasicFileAttributes;
 import java.nio.file.attribute.PosixFilePermissions;
+import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.CountDownLatch;
@@ -105,6 +107,7 @@ public final class Daemon implements DaemonService {
         Tasks tasks = new Tasks();
         StartQueue starts = new StartQueue(options.starts(), options.waiting());
         LocalNode node = new LocalNode(home, new Launcher(home), starts, Supervision.NONE);
+        ClusterHost cluster = new ClusterHost(node, _ -> List.of(), log::write);
         Router router = router(access, node, tasks, server);
         router.add(
                 "POST",
@@ -130,7 +133,9 @@ public final class Daemon implements DaemonService {
         Thread events =
                 Thread.ofPlatform().daemon().name("queztl-log").unstarted(() -> log.follow(node));
         try (docker;
+                cluster;
                 ShutdownHook _ = ShutdownHook.add("queztl-daemon", end::countDown)) {
+            cluster.start();
             start(server);
 
             Files.setPosixFilePermissions(socket, PosixFilePermissions.fromString("rw-------"));
@@ -146,7 +151,8 @@ public final class Daemon implements DaemonService {
             }
             while (!end.await(CHECK_SECONDS, TimeUnit.SECONDS)) {
                 long idle = System.nanoTime() - router.lastNanos();
-                boolean needed = tasks.busy() || supervisor.needed() || docker.needed();
+                boolean needed =
+                        tasks.busy() || supervisor.needed() || docker.needed() || cluster.needed();
                 if (options.idle() && idle > IDLE_NANOS && !needed) {
                     break;
                 }

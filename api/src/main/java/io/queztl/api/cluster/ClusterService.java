@@ -23,7 +23,7 @@ public interface ClusterService {
      * Joins the cluster that issued a token.
      *
      * @param name null for the host's name
-     * @param address null for the address from which this host reaches the cluster
+     * @param address null for loopback
      */
     ClusterStatus join(
             String token,
@@ -37,12 +37,13 @@ public interface ClusterService {
      *
      * @param node null for this node
      * @param force also if it does not answer, or has VMs
+     * @return false if this node has left by force, and the others do not know it
      */
-    void leave(@Nullable String node, boolean force) throws InterruptedException;
+    boolean leave(@Nullable String node, boolean force) throws InterruptedException;
 
     /** Returns the members, also without a quorum; null if this node is in no cluster. */
     @Nullable ClusterStatus status();
 
-    /** Makes this node the only member of its cluster, after a majority was lost for good. */
+    /** Makes this node the only voter, after a majority was lost for good. All members remain. */
     ClusterStatus recover() throws InterruptedException;
 }

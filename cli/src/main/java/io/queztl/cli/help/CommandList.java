@@ -23,6 +23,7 @@ public final class CommandList {
               rm        delete a VM and its disk
               prune     delete all stopped VMs
               rename    rename a VM
+              cluster   join nodes into a cluster; list, drain and remove them
               migrate   move a VM to another node while it runs
               wait      wait for a VM to exit, and print its exit status
             Snapshots and clones:

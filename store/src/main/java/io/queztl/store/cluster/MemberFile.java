@@ -69,6 +69,18 @@ public record MemberFile(
                 Json.pretty(RecordJson.PLAIN.write(this)));
     }
 
+    /** Deletes the file durably, which ends the membership. */
+    public static void delete(Home home) throws IOException {
+        DurableFiles.delete(folder(home).resolve(FILE));
+    }
+
+    /** Returns the error for a request that needs a cluster. */
+    public static CommandException notAMember() {
+        return new CommandException(
+                ErrorCode.CONFLICT,
+                "this node is in no cluster; create one with 'queztl cluster init', or use 'queztl cluster join'.");
+    }
+
     /** Leaves out the key. */
     @Override
     public String toString() {

@@ -1,0 +1,2 @@
+/** {@code queztl cluster} and its subcommands. */
+package io.queztl.cli.cluster;

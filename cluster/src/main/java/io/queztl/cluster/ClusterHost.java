@@ -1,0 +1,117 @@
+package io.queztl.cluster;
+
+import io.queztl.api.Node;
+import io.queztl.api.cluster.ClusterService;
+import io.queztl.api.cluster.MigrationService;
+import io.queztl.api.rpc.RpcServer;
+import io.queztl.cluster.member.Cluster;
+import io.queztl.cluster.member.ClusterPart;
+import io.queztl.cluster.member.MemberService;
+import io.queztl.cluster.peer.LocalListener;
+import io.queztl.cluster.state.ClusterState;
+import io.queztl.node.LocalNode;
+import io.queztl.store.cluster.MemberFile;
+import java.io.IOException;
+import java.lang.reflect.InvocationTargetException;
+import java.lang.reflect.Method;
+import java.lang.reflect.Proxy;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Objects;
+import java.util.function.Consumer;
+import java.util.function.Function;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * A daemon's one entry to the cluster. It serves this user's commands on the private socket, and
+ * starts and stops the parts when the node joins and leaves. Without a cluster it loads no class of
+ * Ratis.
+ */
+public final class ClusterHost implements AutoCloseable {
+    private final LocalNode local;
+    private final Function<Cluster, List<ClusterPart>> daemonParts;
+    private final MemberService members;
+    private final Parts alone;
+    private final Node node;
+    private volatile Parts joined;
+    private @Nullable LocalListener listener;
+
+    /**
+     * Creates the host of a node, and starts nothing yet.
+     *
+     * @param daemonParts builds further parts, each time the node becomes a member
+     */
+    public ClusterHost(
+            LocalNode local,
+            Function<Cluster, List<ClusterPart>> daemonParts,
+            Consumer<String> log) {
+        this.local = local;
+        this.daemonParts = daemonParts;
+        alone = Parts.alone(local);
+        joined = alone;
+        members = new MemberService(local, ClusterState.VERSION, this::build, log);
+        node =
+                (Node)
+                        Proxy.newProxyInstance(
+                                Node.class.getClassLoader(),
+                                new Class<?>[] {Node.class},
+                                (_, method, arguments) -> call(method, arguments));
+    }
+
+    private List<ClusterPart> build(Cluster cluster) {
+        Parts parts = Parts.of(cluster);
+        joined = parts;
+        List<ClusterPart> all = new ArrayList<>(parts.all());
+        all.addAll(daemonParts.apply(cluster));
+        return all;
+    }
+
+    private @Nullable Object call(Method method, @Nullable Object @Nullable [] arguments)
+            throws Throwable {
+        Parts parts = members.isRunning() ? joined : alone;
+        if (method.getReturnType() == ClusterService.class) {
+            return members;
+        }
+        if (method.getReturnType() == MigrationService.class) {
+            if (parts.migrations() == null) {
+                throw MemberFile.notAMember();
+            }
+            return parts.migrations();
+        }
+        try {
+            return method.invoke(parts.node(), arguments);
+        } catch (InvocationTargetException e) {
+            throw Objects.requireNonNullElse(e.getCause(), e);
+        }
+    }
+
+    /** Resumes the node's membership without waiting for a quorum, and opens the private socket. */
+    public synchronized void start() throws IOException, InterruptedException {
+        members.resume();
+        RpcServer server = new RpcServer(local.home());
+        server.add(Node.class, node);
+        listener = LocalListener.open(local.home(), server);
+    }
+
+    /**
+     * Returns the node for the daemon's clients. It follows joining and leaving, but the services
+     * that it returns do not; ask for them for each request.
+     */
+    public Node node() {
+        return node;
+    }
+
+    /** Returns whether the daemon must not exit for idleness. */
+    public synchronized boolean needed() {
+        return MemberFile.exists(local.home()) || (listener != null && listener.busy());
+    }
+
+    @Override
+    public synchronized void close() throws IOException {
+        try (members) {
+            if (listener != null) {
+                listener.close();
+            }
+        }
+    }
+}

@@ -1,0 +1,35 @@
+package io.queztl.cluster;
+
+import io.queztl.api.Node;
+import io.queztl.api.cluster.MigrationService;
+import io.queztl.cluster.member.Cluster;
+import io.queztl.cluster.member.ClusterPart;
+import io.queztl.node.LocalNode;
+import java.util.ArrayList;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * What a daemon serves, with or without a cluster.
+ *
+ * @param node reaches every VM that this daemon's clients can see
+ * @param migrations null if the node offers none
+ * @param all what runs in the background
+ */
+record Parts(Node node, @Nullable MigrationService migrations, List<ClusterPart> all) {
+    /** Returns those of a node that is in no cluster. */
+    static Parts alone(LocalNode local) {
+        return new Parts(local, null, List.of());
+    }
+
+    /** Builds those of a member. */
+    static Parts of(Cluster cluster) {
+        List<ClusterPart> all = new ArrayList<>();
+
+        Node node = cluster.local();
+
+        MigrationService migrations = null;
+
+        return new Parts(node, migrations, all);
+    }
+}

@@ -1,0 +1,75 @@
+package io.queztl.cluster.member;
+
+import io.queztl.api.VmInfo;
+import io.queztl.base.QueztlVersion;
+import io.queztl.base.files.RuntimeFolder;
+import io.queztl.node.LocalNode;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.attribute.FileTime;
+import java.time.Duration;
+import java.util.List;
+import java.util.Objects;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Measures this node for its heartbeats. Asking the VMs wakes them and can take long, so a thread
+ * does it, and only when their sockets have changed or after a while.
+ */
+final class Capacity {
+    private static final Duration INTERVAL = Duration.ofMillis(250);
+    private static final int INTERVALS_UNTIL_STALE = 120;
+    private static final int INTERVALS_WHILE_STARTING = 4;
+
+    private final LocalNode local;
+    private volatile NodeHealth health;
+    private List<VmInfo> vms = List.of();
+    private @Nullable FileTime sockets;
+    private int intervalsLeft;
+
+    Capacity(LocalNode local) throws IOException {
+        this.local = local;
+        health = measure();
+    }
+
+    NodeHealth health() {
+        return health;
+    }
+
+    /** Measures once, and sleeps. */
+    boolean step() throws IOException, InterruptedException {
+        FileTime changed = Files.getLastModifiedTime(RuntimeFolder.of(local.home()).path());
+        if (--intervalsLeft <= 0 || !changed.equals(sockets)) {
+            sockets = changed;
+            vms = local.list(false);
+            boolean starting = vms.stream().anyMatch(vm -> vm.cpus() == null);
+            intervalsLeft = starting ? INTERVALS_WHILE_STARTING : INTERVALS_UNTIL_STALE;
+        }
+        health = measure();
+        Thread.sleep(INTERVAL);
+        return true;
+    }
+
+    private NodeHealth measure() throws IOException {
+        List<String> memory = Files.readAllLines(Path.of("/proc/meminfo"));
+        return new NodeHealth(
+                QueztlVersion.TEXT,
+                Runtime.getRuntime().availableProcessors(),
+                vms.stream()
+                        .mapToInt(vm -> Objects.requireNonNullElse(vm.cpus(), 0L).intValue())
+                        .sum(),
+                bytes(memory, "MemTotal:"),
+                bytes(memory, "MemAvailable:"),
+                vms.size());
+    }
+
+    private static long bytes(List<String> lines, String key) {
+        for (String line : lines) {
+            if (line.startsWith(key)) {
+                return Long.parseLong(line.substring(key.length()).replace("kB", "").strip()) << 10;
+            }
+        }
+        return 0;
+    }
+}

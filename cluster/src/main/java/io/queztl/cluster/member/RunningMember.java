@@ -1,0 +1,305 @@
+package io.queztl.cluster.member;
+
+import io.queztl.api.cluster.ClusterStatus;
+import io.queztl.api.cluster.NodeInfo;
+import io.queztl.api.rpc.RpcServer;
+import io.queztl.base.CommandException;
+import io.queztl.base.ErrorCode;
+import io.queztl.base.files.Home;
+import io.queztl.base.process.ServiceLoop;
+import io.queztl.base.tls.Identity;
+import io.queztl.base.tls.MutualTls;
+import io.queztl.cluster.peer.PeerListener;
+import io.queztl.cluster.peer.TlsPeers;
+import io.queztl.cluster.raft.RaftNode;
+import io.queztl.cluster.raft.RaftStore;
+import io.queztl.cluster.raft.Replication;
+import io.queztl.cluster.replica.LedgerFile;
+import io.queztl.cluster.replica.LedgerFormat;
+import io.queztl.cluster.replica.Replica;
+import io.queztl.cluster.state.ClusterState;
+import io.queztl.cluster.state.Member;
+import io.queztl.cluster.state.Seat;
+import io.queztl.node.LocalNode;
+import io.queztl.store.cluster.MemberFile;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.List;
+import java.util.function.Consumer;
+import java.util.function.Function;
+import java.util.function.Predicate;
+import org.jspecify.annotations.Nullable;
+
+/** All that runs in a daemon while its node is a member: store, heartbeats, port and parts. */
+final class RunningMember implements AutoCloseable {
+    private static final int PEER_MILLIS = 10_000;
+    private static final int HEARTBEAT_MILLIS = 3000;
+    private static final int REFRESH_MILLIS = 1000;
+    private static final int LEADER_MILLIS = 3000;
+    private static final Duration RECONCILE = Duration.ofSeconds(1);
+    private static final Duration STOP = Duration.ofSeconds(10);
+
+    private final Identity identity;
+    private final Replica replica;
+    private final TlsPeers peers;
+    private final Capacity capacity;
+    private final Heartbeats heartbeats;
+    private final RaftNode node;
+    private final RaftStore store;
+    private final Cluster cluster;
+    private final List<Thread> threads = new ArrayList<>();
+    private List<ClusterPart> parts = List.of();
+    private @Nullable PeerListener listener;
+    private volatile boolean closed;
+
+    /** Reads the node's files, and starts nothing yet. */
+    RunningMember(
+            LocalNode local,
+            MemberFile file,
+            LedgerFormat format,
+            double timeScale,
+            Consumer<String> log)
+            throws IOException {
+        Home home = local.home();
+        Path folder = MemberFile.folder(home);
+        LedgerFile stored = new LedgerFile(folder, format);
+        identity = NodeSetup.key(file.key(), folder.resolve("member.json"));
+        replica = new Replica(format, stored.read());
+        peers =
+                new TlsPeers(
+                        home,
+                        identity,
+                        name -> replica.ledger().state().member(name),
+                        Duration.ofMillis(Math.round(PEER_MILLIS * timeScale)));
+        capacity = new Capacity(local);
+        heartbeats =
+                new Heartbeats(
+                        new Member(file.name(), file.address(), identity.fingerprint(), false),
+                        replica,
+                        peers,
+                        Duration.ofMillis(Math.round(HEARTBEAT_MILLIS * timeScale)),
+                        this::heartbeat);
+        node =
+                new RaftNode(
+                        file.cluster(),
+                        file.name(),
+                        file.address(),
+                        folder,
+                        new MutualTls(identity, this::trusts),
+                        replica,
+                        stored,
+                        peers,
+                        heartbeats,
+                        timeScale,
+                        log);
+        store = new RaftStore(node);
+        RpcServer server = new RpcServer(home);
+        server.add(Replication.class, store.service());
+        server.add(Heartbeat.HeartbeatService.class, heartbeats);
+        server.addOpen(Admission.class, new AdmissionService(node, store));
+        cluster =
+                new Cluster(file.name(), local, store, peers, server, this::health, timeScale, log);
+    }
+
+    /** Returns whether a member has the key with a fingerprint. */
+    static boolean hasKey(ClusterState state, String fingerprint) {
+        for (Member member : state.members().values()) {
+            if (member.fingerprint().equals(fingerprint)) {
+                return true;
+            }
+        }
+        return false;
+    }
+
+    private boolean trusts(String fingerprint) {
+        return hasKey(replica.ledger().state(), fingerprint);
+    }
+
+    private Heartbeat heartbeat() {
+        return new Heartbeat(capacity.health(), store.report());
+    }
+
+    private @Nullable NodeHealth health(String name) {
+        return heartbeats.last(name) instanceof Heartbeat beat ? beat.health() : null;
+    }
+
+    /**
+     * Starts everything, without waiting for a quorum. The caller closes this after a failure too.
+     *
+     * @param onRemoved is called, on a thread of its own, when the node has been removed
+     */
+    synchronized void start(Function<Cluster, List<ClusterPart>> factory, Runnable onRemoved)
+            throws IOException {
+        parts = factory.apply(cluster);
+        try {
+            listener =
+                    PeerListener.open(
+                            node.address().rpc(), identity, this::trusts, cluster.peerServer());
+        } catch (IOException e) {
+            throw new CommandException(
+                    ErrorCode.HOST_FAILURE,
+                    "cannot listen on this node's cluster address %s: %s; free it, or run 'queztl cluster leave --force' and join with another."
+                            .formatted(node.address(), e.getMessage()),
+                    e);
+        }
+        store.start();
+        loop("queztl-capacity", "measuring this node", capacity::step);
+        loop(
+                "queztl-heartbeats",
+                "watching the members",
+                () -> {
+                    if (heartbeats.step()) {
+                        return true;
+                    }
+                    Thread.ofPlatform().daemon().name("queztl-removed").start(onRemoved);
+                    return false;
+                });
+        for (ClusterPart part : parts) {
+            String name = part.getClass().getSimpleName();
+            loop("queztl-" + name, "the cluster's " + name, () -> reconcile(part));
+        }
+    }
+
+    private boolean reconcile(ClusterPart part) throws IOException, InterruptedException {
+        ClusterState state = store.current();
+        try {
+            part.reconcile(state);
+        } catch (CommandException e) {
+            // A silent node or a missing quorum shows in the status, and is no failure of the part.
+            if (e.code() != ErrorCode.UNAVAILABLE) {
+                throw e;
+            }
+        }
+        store.await(state.index(), RECONCILE);
+        return true;
+    }
+
+    private void loop(String name, String what, ServiceLoop.Step step) {
+        threads.add(
+                Thread.ofPlatform()
+                        .daemon()
+                        .name(name)
+                        .start(() ->
+                                ServiceLoop.run(what, node.log(), () -> !closed && step.run())));
+    }
+
+    RaftNode node() {
+        return node;
+    }
+
+    RaftStore store() {
+        return store;
+    }
+
+    String fingerprint() {
+        return identity.fingerprint();
+    }
+
+    boolean isRemoved() {
+        return heartbeats.isRemoved();
+    }
+
+    /** Returns the other members that answer now, sorted. */
+    List<String> reachable() throws InterruptedException {
+        heartbeats.refresh(node.scaled(REFRESH_MILLIS));
+        return store.current().members().keySet().stream()
+                .filter(name -> !name.equals(node.name()) && heartbeats.last(name) != null)
+                .sorted()
+                .toList();
+    }
+
+    /**
+     * Waits until the state passes a test or this node is removed; returns false after the limit.
+     */
+    boolean await(Predicate<ClusterState> test, Duration limit) throws InterruptedException {
+        long end = System.nanoTime() + limit.toNanos();
+        while (true) {
+            ClusterState state = store.current();
+            if (test.test(state) || isRemoved()) {
+                return true;
+            }
+            if (end - System.nanoTime() < 0) {
+                return false;
+            }
+            store.await(state.index(), RECONCILE.dividedBy(10));
+        }
+    }
+
+    /** Returns whether there are as many voters as the members that answer allow. */
+    boolean isSettled(ClusterState state) {
+        List<String> voters = state.roster().seated(Seat.Phase.VOTING);
+        long candidates =
+                state.members().keySet().stream()
+                        .filter(name -> voters.contains(name) || heartbeats.silence(name).isZero())
+                        .count();
+        return voters.size() == state.roster().seats().size()
+                && voters.size() == RaftStore.votersAmong((int) candidates);
+    }
+
+    /** Asks all members, and the leader if a majority of the voters answers. */
+    ClusterStatus status() throws InterruptedException {
+        heartbeats.refresh(node.scaled(REFRESH_MILLIS));
+        List<String> voters = store.current().roster().seated(Seat.Phase.VOTING);
+        long answering = voters.stream().filter(name -> heartbeats.silence(name).isZero()).count();
+        String leader =
+                answering > voters.size() / 2
+                        ? store.confirmLeader(node.scaled(LEADER_MILLIS))
+                        : null;
+        ClusterState state = store.current();
+        List<NodeInfo> nodes =
+                state.members().values().stream()
+                        .sorted(Comparator.comparing(Member::name))
+                        .map(member -> info(member, role(state, member.name(), leader)))
+                        .toList();
+        return new ClusterStatus(node.cluster(), node.name(), leader, leader != null, nodes);
+    }
+
+    private static String role(ClusterState state, String name, @Nullable String leader) {
+        if (name.equals(leader)) {
+            return "leader";
+        }
+        return state.roster().seats().get(name) instanceof Seat seat
+                        && seat.phase() != Seat.Phase.JOINING
+                ? "voter"
+                : "listener";
+    }
+
+    private NodeInfo info(Member member, String role) {
+        NodeHealth health = health(member.name());
+        NodeHealth sizes = health == null ? new NodeHealth("", 0, 0, 0, 0, 0) : health;
+        return new NodeInfo(
+                member.name(),
+                member.address().toString(),
+                role,
+                health != null,
+                member.drained(),
+                health == null ? null : health.version(),
+                sizes.cpus(),
+                sizes.usedCpus(),
+                sizes.memoryBytes(),
+                sizes.freeMemoryBytes(),
+                sizes.vms());
+    }
+
+    @Override
+    public synchronized void close() throws IOException {
+        closed = true;
+        threads.forEach(Thread::interrupt);
+        try (PeerListener _ = listener;
+                peers;
+                store;
+                heartbeats) {
+            try {
+                for (Thread thread : threads) {
+                    thread.join(STOP);
+                }
+            } catch (InterruptedException e) {
+                Thread.currentThread().interrupt();
+            }
+            parts.reversed().forEach(ClusterPart::close);
+        }
+    }
+}

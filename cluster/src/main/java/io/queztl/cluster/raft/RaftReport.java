@@ -1,0 +1,11 @@
+package io.queztl.cluster.raft;
+
+/**
+ * What a member's heartbeat says about its part in consensus.
+ *
+ * @param position that of its ledger
+ * @param seat the number of the seat for which its Raft server runs, or 0
+ * @param leaderTerm Raft's term if it is the leader, or 0
+ * @param broken whether its Raft server has recently failed to start
+ */
+public record RaftReport(long position, long seat, long leaderTerm, boolean broken) {}

@@ -1,0 +1,289 @@
+package io.queztl.cluster.raft;
+
+import io.queztl.base.CommandException;
+import io.queztl.base.DebugLog;
+import io.queztl.base.ErrorCode;
+import io.queztl.base.process.ServiceLoop;
+import io.queztl.cluster.replica.Entry;
+import io.queztl.cluster.replica.Ledger;
+import io.queztl.cluster.replica.Replica;
+import io.queztl.cluster.state.Change;
+import io.queztl.cluster.state.ClusterState;
+import io.queztl.cluster.state.ClusterStore;
+import io.queztl.cluster.state.MemberChange;
+import io.queztl.cluster.state.Seat;
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.time.Duration;
+import java.time.Instant;
+import java.time.temporal.ChronoUnit;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/** The replicated state, on a voter or a listener. Thread-safe. */
+public final class RaftStore implements ClusterStore, AutoCloseable {
+    private static final int QUORUM_MILLIS = 5000;
+    private static final int SILENCE_MILLIS = 3000;
+    private static final Duration SECOND = Duration.ofSeconds(1);
+    private static final Duration RETRY = Duration.ofMillis(200);
+
+    private final RaftNode node;
+    private final Replica replica;
+    private final VoterDuty duty;
+    private final Replication service;
+    private final List<Thread> threads = new ArrayList<>();
+    private volatile @Nullable String lastLeader;
+    private volatile boolean closed;
+
+    /** Creates the store of a member. It answers from its stored ledger until it is started. */
+    public RaftStore(RaftNode node) {
+        this.node = node;
+        replica = node.replica();
+        duty = new VoterDuty(node);
+        service = new ReplicationService(replica, duty);
+    }
+
+    /** Returns how many of a number of members vote. */
+    public static int votersAmong(int members) {
+        return VoterPlan.votersAmong(members);
+    }
+
+    /** Returns what the other members call. */
+    public Replication service() {
+        return service;
+    }
+
+    /** Returns this member's part of a heartbeat. */
+    public RaftReport report() {
+        return duty.report();
+    }
+
+    /** Starts the store's threads, and returns at once. */
+    public synchronized void start() {
+        start("queztl-raft-voter", "voting", duty::step);
+        start("queztl-raft-follow", "following the cluster's changes", this::follow);
+        start("queztl-raft-save", "saving the cluster's state", this::save);
+        start("queztl-raft-version", "recording this node's version", this::recordVersion);
+    }
+
+    private void start(String name, String what, ServiceLoop.Step step) {
+        threads.add(
+                Thread.ofPlatform()
+                        .daemon()
+                        .name(name)
+                        // Ratis swallows some interrupts.
+                        .start(() ->
+                                ServiceLoop.run(what, node.log(), () -> !closed && step.run())));
+    }
+
+    @Override
+    public ClusterState current() {
+        return replica.ledger().state();
+    }
+
+    @Override
+    public ClusterState await(long index, Duration timeout) throws InterruptedException {
+        return replica.await(ledger -> ledger.state().index() > index, timeout).state();
+    }
+
+    @Override
+    public ClusterState latest() throws InterruptedException {
+        LeaderCall call = readCall();
+        if (run(call, node.scaled(QUORUM_MILLIS)) == null) {
+            throw call.noQuorum(false);
+        }
+        return current();
+    }
+
+    /** Brings the state up to date and returns the leader, or null if there is no quorum. */
+    public @Nullable String confirmLeader(Duration limit) throws InterruptedException {
+        return run(readCall(), limit);
+    }
+
+    private LeaderCall readCall() {
+        return new LeaderCall(node, voter -> at(voter).read(replica.ledger().position()));
+    }
+
+    @Override
+    public ClusterState commit(Change change) throws InterruptedException {
+        return commit(change, change.version());
+    }
+
+    /** Commits a change as one of a state version. */
+    public ClusterState commit(Change change, int version) throws InterruptedException {
+        while (true) {
+            Entry entry = replica.format().entry(change, version, replica.ledger().position());
+            if (replica.format().write(entry).getBytes(StandardCharsets.UTF_8).length
+                    > RatisSettings.MAX_ENTRY_BYTES) {
+                throw CommandException.usage(
+                        "the change is larger than the cluster's limit of 1 MiB; shorten the VM's description.");
+            }
+            LeaderCall call =
+                    new LeaderCall(
+                            node, voter -> at(voter).commit(entry, replica.ledger().position()));
+            boolean answered = run(call, node.scaled(QUORUM_MILLIS)) != null;
+            Ledger ledger = replica.ledger();
+            if (ledger.result(entry.id()) instanceof Ledger.Result result) {
+                if (result.code() != null) {
+                    throw new CommandException(result.code(), String.valueOf(result.message()));
+                }
+                return ledger.state();
+            }
+            if (!answered) {
+                throw call.noQuorum(true);
+            }
+            // This member was so far behind that the leader cannot tell whether the entry is new.
+            if (call.isUncertain()) {
+                throw new CommandException(
+                        ErrorCode.UNAVAILABLE,
+                        "this node was far behind the cluster, and the change may have taken effect; check, and try again.");
+            }
+        }
+    }
+
+    private @Nullable String run(LeaderCall call, Duration limit) throws InterruptedException {
+        if (closed) {
+            throw new CommandException(
+                    ErrorCode.UNAVAILABLE,
+                    "this node's daemon is stopping or leaving the cluster.");
+        }
+        String leader = call.run(expectedLeader(), limit);
+        lastLeader = leader;
+        return leader;
+    }
+
+    private Replication at(String name) {
+        return name.equals(node.name())
+                ? service
+                : node.peers().service(name, Replication.class, node.scaled(SILENCE_MILLIS));
+    }
+
+    private @Nullable String expectedLeader() {
+        if (duty.voter() instanceof Voter voter && voter.leader() instanceof String leader) {
+            return leader;
+        }
+        for (String name : current().roster().seats().keySet()) {
+            if (node.liveness().report(name) instanceof RaftReport report
+                    && report.leaderTerm() > 0) {
+                return name;
+            }
+        }
+        return lastLeader;
+    }
+
+    /**
+     * Copies entries from another member. A voter needs this only when it is cut off from Raft: it
+     * was away while the members changed, or it was removed.
+     */
+    private boolean follow() throws InterruptedException {
+        Ledger ledger = replica.ledger();
+        String source = furthestAhead(ledger);
+        if (source == null && !votes(ledger)) {
+            source = expectedLeader();
+        }
+        if (source == null || source.equals(node.name())) {
+            Thread.sleep(RETRY);
+            return true;
+        }
+        try {
+            replica.accept(at(source).follow(ledger.position(), SECOND));
+        } catch (CommandException e) {
+            if (e.code() == ErrorCode.INTERNAL) {
+                throw e;
+            }
+            DebugLog.ended(RaftStore.class, "following a member", e);
+            Thread.sleep(RETRY);
+        }
+        return true;
+    }
+
+    private boolean votes(Ledger ledger) {
+        return ledger.state().roster().seats().get(node.name()) instanceof Seat seat
+                && seat.phase() == Seat.Phase.VOTING;
+    }
+
+    private @Nullable String furthestAhead(Ledger ledger) {
+        return ledger.state().members().keySet().stream()
+                .filter(name -> position(name) > ledger.position())
+                .max(Comparator.comparingLong(this::position))
+                .orElse(null);
+    }
+
+    private long position(String name) {
+        return node.liveness().report(name) instanceof RaftReport report ? report.position() : 0;
+    }
+
+    /** Saves a change of the members at once, and others at most once a second. */
+    private boolean save() throws IOException, InterruptedException {
+        Ledger saved = replica.ledger();
+        node.file().save(saved);
+        replica.await(next -> !next.state().roster().equals(saved.state().roster()), SECOND);
+        return true;
+    }
+
+    private boolean recordVersion() throws InterruptedException {
+        int supported = replica.format().supported();
+        if (current().roster().version(node.name()) == supported) {
+            Thread.sleep(SECOND.multipliedBy(10));
+            return true;
+        }
+        try {
+            commit(new MemberChange.SetVersion(node.name(), supported));
+        } catch (CommandException e) {
+            Thread.sleep(SECOND);
+            if (e.code() != ErrorCode.UNAVAILABLE) {
+                throw e;
+            }
+        }
+        return true;
+    }
+
+    /**
+     * Founds a new Raft group with this member as its only voter, from the newest state that a
+     * reachable member has. The others adopt it when they next exchange heartbeats with one that
+     * has.
+     */
+    public void recover() throws IOException, InterruptedException {
+        if (furthestAhead(replica.ledger()) instanceof String source) {
+            replica.accept(at(source).follow(replica.ledger().position(), Duration.ZERO));
+        }
+        Ledger newest = replica.ledger();
+        if (duty.voter() instanceof Voter voter
+                && voter.ledgerAtEndOfLog() instanceof Ledger logged
+                && logged.position() > newest.position()) {
+            newest = logged;
+        }
+        Ledger recovered =
+                newest.recovered(
+                        node.name(), ChronoUnit.MICROS.between(Instant.EPOCH, Instant.now()));
+        node.file().save(recovered);
+        replica.offer(recovered, null);
+    }
+
+    /** Stops the threads and the Raft server, and saves the state. */
+    @Override
+    public synchronized void close() throws IOException {
+        closed = true;
+        threads.forEach(Thread::interrupt);
+        boolean interrupted = Thread.interrupted();
+        for (Thread thread : threads) {
+            while (thread.isAlive()) {
+                try {
+                    thread.join();
+                } catch (InterruptedException e) {
+                    interrupted = true;
+                }
+            }
+        }
+        try {
+            duty.stop();
+            node.file().save(replica.ledger());
+        } finally {
+            if (interrupted) {
+                Thread.currentThread().interrupt();
+            }
+        }
+    }
+}

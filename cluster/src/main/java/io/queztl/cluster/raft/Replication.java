@@ -1,0 +1,21 @@
+package io.queztl.cluster.raft;
+
+import io.queztl.cluster.replica.Entry;
+import io.queztl.cluster.replica.Update;
+import java.time.Duration;
+import org.jspecify.annotations.Nullable;
+
+/** What members call on each other. Each method returns what a caller at {@code position} lacks. */
+public interface Replication {
+    /**
+     * Commits an entry. Returns null, and has not logged it, unless this member is the leader and a
+     * majority has just confirmed that.
+     */
+    @Nullable Update commit(Entry entry, long position) throws InterruptedException;
+
+    /** Returns all that was committed before the call, or null unless this is the leader. */
+    @Nullable Update read(long position) throws InterruptedException;
+
+    /** Returns what this member has, as soon as that is more or the time is over. */
+    Update follow(long position, Duration timeout) throws InterruptedException;
+}

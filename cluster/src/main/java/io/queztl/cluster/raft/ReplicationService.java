@@ -1,0 +1,68 @@
+package io.queztl.cluster.raft;
+
+import io.queztl.base.CommandException;
+import io.queztl.base.ErrorCode;
+import io.queztl.cluster.replica.Entry;
+import io.queztl.cluster.replica.Replica;
+import io.queztl.cluster.replica.Update;
+import java.io.IOException;
+import java.time.Duration;
+import org.jspecify.annotations.Nullable;
+
+/** Serves this member's ledger, and on the leader its Raft server. */
+final class ReplicationService implements Replication {
+    private final Replica replica;
+    private final VoterDuty duty;
+
+    ReplicationService(Replica replica, VoterDuty duty) {
+        this.replica = replica;
+        this.duty = duty;
+    }
+
+    @Override
+    public @Nullable Update commit(Entry entry, long position) throws InterruptedException {
+        // Without this round, a leader that has just lost its majority would log the entry, and it
+        // could be committed long after the user was told that the change had failed.
+        Voter leader = confirmed(position);
+        if (leader == null) {
+            return null;
+        }
+        try {
+            if (replica.ledger().isNew(entry)) {
+                leader.append(entry);
+            }
+            return replica.since(position);
+        } catch (IOException e) {
+            throw new CommandException(
+                    ErrorCode.UNAVAILABLE, "the leader cannot commit: " + e.getMessage(), e);
+        }
+    }
+
+    @Override
+    public @Nullable Update read(long position) throws InterruptedException {
+        return confirmed(position) == null ? null : replica.since(position);
+    }
+
+    private @Nullable Voter confirmed(long position) throws InterruptedException {
+        Voter voter = duty.voter();
+        if (voter == null || voter.leaderTerm() == 0) {
+            return null;
+        }
+        try {
+            voter.confirm();
+        } catch (IOException e) {
+            return null;
+        }
+        // A leader from before a recovery is behind its caller, or behind its own replica.
+        boolean outdated =
+                position > replica.ledger().position()
+                        || voter.seat() < replica.ledger().generation();
+        return outdated ? null : voter;
+    }
+
+    @Override
+    public Update follow(long position, Duration timeout) throws InterruptedException {
+        replica.await(ledger -> ledger.position() > position, timeout);
+        return replica.since(position);
+    }
+}

@@ -1,0 +1,209 @@
+package io.queztl.cluster.raft;
+
+import io.queztl.base.CommandException;
+import io.queztl.base.DebugLog;
+import io.queztl.base.files.CacheFolder;
+import io.queztl.cluster.replica.Ledger;
+import io.queztl.cluster.state.ClusterState;
+import io.queztl.cluster.state.Seat;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.HashSet;
+import java.util.Objects;
+import java.util.Set;
+import java.util.concurrent.TimeUnit;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Runs a Raft server while this member has a seat, and on the leader carries out the {@link
+ * VoterPlan}. One thread calls {@link #step}.
+ */
+final class VoterDuty {
+    private static final Duration IDLE = Duration.ofMillis(500);
+    private static final Duration BUSY = Duration.ofMillis(50);
+    private static final Duration RESTART = Duration.ofSeconds(2);
+    private static final int LOST_MILLIS = 30_000;
+    private static final long BROKEN_NANOS = TimeUnit.MINUTES.toNanos(1);
+
+    private final RaftNode node;
+    private final Path seats;
+    private volatile @Nullable Voter voter;
+    private volatile long brokenUntil = System.nanoTime();
+    private long clearedFor = -1;
+    private boolean leading;
+    private String failure = "";
+
+    VoterDuty(RaftNode node) {
+        this.node = node;
+        seats = node.folder().resolve("raft");
+    }
+
+    /** Returns this member's server, if one runs. */
+    @Nullable Voter voter() {
+        return voter;
+    }
+
+    RaftReport report() {
+        long position = node.replica().ledger().position();
+        boolean broken = brokenUntil - System.nanoTime() > 0;
+        return voter instanceof Voter running && running.isAlive()
+                ? new RaftReport(position, running.seat(), running.leaderTerm(), broken)
+                : new RaftReport(position, 0, 0, broken);
+    }
+
+    /** Does what is due, and waits for more. */
+    boolean step() throws IOException, InterruptedException {
+        Ledger ledger = node.replica().ledger();
+        followSeat(ledger);
+        Voter running = voter;
+        boolean leads = running != null && running.leaderTerm() > 0;
+        if (leads && !leading) {
+            node.log().accept("this node is now the cluster's leader.");
+        }
+        leading = leads;
+        if (running != null && leads && lead(running)) {
+            return true;
+        }
+        ClusterState state = ledger.state();
+        boolean settled =
+                state.roster().leaving().isEmpty()
+                        && state.roster().seated(Seat.Phase.VOTING).size()
+                                == state.roster().seats().size();
+        node.replica()
+                .await(
+                        next -> !next.state().roster().equals(state.roster()),
+                        settled ? IDLE : BUSY);
+        return true;
+    }
+
+    private void followSeat(Ledger ledger) throws IOException, InterruptedException {
+        Seat seat = ledger.state().roster().seats().get(node.name());
+        long number = seat == null ? 0 : seat.number();
+        if (voter instanceof Voter running && (running.seat() != number || !running.isAlive())) {
+            stop();
+            if (running.seat() == number) {
+                // Ratis has closed itself. If it was removed, the seat is about to be released.
+                pause(seat);
+                return;
+            }
+        }
+        if (clearedFor != number) {
+            // After a crash the file must not name a seat whose log is deleted.
+            node.file().save(ledger);
+            deleteOldLogs(ledger.position(), number);
+            clearedFor = number;
+        }
+        if (seat != null && voter == null) {
+            try {
+                voter = Voter.start(node, ledger, seat, seats.resolve(Long.toString(number)));
+                brokenUntil = System.nanoTime();
+                failure = "";
+            } catch (IOException e) {
+                brokenUntil = System.nanoTime() + BROKEN_NANOS;
+                String message =
+                        "cannot start Raft on port %d with the log in %s: %s; this node does not vote."
+                                .formatted(node.address().raft().getPort(), seats, e.getMessage());
+                if (!message.equals(failure)) {
+                    node.log().accept(message);
+                }
+                failure = message;
+                pause(seat);
+            }
+        }
+    }
+
+    private void pause(@Nullable Seat seat) throws InterruptedException {
+        node.replica()
+                .await(
+                        next ->
+                                !Objects.equals(
+                                        seat, next.state().roster().seats().get(node.name())),
+                        RESTART);
+    }
+
+    private void deleteOldLogs(long position, long kept) throws IOException {
+        if (!Files.isDirectory(seats)) {
+            return;
+        }
+        try (Stream<Path> folders = Files.list(seats)) {
+            for (Path folder : folders.toList()) {
+                String name = String.valueOf(folder.getFileName());
+                if (name.matches("[0-9]{1,18}")
+                        && Long.parseLong(name) <= position
+                        && Long.parseLong(name) != kept) {
+                    CacheFolder.delete(folder);
+                }
+            }
+        }
+    }
+
+    /** Takes the plan's next step, and returns whether there was one. */
+    private boolean lead(Voter running) throws InterruptedException {
+        // Read before the ledger: a configuration is never newer than the seats that it came from.
+        Set<String> voters = running.voters();
+        Ledger ledger = node.replica().ledger();
+        ClusterState state = ledger.state();
+        VoterPlan.Step step = voters == null ? null : plan(ledger, voters).next();
+        if (step == null || running.seat() < ledger.generation()) {
+            return false;
+        }
+        try {
+            switch (step) {
+                case VoterPlan.Commit(var change) ->
+                        running.append(
+                                node.replica()
+                                        .format()
+                                        .entry(change, change.version(), ledger.position()));
+                case VoterPlan.AddVoter(String name) -> {
+                    running.add(state, name);
+                    node.log().accept("node '%s' is now a voter.".formatted(name));
+                }
+                case VoterPlan.RemoveVoter(String name) -> {
+                    running.remove(name);
+                    node.log().accept("node '%s' is no longer a voter.".formatted(name));
+                }
+                case VoterPlan.TransferLeadership(String name) -> running.transfer(state, name);
+            }
+            return true;
+        } catch (IOException | CommandException e) {
+            // The next leader, or the next pass, continues from the same state.
+            DebugLog.ended(VoterDuty.class, "a change of the voters", e);
+            Thread.sleep(IDLE);
+            return false;
+        }
+    }
+
+    private VoterPlan plan(Ledger ledger, Set<String> voters) {
+        ClusterState state = ledger.state();
+        Set<String> up = new HashSet<>();
+        Set<String> lost = new HashSet<>();
+        Set<String> serving = new HashSet<>();
+        for (String name : state.members().keySet()) {
+            RaftReport report = node.liveness().report(name);
+            Seat seat = state.roster().seats().get(name);
+            if (report != null && !report.broken()) {
+                up.add(name);
+                if (seat != null && seat.number() == report.seat()) {
+                    serving.add(name);
+                } else if (seat != null && seat.phase() == Seat.Phase.JOINING) {
+                    node.liveness().hurry(name);
+                }
+            } else if (report != null
+                    || node.liveness().silence(name).compareTo(node.scaled(LOST_MILLIS)) > 0) {
+                lost.add(name);
+            }
+        }
+        return new VoterPlan(state, ledger.position(), node.name(), voters, up, lost, serving);
+    }
+
+    /** Stops the server, if one runs. */
+    void stop() throws IOException {
+        if (voter instanceof Voter running) {
+            voter = null;
+            running.close();
+        }
+    }
+}
