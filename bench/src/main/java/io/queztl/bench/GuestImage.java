@@ -74,6 +74,36 @@ final class GuestImage {
     }
 
     /**
+     * An initramfs that starts the network, and then {@code echo.c} with {@code $filled} and {@code
+     * $busy}.
+     */
+    static void writeEcho(Path target, StockGuest stock, Path echo)
+            throws IOException, InterruptedException {
+        String init =
+                """
+                #!/bin/busybox sh
+                exec </dev/console >/dev/console 2>&1
+                for module in /modules/*; do /bin/busybox insmod $module; done
+                /bin/busybox ifconfig eth0 10.0.2.15 netmask 255.255.255.0
+                /bin/busybox route add default gw 10.0.2.2
+                exec /bench/echo $filled $busy
+                """;
+        try (CpioWriter cpio = open(target)) {
+            base(cpio, stock.busybox(), ascii(init));
+            addModules(cpio, stock, NetSuite.MODULES);
+            copy(cpio, echo, "bench/echo", 0755);
+        }
+    }
+
+    private static void addModules(CpioWriter cpio, StockGuest stock, List<List<String>> modules)
+            throws IOException, InterruptedException {
+        int number = 0;
+        for (Path module : StockModules.files(stock.modules(), modules)) {
+            copy(cpio, module, "modules/%02d-%s".formatted(number++, module.getFileName()), 0644);
+        }
+    }
+
+    /**
      * An initramfs that runs items.
      *
      * @param tree programs of Debian
@@ -126,11 +156,7 @@ final class GuestImage {
             for (String library : Libraries.of(tree, programs)) {
                 copy(cpio, tree.resolve(library), library, 0755);
             }
-            int number = 0;
-            for (Path module : StockModules.files(stock.modules(), modules)) {
-                String name = "modules/%02d-%s".formatted(number++, module.getFileName());
-                copy(cpio, module, name, 0644);
-            }
+            addModules(cpio, stock, modules);
             cpio.file("bench/mark", 0755, resource("mark"));
             cpio.file("bench/settings", 0644, ascii(Suite.settings(options)));
             cpio.file("bench/items", 0644, ascii(Suite.items(items, options)));

@@ -38,6 +38,22 @@ final class GuestProgram {
         return compile(folder, "bench32", I386);
     }
 
+    /** Compiles the guest's program for {@link Migrations}. */
+    static Path compileEcho(Path folder) throws IOException, InterruptedException {
+        Path source = Files.write(folder.resolve("echo.c"), GuestImage.resource("echo.c"));
+        Path target = folder.resolve("echo");
+        Tool.run(
+                List.of(
+                        "gcc",
+                        "-O2",
+                        "-march=x86-64",
+                        "-static",
+                        "-o",
+                        target.toString(),
+                        source.toString()));
+        return target;
+    }
+
     private static Path compile(Path folder, String name, List<String> architecture)
             throws IOException, InterruptedException {
         Path target = folder.resolve(name);

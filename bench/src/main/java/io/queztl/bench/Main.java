@@ -85,6 +85,9 @@ public final class Main {
             KvmExits.run(folder, options.repeats(), System.out);
             return 0;
         }
+        if (options.migrate()) {
+            return migrations();
+        }
         List<Item> items = Suite.selected(options);
         List<String> boots = new ArrayList<>(Suite.selectedBoots(options));
         OwnKernel own = KernelStore.of(new Home(System.getenv())).find(null);
@@ -175,6 +178,30 @@ public final class Main {
             Files.writeString(json, report.json());
         }
         return report.problems().isEmpty() ? 0 : 1;
+    }
+
+    private int migrations() throws IOException, InterruptedException {
+        if (Migrations.selected(options).isEmpty()) {
+            System.err.println(
+                    "bench: --only matches no item; they are idle-512m, busy-512m, idle-4096m and busy-4096m.");
+            return 2;
+        }
+        StockGuest stock =
+                StockGuest.obtain(CacheFolder.of(new Home(System.getenv())), Main::progress);
+        Path kernel = Vmlinux.unpack(stock.kernel(), folder.resolve("vmlinux"));
+        Path initrd = folder.resolve("boot.cpio");
+        GuestImage.writeBoot(initrd, stock.busybox());
+        warnIfBusy();
+        if (options.queztl()) {
+            prepareAotCache(kernel, initrd);
+        }
+        Path echo = folder.resolve("echo.cpio");
+        GuestImage.writeEcho(echo, stock, GuestProgram.compileEcho(folder));
+        if (options.peer() && !Tool.exists(Contestant.QEMU)) {
+            System.out.println(NO_QEMU.formatted(Contestant.QEMU));
+        }
+        Migrations.run(new Machine(kernel, echo), folder, options, System.out);
+        return 0;
     }
 
     /** Returns the items that can be run: without a 32-bit program not those that need it. */

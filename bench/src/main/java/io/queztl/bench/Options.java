@@ -5,6 +5,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.regex.Pattern;
 import java.util.regex.PatternSyntaxException;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -19,6 +20,7 @@ import org.jspecify.annotations.Nullable;
  * @param io measure disks and networks instead of programs
  * @param restore measure how quickly saved guests are restored instead
  * @param exits measure what exits from KVM cost instead
+ * @param migrate measure live migrations instead
  * @param soakMinutes how long to repeat the suite under Queztl; 0 to compare instead
  * @param verbose print what the guests print
  */
@@ -32,6 +34,7 @@ record Options(
         boolean io,
         boolean restore,
         boolean exits,
+        boolean migrate,
         int soakMinutes,
         boolean verbose) {
     static final String USAGE =
@@ -45,6 +48,7 @@ record Options(
                                 monitor's own network and TAP)
               --restore         how soon saved guests of 256 MiB and 1 GiB go on
               --exits           what it costs that a guest under KVM reaches a device, beside a C program
+              --migrate         live migrations of idle and busy guests of 512 MiB and 4 GiB
               --only REGEX      only the items whose names it matches somewhere
               --quick           one repeat, a quarter of the work, short warm-ups
               --repeats N       measured runs of each item (default 3)
@@ -77,6 +81,7 @@ record Options(
         boolean io = false;
         boolean restore = false;
         boolean exits = false;
+        boolean migrate = false;
         int soak = 0;
         boolean verbose = false;
         List<String> left = new ArrayList<>(arguments);
@@ -87,6 +92,7 @@ record Options(
                 case "--io" -> io = true;
                 case "--restore" -> restore = true;
                 case "--exits" -> exits = true;
+                case "--migrate" -> migrate = true;
                 case "--quick" -> quick = true;
                 case "--repeats" -> repeats = number(option, value(option, left));
                 case "--queztl-only" -> peer = false;
@@ -97,7 +103,8 @@ record Options(
                 default -> throw new IllegalArgumentException("no option '" + option + "'");
             }
         }
-        boolean kinds = io && restore || (io || restore) && soak > 0;
+        boolean kinds =
+                Stream.of(io, restore, migrate, soak > 0).filter(chosen -> chosen).count() > 1;
         if (!queztl && (!peer || soak > 0) || kinds) {
             throw new IllegalArgumentException("these options leave nothing to run");
         }
@@ -111,6 +118,7 @@ record Options(
                 io,
                 restore,
                 exits,
+                migrate,
                 soak,
                 verbose);
     }
