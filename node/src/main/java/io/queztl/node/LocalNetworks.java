@@ -85,6 +85,7 @@ final class LocalNetworks implements NetworkService {
     public List<NetworkInfo> unused() {
         Set<String> referenced = referenced();
         return list().stream()
+                .filter(each -> !each.spansCluster())
                 .filter(each -> !referenced.contains(each.name()) && members(each).isEmpty())
                 .toList();
     }

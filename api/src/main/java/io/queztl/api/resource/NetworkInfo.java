@@ -6,6 +6,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A named network. The components are the keys of its file ({@code docs/formats/networks.md}).
@@ -15,6 +16,8 @@ import java.util.TreeMap;
  * @param gateway the address of each member's own gateway
  * @param internal its members reach each other, but nothing outside
  * @param labels set by its creator
+ * @param scope {@link #CLUSTER} if it spans a cluster; null if it is local to one node
+ * @param bridge for guests on TAP, the kernel's bridge on each node, joined by VXLAN; else null
  */
 public record NetworkInfo(
         String id,
@@ -23,10 +26,38 @@ public record NetworkInfo(
         String subnet,
         String gateway,
         boolean internal,
-        Map<String, String> labels) {
+        Map<String, String> labels,
+        @Nullable String scope,
+        @Nullable String bridge) {
+    /** The scope of a network that spans a cluster. */
+    public static final String CLUSTER = "cluster";
+
     /** Copies the labels. */
     public NetworkInfo {
         labels = Map.copyOf(labels);
+    }
+
+    /** Creates a network that is local to one node. */
+    public NetworkInfo(
+            String id,
+            String name,
+            Instant created,
+            String subnet,
+            String gateway,
+            boolean internal,
+            Map<String, String> labels) {
+        this(id, name, created, subnet, gateway, internal, labels, null, null);
+    }
+
+    /** Whether it spans a cluster. */
+    public boolean spansCluster() {
+        return scope != null;
+    }
+
+    /** The error message, without a full stop, for a VM that names a network with a bridge. */
+    public String onlyForTap() {
+        return "network '%s' is for guests on TAP; use '--net tap,bridge=%s'"
+                .formatted(name, bridge);
     }
 
     /** The JSON object that the command line and REST show. */
@@ -39,6 +70,12 @@ public record NetworkInfo(
         members.put("gateway", gateway);
         members.put("internal", internal);
         members.put("labels", new TreeMap<>(labels));
+        if (scope != null) {
+            members.put("scope", scope);
+        }
+        if (bridge != null) {
+            members.put("bridge", bridge);
+        }
         return members;
     }
 

@@ -9,16 +9,28 @@ import org.jspecify.annotations.Nullable;
  * @param subnet such as {@code 10.1.2.0/24}; null for a free one
  * @param gateway an address of the subnet; null for the first
  * @param internal its members reach each other, but nothing outside
+ * @param bridge in a cluster, the name of a bridge for guests on TAP; null for a usual network
  */
 public record NetworkRequest(
         String name,
         @Nullable String subnet,
         @Nullable String gateway,
         boolean internal,
-        Map<String, String> labels) {
+        Map<String, String> labels,
+        @Nullable String bridge) {
     /** Copies the labels. */
     public NetworkRequest {
         labels = Map.copyOf(labels);
+    }
+
+    /** Creates a request without a bridge. */
+    public NetworkRequest(
+            String name,
+            @Nullable String subnet,
+            @Nullable String gateway,
+            boolean internal,
+            Map<String, String> labels) {
+        this(name, subnet, gateway, internal, labels, null);
     }
 
     /** A request with default settings. */

@@ -24,6 +24,9 @@ public final class QueztlProgram {
     /** The JVM accepts an AOT cache only with the main module that it was trained with. */
     private static final String RUNNER_IN_MAIN_MODULE = "io.queztl.cli.RunnerEntry";
 
+    private static final String LINK = "io.queztl.node.link.LinkMain";
+    private static final String LINK_IN_MAIN_MODULE = "io.queztl.cli.LinkEntry";
+
     /** The script {@code queztl} adds this for the daemon, whose jars no other command needs. */
     private static final String DAEMON_MODULE = "--add-modules=io.queztl.daemon";
 
@@ -58,6 +61,19 @@ public final class QueztlProgram {
                 own == null ? fromClassPath(home, MAIN) : HostProgram.builder(own, home);
         builder.command().add(1, "-D%s=%s".formatted(POOL, folder));
         builder.command().add("pool");
+        return builder;
+    }
+
+    /** Returns the link of a cluster's member, which needs less heap than a VM's process. */
+    public static ProcessBuilder link(Home home) {
+        ProcessBuilder builder = builder(home, LINK_IN_MAIN_MODULE, LINK);
+        builder.command()
+                .replaceAll(option ->
+                        switch (option) {
+                            case "-Xms80m" -> "-Xms16m";
+                            case "-Xmn64m" -> "-Xmn8m";
+                            default -> option;
+                        });
         return builder;
     }
 

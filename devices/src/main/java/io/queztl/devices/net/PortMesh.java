@@ -40,9 +40,6 @@ final class PortMesh implements AutoCloseable {
          */
         void received(Peer peer, ByteBuffer packet) throws IOException;
 
-        /** All packets that have arrived from one peer have been passed on. */
-        default void drained() {}
-
         /** It has gone, whether it was there to the end or not. */
         void left(Peer peer);
     }
@@ -215,7 +212,6 @@ final class PortMesh implements AutoCloseable {
             for (ByteBuffer p = peer.stream.next(); p != null; p = peer.stream.next()) {
                 owner.received(peer, p);
             }
-            owner.drained();
         } catch (IOException e) {
             remove(peer);
         }

@@ -34,9 +34,9 @@ public final class PortReports {
             return;
         }
         List<PublishedPort> published = published(vm);
-        for (int i = 0; i < requested.size(); i++) {
-            if (requested.get(i).host().getPort() == 0) {
-                PublishedPort port = published.get(i);
+        for (PortForward request : requested) {
+            PublishedPort port = take(published, request);
+            if (port != null && request.host().getPort() == 0) {
                 err.printf(
                         "queztl: port %d%s of the guest is %s.%n",
                         port.guestPort(), port.udp() ? "/udp" : "", address(port));
@@ -44,11 +44,21 @@ public final class PortReports {
         }
     }
 
+    private static @Nullable PublishedPort take(List<PublishedPort> ports, PortForward request) {
+        for (int i = 0; i < ports.size(); i++) {
+            if (ports.get(i).serves(request.udp(), request.host().getPort(), request.guestPort())) {
+                return ports.remove(i);
+            }
+        }
+        return null;
+    }
+
     private static List<PublishedPort> published(VirtualMachine vm) {
         List<PublishedPort> ports = new ArrayList<>();
         for (VirtioNet card : vm.devices(VirtioNet.class)) {
             ports.addAll(card.published());
         }
+        ports.addAll(vm.networks().clusterPorts());
         return ports;
     }
 

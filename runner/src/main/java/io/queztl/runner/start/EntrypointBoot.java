@@ -154,7 +154,7 @@ public final class EntrypointBoot {
     }
 
     private VmFactory newFactory() {
-        NetworkAccess networks = new NetworkAccess(home, List::of);
+        NetworkAccess networks = new NetworkAccess(home, null, List::of);
         return new VmFactory(home, spec, stdio, vmFolder, progress, accelerator, networks);
     }
 }

@@ -1,44 +1,40 @@
 package io.queztl.runner.start;
 
-import io.queztl.api.resource.NetworkInfo;
 import io.queztl.base.files.Home;
 import io.queztl.devices.net.Endpoint;
+import io.queztl.devices.net.EndpointState;
 import io.queztl.devices.net.NetworkMember;
-import io.queztl.store.network.NetworkStore;
+import io.queztl.devices.net.PublishedPort;
+import io.queztl.store.network.NetworkJoiner;
 import io.queztl.vmm.builder.NetworkFinder;
 import io.queztl.vmm.config.Membership;
 import java.io.IOException;
 import java.util.List;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 
 /** Connects one VM to the named networks of its node. */
 public final class NetworkAccess implements NetworkFinder {
-    private final Home home;
+    private final NetworkJoiner joiner;
     private final Supplier<List<String>> names;
 
     /**
      * Creates the access for one VM.
      *
+     * @param vmId null for a transient VM
      * @param names the VM's host names, read each time it joins a network; invalid ones are skipped
      */
-    public NetworkAccess(Home home, Supplier<List<String>> names) {
-        this.home = home;
+    public NetworkAccess(Home home, @Nullable String vmId, Supplier<List<String>> names) {
+        joiner = new NetworkJoiner(home, vmId);
         this.names = names;
     }
 
     @Override
     public Endpoint join(Membership membership) throws IOException {
-        NetworkStore store = NetworkStore.of(home);
-        NetworkInfo network = store.find(membership.network());
-        if (network == null) {
-            throw new IOException(
-                    "network '%s' was deleted; create it again with 'queztl network create'"
-                            .formatted(membership.network()));
-        }
         Endpoint endpoint =
-                Endpoint.join(
-                        store.place(network),
+                joiner.join(
+                        membership.network(),
                         membership.address(),
                         Stream.concat(
                                         names.get().stream()
@@ -48,5 +44,20 @@ public final class NetworkAccess implements NetworkFinder {
                                 .toList());
         endpoint.link(membership.links());
         return endpoint;
+    }
+
+    @Override
+    public Endpoint standby(EndpointState source) throws IOException {
+        return joiner.standby(source);
+    }
+
+    @Override
+    public List<PublishedPort> clusterPorts() {
+        return joiner.clusterPorts();
+    }
+
+    @Override
+    public Endpoint joinPorts() throws IOException {
+        return joiner.joinPorts();
     }
 }

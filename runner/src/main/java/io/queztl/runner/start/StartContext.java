@@ -100,7 +100,7 @@ public final class StartContext implements AutoCloseable {
 
     /** Connects the VM to named networks, under the host names that it has when it joins. */
     NetworkAccess networks() {
-        return new NetworkAccess(home, this::hostNames);
+        return new NetworkAccess(home, lock == null ? null : lock.vm().id(), this::hostNames);
     }
 
     /** The names by which other VMs find this one, as they would with Docker. */

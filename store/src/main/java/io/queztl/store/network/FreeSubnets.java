@@ -15,6 +15,11 @@ final class FreeSubnets {
     private static final Subnet POOL = Subnet.parse("10.89.0.0/16");
     private static final int BITS = 24;
 
+    /** Apart from the other, since a node may have networks before it joins. */
+    private static final Subnet CLUSTER_POOL = Subnet.parse("10.92.0.0/14");
+
+    private static final int CLUSTER_BITS = 21;
+
     private FreeSubnets() {}
 
     /**
@@ -22,11 +27,20 @@ final class FreeSubnets {
      * machines its members could not reach; null if there is none.
      */
     static @Nullable Subnet next(List<Subnet> used) {
+        return next(POOL, BITS, used);
+    }
+
+    /** Like {@link #next(List)}, for a network that spans a cluster. */
+    static @Nullable Subnet nextOfCluster(List<Subnet> used) {
+        return next(CLUSTER_POOL, CLUSTER_BITS, used);
+    }
+
+    private static @Nullable Subnet next(Subnet pool, int bits, List<Subnet> used) {
         List<Subnet> taken = new ArrayList<>(used);
         taken.addAll(ofHost());
-        int step = 1 << 32 - BITS;
-        for (int base = POOL.base(); POOL.contains(base); base += step) {
-            Subnet subnet = new Subnet(base, BITS);
+        int step = 1 << 32 - bits;
+        for (int base = pool.base(); pool.contains(base); base += step) {
+            Subnet subnet = new Subnet(base, bits);
             if (taken.stream().noneMatch(subnet::overlaps)) {
                 return subnet;
             }

@@ -1,7 +1,5 @@
 package io.queztl.store.network;
 
-import static io.queztl.base.CommandException.usage;
-
 import io.queztl.api.resource.NetworkInfo;
 import io.queztl.api.resource.NetworkRequest;
 import io.queztl.base.CommandException;
@@ -9,59 +7,35 @@ import io.queztl.base.ErrorCode;
 import io.queztl.base.files.CacheFolder;
 import io.queztl.base.files.DataFolder;
 import io.queztl.base.files.Home;
-import io.queztl.base.files.RuntimeFolder;
 import io.queztl.devices.net.NamedNetwork;
 import io.queztl.devices.net.NetworkMember;
 import io.queztl.devices.net.RollCall;
 import io.queztl.devices.net.Subnet;
 import io.queztl.linux.DurableFiles;
 import io.queztl.linux.PrivateFolder;
+import io.queztl.store.cluster.MemberFile;
 import io.queztl.store.vm.VmFile;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
-import java.security.SecureRandom;
-import java.time.Instant;
 import java.util.ArrayList;
-import java.util.HexFormat;
 import java.util.List;
-import java.util.Set;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.regex.Pattern;
-import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
  * The user's named networks, one file each: {@code $XDG_DATA_HOME/queztl/networks/NAME.json}. They
- * need no process; VMs find each other in the runtime folder.
+ * need no process; VMs find each other in the runtime folder. On a member of a cluster, the
+ * networks of its {@link NetworkPlan} are listed too, unless a local one has the same name.
  */
 public final class NetworkStore {
-    /** Values of {@code --network} that have another meaning. */
-    private static final Set<String> RESERVED =
-            Set.of(
-                    "user",
-                    "tap",
-                    "passt",
-                    "switch",
-                    "none",
-                    "bridge",
-                    "default",
-                    "host",
-                    "container");
-
-    private static final Pattern NAME = Pattern.compile("[A-Za-z0-9][A-Za-z0-9_.-]{0,62}");
+    private static final Pattern NAME = NetworkSettings.NAME;
     private static final String SUFFIX = ".json";
     private static final String LOCK = ".lock";
-    private static final int ID_BYTES = 32;
-    private static final int SHORT_ID = 12;
-
-    /** A gateway, a member, and the network and broadcast addresses. */
-    private static final int MOST_BITS = 30;
-
-    private static final int LEAST_BITS = 8;
 
     private final Home home;
     private final Path root;
@@ -82,30 +56,15 @@ public final class NetworkStore {
      * @throws CommandException if the request is invalid, or its name or subnet is in use
      */
     public NetworkInfo create(NetworkRequest request) {
-        checkName(request.name());
+        NetworkSettings.checkName(request.name());
         return locked(
                 "cannot save the network",
                 () -> {
                     Path file = file(request.name());
                     if (Files.exists(file)) {
-                        throw new CommandException(
-                                ErrorCode.CONFLICT,
-                                "network '%s' already exists; choose another name."
-                                        .formatted(request.name()));
+                        throw NetworkSettings.exists(request.name());
                     }
-                    Subnet subnet = subnet(request.subnet());
-                    byte[] id = new byte[ID_BYTES];
-                    new SecureRandom().nextBytes(id);
-                    NetworkInfo network =
-                            new NetworkInfo(
-                                    HexFormat.of().formatHex(id),
-                                    request.name(),
-                                    Instant.now(),
-                                    subnet.toString(),
-                                    Subnet.text(gateway(subnet, request.gateway())),
-                                    request.internal(),
-                                    request.labels());
-                    VmFile.checkSize(network, "the labels of the network");
+                    NetworkInfo network = NetworkSettings.of(request, list(), false);
                     VmFile.write(file, network);
                     return network;
                 });
@@ -113,76 +72,76 @@ public final class NetworkStore {
 
     /** Whether a network can have this name. */
     public static boolean isName(String nameOrId) {
-        return NAME.matcher(nameOrId).matches() && !RESERVED.contains(nameOrId);
+        return NAME.matcher(nameOrId).matches() && !NetworkSettings.RESERVED.contains(nameOrId);
     }
 
-    private static void checkName(String name) {
-        if (!NAME.matcher(name).matches()) {
-            throw usage(
-                    "invalid network name '%s'; use at most 63 letters, digits, '.', '_' and '-', starting with a letter or digit."
-                            .formatted(name));
-        }
-        if (RESERVED.contains(name)) {
-            throw usage("network name '%s' is reserved; choose another name.".formatted(name));
-        }
-    }
-
-    private Subnet subnet(@Nullable String requested) {
-        List<NetworkInfo> all = list();
-        List<Subnet> used = all.stream().map(each -> Subnet.parse(each.subnet())).toList();
-        if (requested == null) {
-            Subnet free = FreeSubnets.next(used);
-            if (free == null) {
-                throw new CommandException(
-                        ErrorCode.CONFLICT,
-                        "no free subnet is left; specify a subnet, or delete unused networks with 'queztl network prune'.");
-            }
-            return free;
-        }
-        Subnet subnet = parsed(() -> Subnet.parse(requested), "subnet");
-        if (subnet.bits() < LEAST_BITS || subnet.bits() > MOST_BITS) {
-            throw usage(
-                    "invalid subnet '%s': the prefix must have %d to %d bits."
-                            .formatted(requested, LEAST_BITS, MOST_BITS));
-        }
-        for (int i = 0; i < used.size(); i++) {
-            if (subnet.overlaps(used.get(i))) {
-                throw new CommandException(
-                        ErrorCode.CONFLICT,
-                        "subnet %s overlaps network '%s' (%s); choose another subnet."
-                                .formatted(subnet, all.get(i).name(), used.get(i)));
-            }
-        }
-        return subnet;
-    }
-
-    private static int gateway(Subnet subnet, @Nullable String requested) {
-        if (requested == null) {
-            return subnet.base() + 1;
-        }
-        int gateway = parsed(() -> Subnet.address(requested), "gateway");
-        if (!subnet.hosts(gateway)) {
-            throw usage(
-                    "invalid gateway: %s is not a host address of %s."
-                            .formatted(requested, subnet));
-        }
-        return gateway;
-    }
-
-    private interface Reading<T> {
-        T read();
-    }
-
-    private static <T> T parsed(Reading<T> reading, String setting) {
+    /**
+     * Returns this node's copy of its cluster's networks; null if there is none. If the node has
+     * left, they become local networks.
+     *
+     * @throws CommandException if the copy is damaged
+     */
+    public @Nullable NetworkPlan plan() {
         try {
-            return reading.read();
-        } catch (IllegalArgumentException e) {
-            throw usage("invalid %s: %s.".formatted(setting, e.getMessage()));
+            NetworkPlan plan = NetworkPlan.read(home);
+            if (plan == null || MemberFile.exists(home)) {
+                return plan;
+            }
+            makeLocal(plan);
+            return null;
+        } catch (IOException e) {
+            throw DataFolder.refused(
+                    NetworkPlan.file(home), "cannot read the cluster's networks", e);
         }
+    }
+
+    /** Keeps the networks of a cluster that this node has left as local ones, for its VMs. */
+    public void makeLocal(NetworkPlan plan) throws IOException {
+        for (NetworkInfo each : plan.networks()) {
+            if (each.bridge() == null && Files.notExists(file(each.name()))) {
+                VmFile.write(
+                        file(each.name()),
+                        new NetworkInfo(
+                                each.id(),
+                                each.name(),
+                                each.created(),
+                                each.subnet(),
+                                each.gateway(),
+                                each.internal(),
+                                each.labels()));
+            }
+        }
+        DurableFiles.delete(NetworkPlan.file(home));
+    }
+
+    /** Undoes {@link #makeLocal} for a node that has joined the same cluster again. */
+    public void removeLocalCopies(NetworkPlan plan) throws IOException {
+        for (NetworkInfo local : listLocal()) {
+            if (plan.networks().stream().anyMatch(each -> each.id().equals(local.id()))) {
+                DurableFiles.delete(file(local.name()));
+            }
+        }
+    }
+
+    private List<NetworkInfo> ofCluster() {
+        NetworkPlan plan = plan();
+        return plan == null ? List.of() : plan.networks();
     }
 
     /** All networks by name, without the damaged ones. */
     public List<NetworkInfo> list() {
+        SortedMap<String, NetworkInfo> all = new TreeMap<>();
+        for (NetworkInfo each : ofCluster()) {
+            all.put(each.name(), each);
+        }
+        for (NetworkInfo each : listLocal()) {
+            all.put(each.name(), each);
+        }
+        return new ArrayList<>(all.values());
+    }
+
+    /** The networks of this node alone by name, without the damaged ones. */
+    public List<NetworkInfo> listLocal() {
         List<NetworkInfo> all = new ArrayList<>();
         for (String name : names()) {
             try {
@@ -276,11 +235,19 @@ public final class NetworkStore {
      */
     public @Nullable NetworkInfo find(String nameOrId) {
         NetworkInfo named = NAME.matcher(nameOrId).matches() ? read(nameOrId) : null;
-        if (named != null || !nameOrId.matches("[0-9a-f]{4,64}")) {
+        if (named != null) {
             return named;
         }
-        List<NetworkInfo> found =
-                list().stream().filter(each -> each.id().startsWith(nameOrId)).toList();
+        boolean id = nameOrId.matches("[0-9a-f]{4,64}");
+        List<NetworkInfo> found = new ArrayList<>();
+        for (NetworkInfo each : list()) {
+            if (each.name().equals(nameOrId)) {
+                return each;
+            }
+            if (id && each.id().startsWith(nameOrId)) {
+                found.add(each);
+            }
+        }
         return found.size() == 1 ? found.getFirst() : null;
     }
 
@@ -303,33 +270,43 @@ public final class NetworkStore {
     /**
      * Deletes a network.
      *
-     * @throws CommandException if a VM is in it
+     * @throws CommandException if a VM is in it, or it is the cluster's
      */
     public void remove(NetworkInfo network) {
-        List<NetworkMember> members = members(network);
-        if (!members.isEmpty()) {
+        if (network.spansCluster()) {
             throw new CommandException(
                     ErrorCode.CONFLICT,
-                    "network '%s' is in use by %s; stop these VMs, or use 'queztl network disconnect'."
-                            .formatted(
-                                    network.name(),
-                                    members.stream()
-                                            .map(NetworkStore::title)
-                                            .collect(Collectors.joining(", "))));
+                    "network '%s' belongs to the cluster; delete it with 'queztl network rm'."
+                            .formatted(network.name()));
         }
+        checkUnused(network, members(network).stream().map(NetworkStore::title).toList());
         locked(
                 "cannot delete network '%s'".formatted(network.name()),
                 () -> DurableFiles.delete(file(network.name())));
+    }
+
+    /**
+     * Refuses to delete a network that VMs are in.
+     *
+     * @throws CommandException unless there are none
+     */
+    public static void checkUnused(NetworkInfo network, List<String> vms) {
+        if (!vms.isEmpty()) {
+            throw new CommandException(
+                    ErrorCode.CONFLICT,
+                    "network '%s' is in use by %s; stop these VMs, or use 'queztl network disconnect'."
+                            .formatted(network.name(), String.join(", ", vms)));
+        }
     }
 
     private static String title(NetworkMember member) {
         return member.names().isEmpty() ? Subnet.text(member.address()) : member.names().getFirst();
     }
 
-    /** Queries the running VMs in a network; membership is recorded nowhere else. */
+    /** Queries this node's running VMs in a network; membership is recorded nowhere else. */
     public List<NetworkMember> members(NetworkInfo network) {
         try {
-            return RollCall.of(folder(network));
+            return RollCall.of(NetworkFolders.of(home).folder(network));
         } catch (IOException e) {
             throw new CommandException(
                     ErrorCode.HOST_FAILURE,
@@ -346,23 +323,7 @@ public final class NetworkStore {
                         .filter(each -> !each.id().equals(network.id()))
                         .map(each -> Subnet.parse(each.subnet()))
                         .toList();
-        return new NamedNetwork(
-                network.name(),
-                folder(network),
-                Subnet.parse(network.subnet()),
-                Subnet.address(network.gateway()),
-                network.internal(),
-                others);
-    }
-
-    /**
-     * The folder with its members' sockets. The id is shortened, since socket paths are limited.
-     */
-    private Path folder(NetworkInfo network) {
-        return RuntimeFolder.of(home)
-                .path()
-                .resolve("networks")
-                .resolve(network.id().substring(0, SHORT_ID));
+        return NetworkFolders.of(home).place(network, others);
     }
 
     private Path file(String name) {

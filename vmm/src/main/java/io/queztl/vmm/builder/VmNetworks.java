@@ -2,6 +2,8 @@ package io.queztl.vmm.builder;
 
 import io.queztl.devices.net.Endpoint;
 import io.queztl.devices.net.Endpoints;
+import io.queztl.devices.net.PortNetwork;
+import io.queztl.devices.net.PublishedPort;
 import io.queztl.devices.net.user.PortForward;
 import io.queztl.devices.net.user.UserNetwork;
 import io.queztl.vmm.config.Membership;
@@ -11,6 +13,7 @@ import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /** The named networks that a VM is in, and its interfaces that lead there. */
@@ -18,6 +21,7 @@ public final class VmNetworks {
     private final Endpoints endpoints = new Endpoints();
     private final List<UserNetwork> interfaces = new ArrayList<>();
     private NetworkFinder finder;
+    private volatile List<PublishedPort> clusterPorts = List.of();
 
     VmNetworks(NetworkFinder finder) {
         this.finder = finder;
@@ -32,8 +36,16 @@ public final class VmNetworks {
                 joined.add(finder.join(each));
             }
             Endpoint home = joined.isEmpty() ? null : joined.getFirst();
-            network = new UserNetwork(link.options(), home, endpoints);
-            joined.stream().skip(1).forEach(network::connect);
+            List<PortForward> ports = link.options().forwards();
+            List<PortForward> own = ownPorts(ports, joined::add);
+            network =
+                    new UserNetwork(
+                            own.size() == ports.size()
+                                    ? link.options()
+                                    : link.options().withForwards(own),
+                            home,
+                            endpoints);
+            joined.stream().skip(home == null ? 0 : 1).forEach(network::connect);
             interfaces.add(network);
             return network;
         } finally {
@@ -41,6 +53,41 @@ public final class VmNetworks {
                 joined.forEach(Endpoint::close);
             }
         }
+    }
+
+    /**
+     * Returns the ports that this process must bind itself. If a cluster publishes the others, the
+     * VM joins the network that carries them, unless it is in it already.
+     *
+     * @param joined receives that endpoint, to connect it to the interface
+     */
+    public List<PortForward> ownPorts(List<PortForward> ports, Consumer<Endpoint> joined)
+            throws IOException {
+        List<PublishedPort> published = ports.isEmpty() ? List.of() : finder.clusterPorts();
+        if (published.isEmpty()) {
+            return ports;
+        }
+        List<PortForward> own = new ArrayList<>(ports);
+        if (own.removeIf(
+                        port ->
+                                published.stream()
+                                        .anyMatch(each ->
+                                                each.serves(
+                                                        port.udp(),
+                                                        port.host().getPort(),
+                                                        port.guestPort())))
+                && find(PortNetwork.NAME) == null) {
+            joined.accept(finder.joinPorts());
+        }
+        return own;
+    }
+
+    /** The ports that a cluster publishes for the VM. */
+    public List<PublishedPort> clusterPorts() {
+        if (clusterPorts.isEmpty() && find(PortNetwork.NAME) != null) {
+            clusterPorts = finder.clusterPorts();
+        }
+        return clusterPorts;
     }
 
     /** Those that it is in now. */
@@ -108,7 +155,8 @@ public final class VmNetworks {
                             + " user.");
         }
         try {
-            interfaces.getFirst().forward(ports);
+            UserNetwork first = interfaces.getFirst();
+            first.forward(ownPorts(ports, first::connect));
         } catch (IOException e) {
             throw NetworkDevices.failed(e);
         }
@@ -120,7 +168,7 @@ public final class VmNetworks {
      * @throws VmException if it is not there
      */
     public synchronized void disconnect(String name) {
-        Endpoint endpoint = find(name);
+        Endpoint endpoint = name.equals(PortNetwork.NAME) ? null : find(name);
         if (endpoint == null) {
             throw new VmException(
                     VmException.Code.CONFIGURATION,
