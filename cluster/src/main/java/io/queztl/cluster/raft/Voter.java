@@ -7,6 +7,7 @@ import io.queztl.cluster.state.ClusterState;
 import io.queztl.cluster.state.Seat;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -71,6 +72,10 @@ final class Voter implements AutoCloseable {
         RaftPeer self = peer(node.name(), seat.number(), node.address());
         // Only a ledger without entries may found a group: later, the log may have been lost.
         boolean founder = ledger.position() == ledger.generation();
+        if (!founder && seat.phase() == Seat.Phase.VOTING && !Files.exists(folder)) {
+            // With an empty log it could help to elect a leader that lacks committed entries.
+            throw new IOException("the log is missing");
+        }
         LedgerMachine machine = new LedgerMachine(node.replica(), founder ? ledger : null);
         boolean alone = ledger.state().roster().seats().size() == 1;
         RaftServer server = null;

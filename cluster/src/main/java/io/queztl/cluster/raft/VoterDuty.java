@@ -26,7 +26,9 @@ final class VoterDuty {
     private static final Duration BUSY = Duration.ofMillis(50);
     private static final Duration RESTART = Duration.ofSeconds(2);
     private static final int LOST_MILLIS = 30_000;
-    private static final long BROKEN_NANOS = TimeUnit.MINUTES.toNanos(1);
+
+    /** How long after a failed start this member declines a seat. */
+    private static final long BROKEN_NANOS = TimeUnit.SECONDS.toNanos(10);
 
     private final RaftNode node;
     private final Path seats;
@@ -180,6 +182,7 @@ final class VoterDuty {
         ClusterState state = ledger.state();
         Set<String> up = new HashSet<>();
         Set<String> lost = new HashSet<>();
+        Set<String> broken = new HashSet<>();
         Set<String> serving = new HashSet<>();
         for (String name : state.members().keySet()) {
             RaftReport report = node.liveness().report(name);
@@ -191,12 +194,14 @@ final class VoterDuty {
                 } else if (seat != null && seat.phase() == Seat.Phase.JOINING) {
                     node.liveness().hurry(name);
                 }
-            } else if (report != null
-                    || node.liveness().silence(name).compareTo(node.scaled(LOST_MILLIS)) > 0) {
+            } else if (report != null) {
+                broken.add(name);
+            } else if (node.liveness().silence(name).compareTo(node.scaled(LOST_MILLIS)) > 0) {
                 lost.add(name);
             }
         }
-        return new VoterPlan(state, ledger.position(), node.name(), voters, up, lost, serving);
+        return new VoterPlan(
+                state, ledger.position(), node.name(), voters, up, lost, broken, serving);
     }
 
     /** Stops the server, if one runs. */

@@ -18,6 +18,7 @@ import org.jspecify.annotations.Nullable;
  * @param voters the members in Raft's configuration
  * @param up the members that answer, and can run a Raft server
  * @param lost the members that have been silent for so long that a listener may replace them
+ * @param broken the members whose Raft server does not start
  * @param serving the members whose Raft server runs for their present seat
  */
 record VoterPlan(
@@ -27,6 +28,7 @@ record VoterPlan(
         Set<String> voters,
         Set<String> up,
         Set<String> lost,
+        Set<String> broken,
         Set<String> serving) {
     private static final int MAX_VOTERS = 5;
 
@@ -113,7 +115,7 @@ record VoterPlan(
                         .toList();
         List<String> ranked =
                 staying.stream()
-                        .filter(node -> !isIn(node, Seat.Phase.RETIRING))
+                        .filter(node -> !isIn(node, Seat.Phase.RETIRING) && !broken.contains(node))
                         .filter(node -> up.contains(node) || isIn(node, Seat.Phase.VOTING))
                         .sorted(Comparator.comparingInt(this::rank).thenComparing(node -> node))
                         .toList();
