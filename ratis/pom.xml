@@ -23,12 +23,14 @@
         <!-- The merge starts from an empty jar, not from the result of the last build. -->
         <groupId>org.apache.maven.plugins</groupId><artifactId>maven-jar-plugin</artifactId>
         <configuration><forceCreation>true</forceCreation><outputDirectory>${project.build.directory}</outputDirectory></configuration>
+        <!-- Early, because "mvn test" needs the merged jar too. -->
+        <executions><execution><id>default-jar</id><phase>process-classes</phase></execution></executions>
       </plugin>
       <plugin>
         <groupId>org.apache.maven.plugins</groupId><artifactId>maven-shade-plugin</artifactId><version>3.6.2</version>
         <executions>
           <execution>
-            <phase>package</phase>
+            <phase>process-test-sources</phase>
             <goals><goal>shade</goal></goals>
             <configuration>
               <createDependencyReducedPom>false</createDependencyReducedPom>
