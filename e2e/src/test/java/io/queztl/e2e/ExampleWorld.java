@@ -3,10 +3,12 @@ package io.queztl.e2e;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.queztl.base.files.CacheFolder;
+import io.queztl.base.files.DemoNode;
 import io.queztl.base.files.Home;
 import io.queztl.base.process.ShellText;
 import io.queztl.guests.stock.StockGuest;
 import io.queztl.images.archive.CpioWriter;
+import io.queztl.node.DemoCluster;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -43,7 +45,21 @@ final class ExampleWorld {
         if (line.contains("cloud")) {
             cloudImages();
         }
-        return new ExampleTerminal(line, folder, environment);
+        ExampleTerminal terminal = new ExampleTerminal(line, folder, environment);
+        if (line.startsWith("eval ") && line.contains("cluster demo")) {
+            // Each line has a shell of its own, so the export would not reach the next one.
+            environment.put(DemoNode.VARIABLE, DemoCluster.name(1));
+        }
+        return terminal;
+    }
+
+    /** Removes the demo cluster, if a line has started one. */
+    void endDemo() throws Exception {
+        if (environment.remove(DemoNode.VARIABLE) != null) {
+            try (ExampleTerminal terminal = type("queztl cluster demo --down")) {
+                terminal.end(0);
+            }
+        }
     }
 
     private Path program(String name, String text) throws IOException {

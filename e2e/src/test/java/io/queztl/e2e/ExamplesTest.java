@@ -99,6 +99,7 @@ class ExamplesTest {
             }
         } finally {
             running.forEach(ExampleTerminal::close);
+            world.endDemo();
         }
     }
 }

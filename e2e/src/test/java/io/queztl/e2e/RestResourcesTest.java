@@ -107,10 +107,13 @@ class RestResourcesTest extends OwnFoldersFixture {
                 {'name':'a','command':['sleep 100000'],'volumes':['data:/data'],
                  'health':{'test':['CMD-SHELL','test -e /data/ready'],'intervalMillis':200,'retries':1}}
                 """);
-        awaitHealth("a", "unhealthy");
         shell("a", "echo yes >/data/ready");
         awaitHealth("a", "healthy");
         assertThat(data.resolve("ready")).hasContent("yes");
+        // In this order, because failures do not count in the first minute until a check has
+        // passed.
+        shell("a", "rm /data/ready");
+        awaitHealth("a", "unhealthy");
 
         JsonNode connected = post("/v1/networks/lab/connect", "{'vm':'a','address':'10.77.0.9'}");
         assertThat(connected.path("address").asString()).isEqualTo("10.77.0.9");
