@@ -4,11 +4,11 @@ import java.nio.ByteBuffer;
 import java.util.List;
 
 /** A network in front of another one, to which it passes everything that is not overridden. */
-abstract class DelegatingNetwork implements NetworkBackend {
+public abstract class DelegatingNetwork implements NetworkBackend {
     final NetworkBackend inner;
 
     /** Closes {@code inner} when it is closed. */
-    DelegatingNetwork(NetworkBackend inner) {
+    protected DelegatingNetwork(NetworkBackend inner) {
         this.inner = inner;
     }
 

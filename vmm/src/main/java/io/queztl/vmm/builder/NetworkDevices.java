@@ -8,7 +8,7 @@ import io.queztl.devices.net.OffloadingNetwork;
 import io.queztl.devices.net.PasstNetwork;
 import io.queztl.devices.net.SwitchNetwork;
 import io.queztl.devices.net.TapNetwork;
-import io.queztl.devices.net.user.UserNetwork;
+import io.queztl.devices.net.migration.MigratableNetwork;
 import io.queztl.devices.virtio.net.VirtioNet;
 import io.queztl.vmm.config.NetConfig;
 import io.queztl.vmm.config.VmException;
@@ -38,9 +38,9 @@ final class NetworkDevices {
         NetworkBackend backend;
         try {
             NetworkBackend network = open(config);
-            if (network instanceof UserNetwork user) {
+            if (network instanceof MigratableNetwork user) {
                 board.parts.add(name + ".user", user);
-                user.onRefused(board.peripherals::refused);
+                user.network().onRefused(board.peripherals::refused);
             }
             Path capture = config.capture();
             backend =
@@ -58,9 +58,11 @@ final class NetworkDevices {
         MacAddress given = config.mac();
         MacAddress mac = given == null ? next : given;
         int queues = backend.queues();
-        slots.add(
-                new VirtioNet(name, board.memory, backend, mac, config.mtu(), queues),
-                VirtioNet.PCI_CLASS);
+        VirtioNet card = new VirtioNet(name, board.memory, backend, mac, config.mtu(), queues);
+        slots.add(card, VirtioNet.PCI_CLASS);
+        if (config.link() instanceof NetConfig.TapLink) {
+            board.networks.addTapCard(card);
+        }
     }
 
     static VmException failed(IOException e) {
@@ -70,7 +72,7 @@ final class NetworkDevices {
 
     private NetworkBackend open(NetConfig config) throws IOException {
         return switch (config.link()) {
-            case NetConfig.UserLink user -> board.networks.open(user);
+            case NetConfig.UserLink user -> board.networks.open(user, false);
             case NetConfig.TapLink tap ->
                     TapNetwork.open(tap.name(), tap.bridge(), tap.queues(), config.mtu());
             case NetConfig.PasstLink passt ->

@@ -1,11 +1,15 @@
 package io.queztl.vmm.builder;
 
 import io.queztl.devices.net.Endpoint;
+import io.queztl.devices.net.EndpointState;
 import io.queztl.devices.net.Endpoints;
 import io.queztl.devices.net.PortNetwork;
 import io.queztl.devices.net.PublishedPort;
+import io.queztl.devices.net.migration.MigratableNetwork;
+import io.queztl.devices.net.migration.TargetNetworks;
 import io.queztl.devices.net.user.PortForward;
 import io.queztl.devices.net.user.UserNetwork;
+import io.queztl.devices.virtio.net.VirtioNet;
 import io.queztl.vmm.config.Membership;
 import io.queztl.vmm.config.NetConfig;
 import io.queztl.vmm.config.VmException;
@@ -17,9 +21,11 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /** The named networks that a VM is in, and its interfaces that lead there. */
-public final class VmNetworks {
+public final class VmNetworks implements TargetNetworks {
     private final Endpoints endpoints = new Endpoints();
     private final List<UserNetwork> interfaces = new ArrayList<>();
+    private final List<MigratableNetwork> migratable = new ArrayList<>();
+    private final List<VirtioNet> tapCards = new ArrayList<>();
     private NetworkFinder finder;
     private volatile List<PublishedPort> clusterPorts = List.of();
 
@@ -27,8 +33,46 @@ public final class VmNetworks {
         this.finder = finder;
     }
 
+    /**
+     * Creates a user-mode interface.
+     *
+     * @param incoming the VM is migrating here, and gets its ports and networks from the source
+     */
+    MigratableNetwork open(NetConfig.UserLink link, boolean incoming) throws IOException {
+        MigratableNetwork network;
+        if (incoming) {
+            UserNetwork bare =
+                    new UserNetwork(link.options().withForwards(List.of()), null, endpoints);
+            interfaces.add(bare);
+            network = MigratableNetwork.incoming(bare, link.options().forwards());
+        } else {
+            network = new MigratableNetwork(open(link));
+        }
+        migratable.add(network);
+        return network;
+    }
+
+    void addTapCard(VirtioNet card) {
+        tapCards.add(card);
+    }
+
+    /** Returns the user-mode interfaces, in the order of the configuration. */
+    public List<MigratableNetwork> userInterfaces() {
+        return List.copyOf(migratable);
+    }
+
+    /** Tells the switches behind the VM's TAP interfaces that it has migrated here. */
+    public void announce() {
+        tapCards.forEach(VirtioNet::announce);
+    }
+
+    @Override
+    public Endpoint standby(EndpointState source) throws IOException {
+        return finder.standby(source);
+    }
+
     /** Makes an interface's network; the first that it names gives the guest its address. */
-    UserNetwork open(NetConfig.UserLink link) throws IOException {
+    private UserNetwork open(NetConfig.UserLink link) throws IOException {
         List<Endpoint> joined = new ArrayList<>();
         UserNetwork network = null;
         try {
@@ -61,6 +105,7 @@ public final class VmNetworks {
      *
      * @param joined receives that endpoint, to connect it to the interface
      */
+    @Override
     public List<PortForward> ownPorts(List<PortForward> ports, Consumer<Endpoint> joined)
             throws IOException {
         List<PublishedPort> published = ports.isEmpty() ? List.of() : finder.clusterPorts();

@@ -88,6 +88,24 @@ final class AccessPolicy {
         denied = blocks(options.denied());
     }
 
+    /** Adds the limits that another process has applied to the guest. */
+    void restrict(boolean allowedOnly, List<String> blocks) {
+        restricted |= allowedOnly;
+        denied = Stream.concat(denied.stream(), blocks(blocks).stream()).distinct().toList();
+    }
+
+    boolean restricted() {
+        return restricted;
+    }
+
+    List<String> denied() {
+        return denied.stream().map(Cidr::toString).toList();
+    }
+
+    Map<Integer, Integer> hostPorts() {
+        return hostPorts;
+    }
+
     /**
      * Forwards gateway ports to the host, replacing the previous set. Any thread may call.
      *

@@ -1,14 +1,19 @@
 package io.queztl.devices.net.user;
 
 import io.queztl.devices.net.PublishedPort;
+import io.queztl.linux.PortSharing;
 import java.io.IOException;
 import java.net.InetSocketAddress;
+import java.net.StandardSocketOptions;
 import java.nio.channels.DatagramChannel;
+import java.nio.channels.NetworkChannel;
 import java.nio.channels.SelectionKey;
 import java.nio.channels.ServerSocketChannel;
 import java.nio.channels.SocketChannel;
 import java.util.ArrayList;
+import java.util.HashSet;
 import java.util.List;
+import java.util.Set;
 
 /** The host's ports that lead into the guest. Guarded by the stack's lock. */
 final class Forwards {
@@ -17,10 +22,17 @@ final class Forwards {
 
     private static final long PAUSE_NANOS = 100_000_000L;
 
+    /** Passes what waits at a port to the guest, and closes the port. */
+    private interface Closer {
+        void close(boolean keepUdpClients);
+    }
+
+    private record Port(PublishedPort published, NetworkChannel channel, Closer closer) {}
+
     private final HostLoop loop;
     private final NetworkAddresses addresses;
     private final TcpTable tcp;
-    private final List<PublishedPort> bound = new ArrayList<>();
+    private final List<Port> ports = new ArrayList<>();
     private final List<SelectionKey> held = new ArrayList<>();
     private long heldUntil;
 
@@ -47,20 +59,49 @@ final class Forwards {
     void open(List<PortForward> forwards, UdpTable udp, TcpTable.GuestLookup lookup)
             throws IOException {
         for (PortForward forward : forwards) {
-            try {
-                InetSocketAddress host =
-                        forward.udp() ? openUdp(forward, udp, lookup) : openTcp(forward);
-                bound.add(new PublishedPort(forward.udp(), host, forward.guestPort()));
-            } catch (IOException e) {
-                throw new IOException(
-                        "cannot publish port %d on %s: %s"
-                                .formatted(
-                                        forward.host().getPort(),
-                                        forward.host().getAddress().getHostAddress(),
-                                        reason(e)),
-                        e);
-            }
+            open(forward, false, udp, lookup);
         }
+    }
+
+    /**
+     * Listens on one port.
+     *
+     * @param shared another process of this VM may still have the port
+     * @throws IOException with an error message if it is unavailable
+     */
+    PublishedPort open(
+            PortForward forward, boolean shared, UdpTable udp, TcpTable.GuestLookup lookup)
+            throws IOException {
+        try {
+            Port port =
+                    forward.udp()
+                            ? openUdp(forward, shared, udp, lookup)
+                            : openTcp(forward, shared);
+            ports.add(port);
+            return port.published;
+        } catch (IOException e) {
+            throw unavailable(forward, e);
+        }
+    }
+
+    /** Binds a port and releases it again, without accepting a client. */
+    static void check(PortForward forward) throws IOException {
+        try (NetworkChannel probe = forward.udp() ? DatagramChannel.open() : SocketChannel.open()) {
+            probe.setOption(StandardSocketOptions.SO_REUSEADDR, !forward.udp());
+            probe.bind(forward.host());
+        } catch (IOException e) {
+            throw unavailable(forward, e);
+        }
+    }
+
+    private static IOException unavailable(PortForward forward, IOException e) {
+        return new IOException(
+                "cannot publish port %d on %s: %s"
+                        .formatted(
+                                forward.host().getPort(),
+                                forward.host().getAddress().getHostAddress(),
+                                reason(e)),
+                e);
     }
 
     private static String reason(IOException e) {
@@ -81,21 +122,62 @@ final class Forwards {
      * port.
      */
     List<PublishedPort> published() {
-        return List.copyOf(bound);
+        return ports.stream().map(Port::published).toList();
     }
 
-    private InetSocketAddress openTcp(PortForward forward) throws IOException {
+    /** See {@link StackMigration#sharePorts}. */
+    void share(boolean shared) {
+        for (Port port : ports) {
+            try {
+                port.channel.setOption(StandardSocketOptions.SO_REUSEPORT, shared);
+            } catch (IOException e) {
+                // The target then finds the port in use, and reports that.
+            }
+        }
+    }
+
+    /** See {@link StackMigration#redirectClients}. */
+    void redirect() {
+        Set<Integer> numbers = new HashSet<>();
+        for (Port port : ports) {
+            if (!port.published.udp()) {
+                numbers.add(port.published.host().getPort());
+            }
+        }
+        if (!numbers.isEmpty()) {
+            PortSharing.preferSuccessor(numbers);
+        }
+    }
+
+    /** See {@link StackMigration#closePorts}. */
+    void close(boolean keepUdpClients) {
+        ports.forEach(port -> port.closer.close(keepUdpClients));
+        ports.clear();
+    }
+
+    private Port openTcp(PortForward forward, boolean shared) throws IOException {
         ServerSocketChannel server = ServerSocketChannel.open();
         boolean done = false;
         try {
+            if (shared) {
+                server.setOption(StandardSocketOptions.SO_REUSEPORT, true);
+            }
             server.bind(forward.host(), BACKLOG);
+            int guestPort = forward.guestPort();
+            InetSocketAddress host = (InetSocketAddress) server.getLocalAddress();
             SelectionKey key =
                     loop.register(
                             server,
                             SelectionKey.OP_ACCEPT,
-                            ready -> accept(server, ready, forward.guestPort()));
-            done = key.isValid();
-            return (InetSocketAddress) server.getLocalAddress();
+                            ready -> accept(server, ready, guestPort));
+            done = true;
+            return new Port(
+                    new PublishedPort(false, host, guestPort),
+                    server,
+                    _ -> {
+                        accept(server, key, guestPort);
+                        loop.close(server);
+                    });
         } finally {
             if (!done) {
                 server.close();
@@ -153,15 +235,22 @@ final class Forwards {
         return HostLoop.NEVER;
     }
 
-    private InetSocketAddress openUdp(
-            PortForward forward, UdpTable udp, TcpTable.GuestLookup lookup) throws IOException {
+    private Port openUdp(
+            PortForward forward, boolean shared, UdpTable udp, TcpTable.GuestLookup lookup)
+            throws IOException {
         DatagramChannel channel = DatagramChannel.open();
         boolean done = false;
         try {
+            if (shared) {
+                channel.setOption(StandardSocketOptions.SO_REUSEPORT, true);
+            }
             channel.bind(forward.host());
-            udp.listen(channel, addresses::guest, forward.guestPort(), lookup);
+            InetSocketAddress host = (InetSocketAddress) channel.getLocalAddress();
+            UdpTable.Listener listener =
+                    udp.listen(channel, addresses::guest, forward.guestPort(), lookup);
             done = true;
-            return (InetSocketAddress) channel.getLocalAddress();
+            return new Port(
+                    new PublishedPort(true, host, forward.guestPort()), channel, listener::close);
         } finally {
             if (!done) {
                 channel.close();

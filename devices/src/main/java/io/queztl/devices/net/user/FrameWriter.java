@@ -87,6 +87,11 @@ final class FrameWriter {
         return blocked;
     }
 
+    /** Whether packets wait for the guest's buffers. */
+    boolean hasQueued() {
+        return !waiting.isEmpty();
+    }
+
     long sent() {
         return sent;
     }

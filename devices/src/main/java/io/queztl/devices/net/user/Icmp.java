@@ -79,6 +79,11 @@ final class Icmp {
         }
     }
 
+    /** Returns the number of echo requests that await a reply from the outside. */
+    int pending() {
+        return pings;
+    }
+
     private void echo(GuestPacket p, int reply) {
         if (addresses.isOurs(p.destination)) {
             answer(p.sourceMac, p.destination, p.source, p.data, p.at, p.bytes, reply);

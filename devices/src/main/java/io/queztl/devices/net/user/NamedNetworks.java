@@ -54,6 +54,11 @@ final class NamedNetworks {
         add(endpoint);
     }
 
+    /** Whether the guest has its address from this endpoint's network. */
+    boolean isHome(Endpoint endpoint) {
+        return endpoint.equals(home);
+    }
+
     /** Those of all interfaces, for names. */
     Endpoints everywhere() {
         return everywhere;

@@ -195,6 +195,17 @@ final class Neighbours implements TcpTable.GuestLookup {
         loop.wakeAt(advertiseAt);
     }
 
+    /** Whether the guest receives periodic router advertisements. */
+    boolean advertising() {
+        return advertiseAt != HostLoop.NEVER;
+    }
+
+    /** Starts the periodic router advertisements with one at once, or stops them. */
+    void advertising(boolean on) {
+        advertiseAt = on && ipv6 ? loop.now() : HostLoop.NEVER;
+        loop.wakeAt(advertiseAt);
+    }
+
     /** Does what is due; returns when the next thing is. */
     long expire(long now) {
         if (ipv6 && advertiseAt <= now) {

@@ -42,6 +42,18 @@ final class NetworkAddresses {
         return new NetworkAddresses(subnet, gateway, gateway, IpAddress.v4(guest));
     }
 
+    /** Those of a guest that another process has served until now. */
+    static NetworkAddresses of(GuestAddressing source) {
+        NetworkAddresses addresses =
+                new NetworkAddresses(
+                        Cidr.parse(source.subnet()),
+                        IpAddress.v4(source.gateway()),
+                        IpAddress.v4(source.dns()),
+                        IpAddress.v4(source.assigned()));
+        addresses.guest(source.guest());
+        return addresses;
+    }
+
     /** The guest is in another network now. */
     void become(NetworkAddresses other) {
         subnet = other.subnet;
@@ -66,6 +78,11 @@ final class NetworkAddresses {
 
     IpAddress dns() {
         return dns;
+    }
+
+    /** The guest's address unless it was restored with another one. */
+    IpAddress assigned() {
+        return given;
     }
 
     /** The one that the DHCP server gives. */

@@ -98,6 +98,13 @@ final class TcpConnection implements HostLoop.Handler, HostStream.Segments {
                 : null;
     }
 
+    /** The unsigned sequence number that the guest expects next, if it expects one. */
+    long expected() {
+        return state == State.OPEN || state == State.SYN_RECEIVED
+                ? Integer.toUnsignedLong(toGuest.highest())
+                : StackMigration.NO_SEQUENCE;
+    }
+
     private boolean halfOpen() {
         return state == State.CONNECTING || state == State.SYN_SENT || state == State.SYN_RECEIVED;
     }

@@ -13,6 +13,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.SplittableRandom;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -44,6 +45,8 @@ final class TcpTable {
     private final TimeWaits over;
     private final TcpHeader resetHeader = new TcpHeader();
     private int halfOpen;
+    private @Nullable FlowObserver observer;
+    private @Nullable Predicate<FlowKey> anchored;
 
     /** Determines where connections are forwarded. */
     @FunctionalInterface
@@ -143,8 +146,7 @@ final class TcpTable {
             c.synReceived(p, headerBytes);
             c.registered(loop.register(channel, SelectionKey.OP_CONNECT, c));
             boolean connected = channel.connect(target);
-            connections.put(flow, c);
-            halfOpen++;
+            add(c);
             loop.wakeAt(c.deadline());
             if (connected) {
                 c.hostConnected();
@@ -160,6 +162,40 @@ final class TcpTable {
                 icmp.unreachable(p, Icmp.Reason.HOST);
             }
         }
+    }
+
+    private void add(TcpConnection c) {
+        connections.put(c.flow, c);
+        halfOpen++;
+        if (observer != null) {
+            observer.opened(new FlowKey(false, c.flow));
+        }
+    }
+
+    private boolean isTaken(Flow flow) {
+        return connections.containsKey(flow)
+                || (anchored != null && anchored.test(new FlowKey(false, flow)));
+    }
+
+    /** See {@link StackMigration#observe}. */
+    void observe(@Nullable FlowObserver changes, Map<FlowKey, Long> flows) {
+        observer = changes;
+        connections.forEach((flow, c) -> flows.put(new FlowKey(false, flow), c.expected()));
+    }
+
+    /** See {@link StackMigration#avoid}. */
+    void avoid(Predicate<FlowKey> flows) {
+        anchored = flows;
+    }
+
+    /** Whether there is no connection, and none that the guest must still receive a reset for. */
+    boolean idle() {
+        return connections.isEmpty() && lost.isEmpty();
+    }
+
+    /** Adds connections for {@link #resetLost}. */
+    void lose(List<UserConnectionState> gone) {
+        lost.addAll(gone);
     }
 
     /** Those that the guest takes for open. */
@@ -191,9 +227,15 @@ final class TcpTable {
      * answer is reset.
      */
     void resetLost() {
+        if (lost.isEmpty()) {
+            return;
+        }
         TcpHeader header = new TcpHeader();
         header.kept = true;
-        for (UserConnectionState each : lost) {
+        int done = 0;
+        // The rest follows when the guest has buffers again: the writer's queue is short.
+        while (done < lost.size() && !writer.blocked()) {
+            UserConnectionState each = lost.get(done++);
             Flow flow = each.flow();
             Integer sequence = each.sequence();
             long mac = lookup.mac(flow.guest());
@@ -203,7 +245,7 @@ final class TcpTable {
                 writer.sendTcp(mac, flow, header, 0, null, 0, 0, 1);
             }
         }
-        lost.clear();
+        lost.subList(0, done).clear();
     }
 
     /** The host's side of a connection cannot be had. */
@@ -224,7 +266,7 @@ final class TcpTable {
     void forward(SocketChannel client, IpAddress guest, int guestPort, IpAddress from, int fromPort)
             throws IOException {
         Flow flow = new Flow(guest, guestPort, from, fromPort);
-        for (int i = 0; connections.containsKey(flow); i++) {
+        for (int i = 0; isTaken(flow); i++) {
             if (i == PORT_ATTEMPTS) {
                 loop.close(client);
                 return;
@@ -235,8 +277,7 @@ final class TcpTable {
         TcpConnection c = new TcpConnection(this, flow, client, 0, TcpConnection.State.SYN_SENT);
         c.registered(loop.register(client, 0, c));
         over.forget(flow);
-        connections.put(flow, c);
-        halfOpen++;
+        add(c);
         c.connectGuest();
     }
 
@@ -321,6 +362,9 @@ final class TcpTable {
 
     void closed(TcpConnection c) {
         connections.remove(c.flow);
+        if (observer != null) {
+            observer.closed(new FlowKey(false, c.flow));
+        }
     }
 
     /** Resets everything. */

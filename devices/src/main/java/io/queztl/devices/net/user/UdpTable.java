@@ -4,13 +4,16 @@ import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.net.PortUnreachableException;
 import java.net.SocketAddress;
+import java.net.StandardSocketOptions;
 import java.nio.ByteBuffer;
 import java.nio.channels.DatagramChannel;
 import java.nio.channels.SelectionKey;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
+import java.util.List;
 import java.util.Map;
+import java.util.function.Predicate;
 import java.util.function.Supplier;
 import java.util.function.UnaryOperator;
 import org.jspecify.annotations.Nullable;
@@ -61,6 +64,8 @@ final class UdpTable {
     private final int most;
     private final Map<Flow, Session> sessions = new LinkedHashMap<>(64, 0.75f, true);
     private final ArrayList<SelectionKey> held = new ArrayList<>();
+    private @Nullable FlowObserver observer;
+    private @Nullable Predicate<FlowKey> anchored;
 
     /**
      * @param seenAs by which address the guest sees a client of a forwarded port
@@ -82,6 +87,24 @@ final class UdpTable {
 
     int size() {
         return sessions.size();
+    }
+
+    /** See {@link StackMigration#observe}. */
+    void observe(@Nullable FlowObserver changes, Map<FlowKey, Long> flows) {
+        observer = changes;
+        for (Flow flow : sessions.keySet()) {
+            flows.put(new FlowKey(true, flow), StackMigration.NO_SEQUENCE);
+        }
+    }
+
+    /** See {@link StackMigration#avoid}. */
+    void avoid(Predicate<FlowKey> flows) {
+        anchored = flows;
+    }
+
+    private boolean isTaken(Flow flow) {
+        return sessions.containsKey(flow)
+                || (anchored != null && anchored.test(new FlowKey(true, flow)));
     }
 
     /**
@@ -148,12 +171,18 @@ final class UdpTable {
         session.lastUse = now;
         sessions.put(session.flow, session);
         loop.wakeAt(now + IDLE_NANOS);
+        if (observer != null) {
+            observer.opened(new FlowKey(true, session.flow));
+        }
     }
 
     private void close(Session session) {
         sessions.remove(session.flow);
         if (session.client == null) {
             loop.close(session.channel);
+        }
+        if (observer != null) {
+            observer.closed(new FlowKey(true, session.flow));
         }
     }
 
@@ -185,12 +214,12 @@ final class UdpTable {
                 return;
             }
             session.lastUse = loop.now();
-            writer.sendUdp(session.mac, session.flow, n, false);
+            writer.sendUdp(session.mac, session.flow, n, true);
         }
     }
 
     /** Delivers what comes to a bound socket of the host to a port of the guest. */
-    void listen(
+    Listener listen(
             DatagramChannel channel,
             Supplier<IpAddress> guest,
             int guestPort,
@@ -198,10 +227,11 @@ final class UdpTable {
             throws IOException {
         Listener listener = new Listener(channel, guest, guestPort, lookup);
         listener.key = loop.register(channel, SelectionKey.OP_READ, listener);
+        return listener;
     }
 
     /** A host port that is forwarded to a guest port. */
-    private final class Listener implements HostLoop.Handler {
+    final class Listener implements HostLoop.Handler {
         private final DatagramChannel channel;
         private final Supplier<IpAddress> guest;
         private final int guestPort;
@@ -222,9 +252,49 @@ final class UdpTable {
 
         @Override
         public void ready(SelectionKey ready) {
+            receive(BATCH);
+        }
+
+        /**
+         * Delivers what has arrived, and closes the port.
+         *
+         * @param keepClients gives each known client a connected socket on the port, which the
+         *     kernel prefers to another process's listening one; the port must be shared
+         */
+        void close(boolean keepClients) {
+            receive(most);
+            for (Session session : List.copyOf(sessions.values())) {
+                if (session.channel.equals(channel) && !(keepClients && detach(session))) {
+                    UdpTable.this.close(session);
+                }
+            }
+            loop.close(channel);
+        }
+
+        private boolean detach(Session session) {
+            DatagramChannel own = null;
+            try {
+                own = DatagramChannel.open();
+                own.setOption(StandardSocketOptions.SO_REUSEPORT, true);
+                own.bind(channel.getLocalAddress()).connect(session.client);
+                Session detached = new Session(UdpTable.this, session.flow, own, null);
+                detached.mac = session.mac;
+                detached.lastUse = session.lastUse;
+                detached.key = loop.register(own, SelectionKey.OP_READ, detached);
+                sessions.put(session.flow, detached);
+                return true;
+            } catch (IOException e) {
+                if (own != null) {
+                    loop.close(own);
+                }
+                return false;
+            }
+        }
+
+        private void receive(int datagrams) {
             int at = FrameWriter.payload(guest.get().isV4()) + FrameWriter.UDP_HEADER;
             ByteBuffer b = writer.buffer;
-            for (int i = 0; i < BATCH; i++) {
+            for (int i = 0; i < datagrams; i++) {
                 if (writer.blocked()) {
                     hold(key);
                     return;
@@ -261,13 +331,13 @@ final class UdpTable {
             }
             session.mac = mac;
             session.lastUse = now;
-            writer.sendUdp(mac, session.flow, bytes, false);
+            writer.sendUdp(mac, session.flow, bytes, true);
         }
 
         private Session newSession(InetSocketAddress client, long now) {
             IpAddress from = seenAs.apply(IpAddress.of(client.getAddress()));
             Flow flow = new Flow(guest.get(), guestPort, from, client.getPort());
-            for (int port = EPHEMERAL; sessions.containsKey(flow) && port < 65_536; port++) {
+            for (int port = EPHEMERAL; isTaken(flow) && port < 65_536; port++) {
                 flow = new Flow(guest.get(), guestPort, from, port);
             }
             Session session = new Session(UdpTable.this, flow, channel, client);

@@ -513,6 +513,25 @@ public final class UserNetwork implements NetworkBackend, Snapshottable<UserNetw
         policy.hostPorts(ports);
     }
 
+    /** Returns the operations for a live migration. */
+    public StackMigration migration() {
+        return new StackMigration(
+                loop,
+                new StackMigration.Parts(
+                        addresses,
+                        policy,
+                        destinations,
+                        writer,
+                        neighbours,
+                        dhcp,
+                        dns,
+                        icmp,
+                        tcp,
+                        udp,
+                        forwards,
+                        networks));
+    }
+
     /** What has happened and what there is. */
     public UserNetworkStatistics statistics() {
         long overruns;

@@ -44,8 +44,14 @@ public final class VirtioNet extends VirtioDevice implements Snapshottable<Virti
     /** Packets after which the driver gets its buffers back, and the backend flushes. */
     private static final int BATCH = 64;
 
+    private static final int MIN_FRAME = 60;
+    private static final short RARP = (short) 0x8035;
+
+    /** Ethernet, IPv4, their address lengths, and the operation "request reverse". */
+    private static final long RARP_REQUEST = 0x0001_0800_0604_0003L;
+
     private final NetworkBackend backend;
-    private final long ownMac;
+    private volatile long ownMac;
     private final int pairs;
     private final boolean mtu;
     private final ReceiveLane[] receivers;
@@ -106,6 +112,14 @@ public final class VirtioNet extends VirtioDevice implements Snapshottable<Virti
     /** The address that it has unless the driver sets another. */
     public MacAddress mac() {
         return new MacAddress(ownMac);
+    }
+
+    /** Takes the address that the device had at the source of a migration; before it runs. */
+    public void adoptMac(MacAddress mac) {
+        if (filter.mac() == ownMac) {
+            filter(ReceiveFilter.open(mac.value()));
+        }
+        ownMac = mac.value();
     }
 
     @Override
@@ -284,9 +298,27 @@ public final class VirtioNet extends VirtioDevice implements Snapshottable<Virti
         configChanged();
     }
 
-    /** Asks the guest to announce its addresses, so that switches find it after a migration. */
+    /**
+     * Lets switches find the guest after a migration: broadcasts a RARP request (RFC 903) in its
+     * name, and asks a driver that supports it to announce its addresses. The device must be
+     * running.
+     */
     public void announce() {
+        long mac = filter.mac();
+        ByteBuffer request = ByteBuffer.allocateDirect(NetworkBackend.HEADER_BYTES + MIN_FRAME);
+        request.position(NetworkBackend.HEADER_BYTES).putInt(-1).putShort((short) -1);
+        putMac(request, mac).putShort(RARP).putLong(RARP_REQUEST);
+        putMac(request, mac).putInt(0);
+        putMac(request, mac).clear();
+        // Under the lock of the first transmit queue, like the guest's packets.
+        if (ready && withQueue(1, _ -> backend.send(0, request))) {
+            backend.flush(0);
+        }
         linkChanged();
+    }
+
+    private static ByteBuffer putMac(ByteBuffer frame, long mac) {
+        return frame.putShort((short) (mac >>> 32)).putInt((int) mac);
     }
 
     private void showStatus() {

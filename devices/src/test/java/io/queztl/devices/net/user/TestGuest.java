@@ -41,6 +41,7 @@ final class TestGuest implements NetworkBackend.Receiver, AutoCloseable {
     final UserNetwork network;
     final LinkedBlockingQueue<ByteBuffer> frames = new LinkedBlockingQueue<>();
     private final List<ByteBuffer> late = new ArrayList<>();
+    private final NetworkBackend backend;
     private final Random random;
     private int percent;
     private int id;
@@ -49,9 +50,15 @@ final class TestGuest implements NetworkBackend.Receiver, AutoCloseable {
     NetworkBackend.Offloads offloads = NetworkBackend.Offloads.NONE;
 
     TestGuest(UserNetwork network, long seed) {
+        this(network, network, seed);
+    }
+
+    /** Creates a guest that sends to {@code backend}, which is in front of the network. */
+    TestGuest(UserNetwork network, NetworkBackend backend, long seed) {
         this.network = network;
+        this.backend = backend;
         random = new Random(seed);
-        network.start(this);
+        backend.start(this);
     }
 
     static TestGuest of(UserNetworkOptions options) throws IOException {
@@ -79,7 +86,7 @@ final class TestGuest implements NetworkBackend.Receiver, AutoCloseable {
 
     void offloads(NetworkBackend.Offloads all) {
         offloads = all;
-        network.guestOffloads(all);
+        backend.guestOffloads(all);
     }
 
     // ---- what the network calls
@@ -119,15 +126,15 @@ final class TestGuest implements NetworkBackend.Receiver, AutoCloseable {
             late.add(frame);
             return;
         }
-        network.send(frame.duplicate());
+        backend.send(frame.duplicate());
         if (chance()) {
-            network.send(frame.duplicate());
+            backend.send(frame.duplicate());
         }
         for (ByteBuffer f : late) {
-            network.send(f);
+            backend.send(f);
         }
         late.clear();
-        network.flush(0);
+        backend.flush(0);
     }
 
     static ByteBuffer frame(int etherType, int payload) {

@@ -14,6 +14,7 @@ import io.queztl.testkit.virtio.VirtqueueDriver.Buffer;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.HexFormat;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
@@ -358,6 +359,24 @@ class VirtioNetTest extends VirtioDeviceContract {
         assertThat(registers.config(6, 2)).isEqualTo(3);
         assertThat(command(3, 0, new byte[0])).isZero();
         assertThat(registers.config(6, 2)).isEqualTo(1);
+    }
+
+    @Test
+    void announce_afterAMigration_broadcastsTheAdoptedAddress_andAsksTheDriver() throws Exception {
+        startQuiet(ALL);
+        VirtioNet net = (VirtioNet) device;
+        net.adoptMac(new MacAddress(0x0611_2233_4455L));
+
+        net.announce();
+
+        assertThat(HexFormat.of().formatHex(backend.sent.take(), 12, 54))
+                .isEqualTo(
+                        "ffffffffffff0611223344558035"
+                                + "0001080006040003"
+                                + "06112233445500000000".repeat(2));
+        assertThat(registers.config(6, 2)).isEqualTo(3);
+        registers.reset();
+        assertThat(registers.config(5, 1)).isEqualTo(0x55);
     }
 
     @Test
