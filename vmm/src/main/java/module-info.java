@@ -19,6 +19,7 @@ module io.queztl.vmm {
     exports io.queztl.vmm.config;
     exports io.queztl.vmm.gdb;
     exports io.queztl.vmm.layout;
+    exports io.queztl.vmm.migration;
     exports io.queztl.vmm.snapshot;
     exports io.queztl.vmm.vcpu;
 }

@@ -18,6 +18,7 @@ import io.queztl.machine.cpu.VmCpus;
 import io.queztl.machine.cpu.VmParameters;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /** The accelerator that needs nothing but a JVM: a CPU in Java. */
@@ -135,6 +136,11 @@ public final class SoftwareAccelerator implements Accelerator {
         return name.endsWith(WITH_SVM)
                 ? cpuModel(name.substring(0, name.length() - WITH_SVM.length())).with(Feature.SVM)
                 : Accelerator.super.cpuModel(name);
+    }
+
+    @Override
+    public Set<Feature> supportedFeatures() {
+        return CpuidTable.ofAll().features();
     }
 
     @Override

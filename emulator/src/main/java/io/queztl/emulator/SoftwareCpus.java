@@ -55,6 +55,21 @@ final class SoftwareCpus implements VmCpus {
         noteWrites();
     }
 
+    @Override
+    public long[] hotCode() {
+        return vcpus.getFirst().hotCode().list();
+    }
+
+    @Override
+    public void translateAhead(long[] hotCode) {
+        vcpus.getFirst().hotCode().translate(hotCode);
+    }
+
+    @Override
+    public boolean fetchesAbsentPages() {
+        return true;
+    }
+
     private void noteWrites() {
         vcpus.forEach(SoftwareVcpu::noteWrites);
         for (SoftwareVcpu vcpu : vcpus) {

@@ -4,6 +4,7 @@ import io.queztl.emulator.apic.VcpuSignals;
 import io.queztl.emulator.cpu.Cpu;
 import io.queztl.emulator.cpu.StateCodec;
 import io.queztl.emulator.instrumentation.Events;
+import io.queztl.emulator.interpret.HotCodeList;
 import io.queztl.emulator.interpret.Interpreter;
 import io.queztl.emulator.ops.Hypercalls;
 import io.queztl.machine.cpu.CpuState;
@@ -56,6 +57,11 @@ final class SoftwareVcpu implements Vcpu, VcpuSignals {
             cpu.shared.exclusive.leave(cpu);
             runs = false;
         }
+    }
+
+    /** The translated code of the VM, which all vCPUs share. */
+    HotCodeList hotCode() {
+        return new HotCodeList(cpu);
     }
 
     /** Requests that the next write to each page is recorded; see {@link #notesWrites}. */

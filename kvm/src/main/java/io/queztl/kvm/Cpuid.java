@@ -9,7 +9,6 @@ import io.queztl.machine.cpu.XsaveLayout;
 import java.lang.foreign.Arena;
 import java.lang.foreign.MemorySegment;
 import java.util.ArrayList;
-import java.util.EnumSet;
 import java.util.List;
 import java.util.Set;
 
@@ -56,21 +55,9 @@ final class Cpuid {
         return 0;
     }
 
-    /** The features that leaves promise. */
-    static Set<Feature> features(List<CpuidLeaf> leaves) {
-        Set<Feature> features = EnumSet.noneOf(Feature.class);
-        for (Feature f : Feature.values()) {
-            int bits = result(leaves, f.leaf, f.leaf == 0xd ? 1 : 0, f.register);
-            if ((bits >>> f.bit & 1) != 0) {
-                features.add(f);
-            }
-        }
-        return features;
-    }
-
     /** The features that KVM can give a guest on this host. */
     Set<Feature> features() {
-        Set<Feature> features = features(supported);
+        Set<Feature> features = Feature.of(supported);
         if (deadlineTimer) {
             features.add(Feature.TSC_DEADLINE);
         }
@@ -88,7 +75,7 @@ final class Cpuid {
      * @throws IllegalArgumentException if this host lacks what it promises
      */
     void check(List<CpuidLeaf> leaves) {
-        Set<Feature> missing = features(leaves);
+        Set<Feature> missing = Feature.of(leaves);
         missing.removeAll(features());
         if (!missing.isEmpty()) {
             throw new IllegalArgumentException(

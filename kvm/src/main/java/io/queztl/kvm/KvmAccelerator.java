@@ -8,6 +8,7 @@ import io.queztl.machine.cpu.Feature;
 import io.queztl.machine.cpu.SpareCpu;
 import io.queztl.machine.cpu.VmCpus;
 import io.queztl.machine.cpu.VmParameters;
+import java.lang.foreign.MemorySegment;
 import java.util.EnumSet;
 import java.util.List;
 import java.util.Set;
@@ -79,6 +80,23 @@ final class KvmAccelerator implements Accelerator {
     @Override
     public List<CpuModel> cpuModels() {
         return models;
+    }
+
+    @Override
+    public Set<Feature> supportedFeatures() {
+        return cpuid.features();
+    }
+
+    /** Only an attempt tells: the answer depends on the host's TSC scaling and KVM's tolerance. */
+    @Override
+    public boolean supportsTscHertz(long hertz) {
+        try (DeviceFile kvm = DeviceFile.open(DEVICE);
+                DeviceFile vm = Request.CREATE_VM.make(kvm, 0);
+                DeviceFile vcpu = Request.CREATE_VCPU.make(vm, 0)) {
+            return Request.SET_TSC_KHZ.attempt(vcpu, MemorySegment.ofAddress(hertz / 1000)) >= 0;
+        } catch (LinuxException e) {
+            throw Refusal.of(e);
+        }
     }
 
     @Override

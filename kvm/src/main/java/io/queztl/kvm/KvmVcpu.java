@@ -325,7 +325,7 @@ final class KvmVcpu implements Vcpu {
                     registers.debug(),
                     vm.time().counter(file),
                     msrs,
-                    Vectors.read(file, components(Cpuid.features(cpuid))),
+                    Vectors.read(file, components(Feature.of(cpuid))),
                     events);
         }
     }
@@ -343,7 +343,7 @@ final class KvmVcpu implements Vcpu {
                     state.msrs().getOrDefault(ModelSpecific.APIC_BASE, registers.apicBase());
             registers.special(state.segments(), state.control(), apicBase);
             registers.general(state.general(), state.rip(), state.rflags());
-            Vectors.write(file, components(Cpuid.features(cpuid)), state.xsave());
+            Vectors.write(file, components(Feature.of(cpuid)), state.xsave());
             vm.time().counter(file, state.tsc());
             ModelSpecific.write(file, state.msrs());
             restoreEvents(registers, state);
@@ -363,7 +363,7 @@ final class KvmVcpu implements Vcpu {
             Registers registers = new Registers(file, local);
             registers.special(after.segments(), after.control(), registers.apicBase());
             registers.general(after.general(), after.rip(), after.rflags());
-            Vectors.write(file, components(Cpuid.features(cpuid)), after.xsave());
+            Vectors.write(file, components(Feature.of(cpuid)), after.xsave());
             SortedMap<Integer, Long> changed = new TreeMap<>(after.msrs());
             changed.entrySet().removeAll(before.msrs().entrySet());
             changed.keySet().retainAll(before.msrs().keySet());

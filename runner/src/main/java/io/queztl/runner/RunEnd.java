@@ -42,6 +42,11 @@ public final class RunEnd {
                             ErrorCode.HOST_FAILURE,
                             "the VM has ended because %s; the guest's last writes are lost."
                                     .formatted(n.reason()));
+            case Outcome.Migrated _ -> ExitStatus.OK;
+            case Outcome.MigrationFailed f ->
+                    io.fail(
+                            ErrorCode.HOST_FAILURE,
+                            "the VM was lost in a post-copy migration: " + f.reason() + ".");
             case Outcome.Failed f ->
                     io.fail(
                             ErrorCode.INTERNAL,

@@ -36,6 +36,23 @@ public final class GenerationId implements BusDevice {
         event.run();
     }
 
+    /** The ID that the guest has read, for a migration; empty if it has not read one. */
+    public synchronized byte[] value() {
+        return id == null ? new byte[0] : id.array().clone();
+    }
+
+    /**
+     * Takes over the {@link #value} of a migration's source, which is the same machine.
+     *
+     * @throws IllegalArgumentException if it is no such value
+     */
+    public synchronized void value(byte[] bytes) {
+        if (bytes.length != 0 && bytes.length != BYTES) {
+            throw new IllegalArgumentException("a generation ID of " + bytes.length + " bytes");
+        }
+        id = bytes.length == 0 ? null : ByteBuffer.wrap(bytes.clone());
+    }
+
     @Override
     public synchronized long read(long offset, int size) {
         ByteBuffer drawn = id;

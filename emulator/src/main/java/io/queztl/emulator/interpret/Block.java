@@ -62,6 +62,9 @@ final class Block {
     /** Host machine code that can be entered here. */
     @Nullable HostEntry host;
 
+    /** The linear address at which a region of host machine code began with it; else 0. */
+    long head;
+
     /** All translated code that this block is part of. */
     private Translated[] users = UNUSED; // guarded by this
 

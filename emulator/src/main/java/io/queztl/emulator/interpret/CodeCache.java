@@ -11,6 +11,7 @@ import io.queztl.machine.memory.SecondStage;
 import java.lang.foreign.MemorySegment;
 import java.util.Arrays;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -155,6 +156,15 @@ public final class CodeCache {
             invalidate(b, InvalidationReason.WRITTEN);
         }
         return overlaps || !b.valid;
+    }
+
+    /** Passes all cached blocks to an action, which must not change the cache. */
+    void forEach(Consumer<Block> action) {
+        for (CodePage page : pages.all()) {
+            synchronized (page) {
+                page.forEach(action);
+            }
+        }
     }
 
     /** Finds a block, or null. */

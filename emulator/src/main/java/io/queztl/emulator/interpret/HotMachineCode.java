@@ -88,7 +88,20 @@ final class HotMachineCode {
         }
     }
 
+    /** Translates a block that was hot on another host; no vCPU runs. */
+    void ahead(Block b, long linear) {
+        lock.lock();
+        try {
+            if (b.valid && b.host == null && !code.isFull()) {
+                translate(b, linear);
+            }
+        } finally {
+            lock.unlock();
+        }
+    }
+
     private void translate(Block hot, long linear) {
+        hot.head = linear;
         int size = gather(hot);
         Translation sight = shared.sight.translation(linear, hot.physical(), size);
         long page = linear - parts.getFirst().distance();

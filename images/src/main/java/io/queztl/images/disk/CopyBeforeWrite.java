@@ -43,9 +43,9 @@ public final class CopyBeforeWrite extends ForwardingImage {
      *     says why
      */
     public MomentCopy copyTo(Path file) throws ImageException {
-        CopyFiles files = CopyFiles.of(image, file);
+        CopyFiles files = CopyFiles.of(stored(), file);
         OldContent.Below below = files.based() ? OldContent.Below.LOWEST : OldContent.Below.NOTHING;
-        return new MomentCopy(this, files, new OldContent(image, below));
+        return new MomentCopy(this, files, new OldContent(stored(), below));
     }
 
     /**
@@ -57,7 +57,12 @@ public final class CopyBeforeWrite extends ForwardingImage {
      */
     public MomentCopy copyTo(Path file, Path earlier) throws ImageException {
         CopyFiles files = CopyFiles.over(earlier, file);
-        return new MomentCopy(this, files, new OldContent(image, OldContent.Below.EARLIER));
+        return new MomentCopy(this, files, new OldContent(stored(), OldContent.Below.EARLIER));
+    }
+
+    /** The image in its own format, whose files and tables a copy examines. */
+    private DiskImage stored() {
+        return image instanceof MigratableImage migratable ? migratable.stored() : image;
     }
 
     /** From now on, what changes the image has this keep what it held. */

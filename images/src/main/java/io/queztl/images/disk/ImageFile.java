@@ -170,6 +170,16 @@ final class ImageFile implements Closeable {
         return path;
     }
 
+    /** Whether its path still names this file. */
+    boolean inPlace() {
+        try {
+            Object now = Files.readAttributes(path, BasicFileAttributes.class).fileKey();
+            return now == null || key.equals(now);
+        } catch (IOException e) {
+            return false;
+        }
+    }
+
     /**
      * Gives the file one more name.
      *

@@ -157,6 +157,11 @@ final class Qcow2Image implements DiskImage {
         return file;
     }
 
+    /** The image that it is an overlay of, or null. */
+    @Nullable DiskImage backing() {
+        return backing;
+    }
+
     /** The last one in its chain of backing files; itself if it has none. */
     DiskImage lowest() {
         DiskImage below = backing;
@@ -168,9 +173,21 @@ final class Qcow2Image implements DiskImage {
      * #lowest} image says anything of.
      */
     long inherited(long offset, long length) throws IOException {
+        if (backing == null) {
+            return length;
+        }
+        long run = unallocated(offset, length);
+        return run > 0 && backing instanceof Qcow2Image q ? q.inherited(offset, run) : run;
+    }
+
+    /**
+     * Length in bytes, at most {@code length}, of the run at the offset that is read from the
+     * backing file.
+     */
+    long unallocated(long offset, long length) throws IOException {
         DiskImage below = backing;
         if (below == null) {
-            return length;
+            return 0;
         }
         long end = offset + length;
         long at = offset;
@@ -184,8 +201,7 @@ final class Qcow2Image implements DiskImage {
         } finally {
             lock.unlock();
         }
-        long run = at - offset;
-        return run > 0 && below instanceof Qcow2Image q ? q.inherited(offset, run) : run;
+        return at - offset;
     }
 
     @Override

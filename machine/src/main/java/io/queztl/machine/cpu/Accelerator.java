@@ -1,6 +1,7 @@
 package io.queztl.machine.cpu;
 
 import java.util.List;
+import java.util.Set;
 
 /** A way to run guest CPUs. */
 public interface Accelerator {
@@ -20,6 +21,20 @@ public interface Accelerator {
                 .filter(model -> model.name().equals(name))
                 .findFirst()
                 .orElseThrow(() -> new IllegalArgumentException("unknown CPU model " + name));
+    }
+
+    /** The features that a guest from another host may use here; new guests may get fewer. */
+    default Set<Feature> supportedFeatures() {
+        return cpuModels().getLast().features();
+    }
+
+    /**
+     * Whether a guest from another host can keep the frequency of its TSC here.
+     *
+     * @throws AcceleratorException if the host cannot tell
+     */
+    default boolean supportsTscHertz(long hertz) {
+        return true;
     }
 
     /**

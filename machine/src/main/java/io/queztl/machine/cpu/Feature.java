@@ -1,5 +1,9 @@
 package io.queztl.machine.cpu;
 
+import java.util.EnumSet;
+import java.util.List;
+import java.util.Set;
+
 /**
  * Features that a CPU model has or lacks; names as in Linux's /proc/cpuinfo, each with the CPUID
  * bit that reports it (SDM volume 2, CPUID; APM volume 3, appendix E).
@@ -121,5 +125,20 @@ public enum Feature {
         this.leaf = leaf;
         this.register = register;
         this.bit = bit;
+    }
+
+    /** The features that CPUID leaves report. */
+    public static Set<Feature> of(List<CpuidLeaf> leaves) {
+        Set<Feature> features = EnumSet.noneOf(Feature.class);
+        for (CpuidLeaf found : leaves) {
+            for (Feature f : values()) {
+                if (found.leaf() == f.leaf
+                        && found.subleaf() == (f.leaf == 0xd ? 1 : 0)
+                        && (found.result(f.register) >>> f.bit & 1) != 0) {
+                    features.add(f);
+                }
+            }
+        }
+        return features;
     }
 }

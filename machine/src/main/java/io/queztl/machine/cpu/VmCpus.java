@@ -31,6 +31,28 @@ public interface VmCpus extends AutoCloseable {
     void gatherWrites();
 
     /**
+     * Lists the guest code that is worth translating before the VM runs on another host. Any thread
+     * may call.
+     *
+     * @return two numbers for each block: its guest-physical address, and the linear address at
+     *     which a translation began with it or else 0
+     */
+    default long[] hotCode() {
+        return new long[0];
+    }
+
+    /**
+     * Translates what {@link #hotCode} listed on another host. The list is an untrusted hint. No
+     * vCPU may run or be restored during the call; guest memory may be written.
+     */
+    default void translateAhead(long[] hotCode) {}
+
+    /** Whether the vCPUs wait for pages that are {@link SecondStage#ABSENT}. */
+    default boolean fetchesAbsentPages() {
+        return false;
+    }
+
+    /**
      * What the accelerator has counted, by section and name in the order in which it is to be
      * shown; durations are in seconds. Any thread may ask.
      */

@@ -189,7 +189,7 @@ public final class GuestMemory implements AutoCloseable {
     }
 
     /**
-     * Translates a range that must be RAM.
+     * Translates a range that must be RAM; waits for pages that are {@link SecondStage#ABSENT}.
      *
      * @return its offset in {@link #ram()}
      * @throws GuestMemoryException if any byte of it is not RAM
@@ -198,6 +198,7 @@ public final class GuestMemory implements AutoCloseable {
         if (!isRam(guestPhysical, bytes)) {
             throw new GuestMemoryException(guestPhysical, bytes);
         }
+        secondStage.fetch(guestPhysical, bytes);
         for (RamRegion r : regions) {
             if (guestPhysical - r.guestPhysical() < r.bytes()
                     && guestPhysical >= r.guestPhysical()) {

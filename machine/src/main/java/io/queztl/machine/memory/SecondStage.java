@@ -3,6 +3,8 @@ package io.queztl.machine.memory;
 import java.lang.invoke.MethodHandles;
 import java.lang.invoke.VarHandle;
 import java.util.Arrays;
+import java.util.function.LongConsumer;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The second-stage page table: for each guest-physical page of 4 KiB, the location of its RAM and
@@ -35,18 +37,33 @@ public final class SecondStage {
      */
     public static final int TOUCHED = 8;
 
+    /** The page's content is on another host; an access waits for the {@link PageSource}. */
+    public static final int ABSENT = 16;
+
     /** Writes to pages with any of these bits take the slow path. */
     public static final int WRITE_SLOW = CODE | READ_ONLY;
 
     private static final VarHandle BITS = MethodHandles.arrayElementVarHandle(byte[].class);
 
+    /** Pages that share a byte of {@link #summary}: 2 MiB. */
+    private static final int GROUP = 512;
+
     private final int[] frames;
     private final byte[] bits;
+
+    /**
+     * {@link #DIRTY} and {@link #TOUCHED} for each group with such a page, so that a scan skips the
+     * others. A writer sets the page's bit first, and a scan clears the group's bit first.
+     */
+    private final byte[] summary;
+
     private volatile boolean dirtyLogging;
+    private volatile @Nullable PageSource source;
 
     SecondStage(int pages) {
         frames = new int[pages];
         bits = new byte[pages];
+        summary = new byte[Math.ceilDiv(pages, GROUP)];
         Arrays.fill(frames, -1);
     }
 
@@ -65,7 +82,7 @@ public final class SecondStage {
     }
 
     /**
-     * Where the RAM of a guest-physical page is.
+     * Where the RAM of a guest-physical page is; waits for a page that is {@link #ABSENT}.
      *
      * @param guestPhysical any address in the page
      * @return the offset of the page's first byte in {@link GuestMemory#ram()}, or -1 where there
@@ -76,8 +93,31 @@ public final class SecondStage {
         if (page >= frames.length) {
             return -1;
         }
+        if (source != null) {
+            fetch(guestPhysical, 1);
+        }
         int frame = frames[(int) page];
         return frame < 0 ? -1 : (long) frame << 12;
+    }
+
+    /** Sets the source of {@link #ABSENT} pages; null once no page is absent. */
+    public void pageSource(@Nullable PageSource pages) {
+        source = pages;
+    }
+
+    /** Returns when no page of the range is {@link #ABSENT}. */
+    void fetch(long guestPhysical, long bytes) {
+        PageSource pages = source;
+        if (pages == null) {
+            return;
+        }
+        long end = guestPhysical + bytes;
+        for (long at = guestPhysical & -PAGE_SIZE; at < end; at += PAGE_SIZE) {
+            if ((state(at) & ABSENT) != 0) {
+                pages.fetch(at, end - at);
+                return;
+            }
+        }
     }
 
     /** The state bits of the page that holds {@code guestPhysical}; 0 where there is no RAM. */
@@ -88,7 +128,12 @@ public final class SecondStage {
 
     /** Sets state bits of one page. */
     public void set(long guestPhysical, int mask) {
-        BITS.getAndBitwiseOr(bits, (int) (guestPhysical >>> 12), (byte) mask);
+        int page = (int) (guestPhysical >>> 12);
+        BITS.getAndBitwiseOr(bits, page, (byte) mask);
+        int written = mask & (DIRTY | TOUCHED);
+        if (written != 0 && ((byte) BITS.getVolatile(summary, page / GROUP) & written) != written) {
+            BITS.getAndBitwiseOr(summary, page / GROUP, (byte) written);
+        }
     }
 
     /** Clears state bits of one page; returns the bits before. */
@@ -108,11 +153,7 @@ public final class SecondStage {
      */
     public void dirtyLogging(boolean on) {
         if (on) {
-            for (int page = 0; page < bits.length; page++) {
-                if ((bits[page] & (DIRTY | TOUCHED)) != 0) {
-                    BITS.getAndBitwiseAnd(bits, page, (byte) ~(DIRTY | TOUCHED));
-                }
-            }
+            take(DIRTY | TOUCHED, page -> {});
         }
         dirtyLogging = on;
     }
@@ -122,10 +163,35 @@ public final class SecondStage {
      * drop what lets them write unseen, so that a page is named once more rather than never.
      */
     public void gather() {
-        for (int page = 0; page < bits.length; page++) {
-            if ((bits[page] & TOUCHED) != 0) {
-                BITS.getAndBitwiseOr(bits, page, (byte) DIRTY);
-                BITS.getAndBitwiseAnd(bits, page, (byte) ~TOUCHED);
+        take(TOUCHED, page -> set(page, DIRTY));
+    }
+
+    /**
+     * Clears {@link #DIRTY} in all pages. The time depends on the number of dirty pages, and hardly
+     * on the size of the memory.
+     *
+     * @param dirty receives the guest-physical address of each page that had the bit, in order
+     */
+    public void takeDirty(LongConsumer dirty) {
+        take(DIRTY, dirty);
+    }
+
+    private void take(int mask, LongConsumer found) {
+        VarHandle.fullFence();
+        for (int group = 0; group < summary.length; group++) {
+            if ((summary[group] & mask) != 0) {
+                BITS.getAndBitwiseAnd(summary, group, (byte) ~mask);
+                take(group, mask, found);
+            }
+        }
+    }
+
+    private void take(int group, int mask, LongConsumer found) {
+        int end = Math.min(bits.length, (group + 1) * GROUP);
+        for (int page = group * GROUP; page < end; page++) {
+            if ((bits[page] & mask) != 0) {
+                BITS.getAndBitwiseAnd(bits, page, (byte) ~mask);
+                found.accept((long) page << 12);
             }
         }
     }

@@ -4,7 +4,9 @@ import io.queztl.devices.irq.IoApic;
 import io.queztl.devices.irq.IrqRouter;
 import io.queztl.devices.irq.Pic;
 import io.queztl.devices.legacy.Serial;
+import io.queztl.devices.power.GenerationId;
 import io.queztl.devices.virtio.VirtioDevice;
+import io.queztl.images.disk.MigratableImage;
 import io.queztl.machine.bus.Bus;
 import io.queztl.machine.cpu.Accelerator;
 import io.queztl.machine.cpu.Vcpu;
@@ -23,6 +25,7 @@ import java.util.List;
 import java.util.SequencedMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.BooleanSupplier;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A machine with its parts, in the power-on state: memory, time, buses, interrupt controllers and
@@ -61,6 +64,9 @@ final class Board {
     /** In the order of the configuration. */
     final List<DiskCopies.Source> disks = new ArrayList<>();
 
+    /** The images below {@link #disks}. */
+    final List<MigratableImage> images = new ArrayList<>();
+
     /** The first one is the console. */
     final List<Serial> serialPorts = new ArrayList<>();
 
@@ -82,8 +88,14 @@ final class Board {
     /** Starts the machine again after a reset; false if that ends it. */
     BooleanSupplier restart = () -> false;
 
-    /** Tells the guest that its machine is another one than before. */
-    Runnable renew = () -> {};
+    /** Set with the chipset. */
+    GenerationId generation = new GenerationId(() -> {});
+
+    /** Null unless the machine is the target of a migration; set before devices are added. */
+    @Nullable IncomingMachine incoming;
+
+    /** The firmware's variables; null without firmware. */
+    @Nullable VariableStore variables;
 
     private final Pic pic;
     private final IoApic ioApic;

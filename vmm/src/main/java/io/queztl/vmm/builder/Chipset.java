@@ -56,7 +56,7 @@ final class Chipset {
         board.ports.add(Layout.PM_PORT, AcpiPm.PORTS, power);
         GenerationId generation = new GenerationId(() -> power.event(Layout.GENERATION_EVENT));
         board.mmio.add(Layout.GENERATION_ID, GenerationId.BYTES, generation);
-        board.renew = generation::renew;
+        board.generation = generation;
         Runnable reset = () -> board.reset(new Outcome.Reset());
         I8042 i8042 = new I8042(board.irqs.line(Layout.KEYBOARD_IRQ), false, reset);
         board.parts.add("i8042", i8042);

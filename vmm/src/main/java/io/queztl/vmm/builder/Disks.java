@@ -5,6 +5,7 @@ import io.queztl.images.disk.CopyBeforeWrite;
 import io.queztl.images.disk.DiskImage;
 import io.queztl.images.disk.ImageOptions;
 import io.queztl.images.disk.Images;
+import io.queztl.images.disk.MigratableImage;
 import io.queztl.images.disk.WatchedImage;
 import io.queztl.vmm.config.DiskConfig;
 import io.queztl.vmm.config.FileFailure;
@@ -32,7 +33,9 @@ final class Disks {
      * @throws VmException if its image cannot be opened
      */
     void add(DiskConfig disk) {
-        CopyBeforeWrite opened = new CopyBeforeWrite(open(disk));
+        MigratableImage stored = open(disk);
+        board.images.add(stored);
+        CopyBeforeWrite opened = new CopyBeforeWrite(stored);
         board.disks.add(new DiskCopies.Source(disk, opened));
         DiskImage watched = new WatchedImage(opened, board.peripherals.disks(), disk.overlay());
         String name = "disk" + bootOrder.size();
@@ -69,15 +72,19 @@ final class Disks {
         }
     }
 
-    private static DiskImage open(DiskConfig disk) {
+    private MigratableImage open(DiskConfig disk) {
         if (disk.snapshot()) {
             throw new IllegalStateException("no overlay was created for " + disk.location());
         }
+        ImageOptions options = new ImageOptions(disk.readOnly(), disk.overlay());
+        MigratableImage.Opener opener = () -> Images.open(disk.location(), disk.format(), options);
+        IncomingMachine incoming = board.incoming;
+        MigratableImage.Geometry detached =
+                incoming == null ? null : incoming.detachedDisks().get(board.images.size());
         try {
-            return Images.open(
-                    disk.location(),
-                    disk.format(),
-                    new ImageOptions(disk.readOnly(), disk.overlay()));
+            return detached == null
+                    ? MigratableImage.open(opener)
+                    : new MigratableImage(opener, detached);
         } catch (IOException e) {
             throw new VmException(
                     VmException.Code.HOST,

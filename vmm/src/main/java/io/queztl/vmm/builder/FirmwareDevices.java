@@ -42,9 +42,10 @@ final class FirmwareDevices {
     /**
      * Reads the files.
      *
+     * @param detached whether the source of a migration still has the variables file open
      * @throws VmException if one cannot be read, or is not firmware
      */
-    FirmwareDevices(FirmwareConfig config, Closer closer) {
+    FirmwareDevices(FirmwareConfig config, boolean detached, Closer closer) {
         this.config = config;
         rom = FirmwareFile.read(config.rom(), MAX_BYTES);
         if (rom.length < MIN_ROM || rom.length % Pflash.BLOCK != 0) {
@@ -53,7 +54,7 @@ final class FirmwareDevices {
                     "firmware %s has %d bytes: it must have 64 KiB or more, in units of 4 KiB."
                             .formatted(config.rom(), rom.length));
         }
-        variables = closer.add(VariableStore.open(config, MAX_BYTES - rom.length));
+        variables = closer.add(VariableStore.open(config, MAX_BYTES - rom.length, detached));
     }
 
     /** Sets the watch that is notified when variables cannot be written. */
@@ -80,6 +81,7 @@ final class FirmwareDevices {
     /** Adds flash and what tells the firmware of the machine. */
     void add(Board board, PciHostBridge bridge, AcpiMachine machine, List<String> bootOrder) {
         GuestMemory memory = board.memory;
+        board.variables = variables;
         byte[] content = variables.content();
         if (content.length != 0) {
             Pflash flash = board.parts.add("flash", new Pflash(content, variables));

@@ -43,6 +43,7 @@ public final class MachineBuilder {
     private NetworkFinder finder = NetworkFinder.NONE;
     private @Nullable Consumer<String> trace;
     private @Nullable SavedMachine saved;
+    private @Nullable IncomingMachine incoming;
 
     /** Builds what {@code config} says, its CPUs made by {@code accelerator}. */
     public MachineBuilder(VmConfig config, Accelerator accelerator) {
@@ -102,6 +103,12 @@ public final class MachineBuilder {
      */
     public MachineBuilder from(SavedMachine machine) {
         saved = machine;
+        return this;
+    }
+
+    /** Builds an empty machine for a migration to fill, instead of booting it. */
+    public MachineBuilder incoming(IncomingMachine machine) {
+        incoming = machine;
         return this;
     }
 
@@ -176,11 +183,14 @@ public final class MachineBuilder {
 
     private VirtualMachine build(Closer closer) {
         FirmwareConfig wanted = config.firmware();
-        FirmwareDevices firmware = wanted == null ? null : new FirmwareDevices(wanted, closer);
+        boolean locked = incoming != null && incoming.sameHost();
+        FirmwareDevices firmware =
+                wanted == null ? null : new FirmwareDevices(wanted, locked, closer);
         SavedMachine origin = saved;
         GuestMemory memory =
                 origin == null ? memory(firmware, new Backing.Fresh()) : memory(firmware, origin);
         Board board = new Board(config, accelerator, memory, finder, closer);
+        board.incoming = incoming;
         AcpiMachine machine =
                 new AcpiMachine(config.cpus(), Chipset.SERIAL_PORTS, false, true)
                         .with(
@@ -188,7 +198,7 @@ public final class MachineBuilder {
                                 !config.devices(PanicConfig.class).isEmpty());
         if (firmware != null) {
             firmware.watch(board.peripherals.disks());
-        } else if (origin == null) {
+        } else if (origin == null && incoming == null) {
             load(machine, board);
         }
         Chipset chipset = new Chipset(board);

@@ -38,6 +38,16 @@ public sealed interface Outcome {
      */
     record NoRoom(String reason) implements Outcome {}
 
+    /** The VM runs in another process now, which has all of its state. */
+    record Migrated() implements Outcome {}
+
+    /**
+     * A migration broke off during post-copy, when neither side had all of the guest's memory.
+     *
+     * @param reason an error message without a final full stop
+     */
+    record MigrationFailed(String reason) implements Outcome {}
+
     /**
      * The VMM itself cannot continue: an error in Queztl.
      *

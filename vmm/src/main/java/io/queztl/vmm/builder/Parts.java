@@ -5,6 +5,7 @@ import io.queztl.vmm.snapshot.MachineState;
 import java.util.Collections;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
+import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.SequencedMap;
@@ -45,6 +46,11 @@ final class Parts {
     void rehearse() {
         MachineState now = new MachineState(0, states());
         boolean _ = now.copy().equals(now);
+    }
+
+    /** The names of all parts, in order. */
+    List<String> names() {
+        return List.copyOf(all.keySet());
     }
 
     /** What the state of each part is. */

@@ -21,7 +21,10 @@ final class PowerOn implements AutoCloseable {
     private final MachineState state;
     private final HostFile memory;
 
-    private PowerOn(MachineState state, HostFile memory) {
+    /**
+     * @param memory closed with this
+     */
+    PowerOn(MachineState state, HostFile memory) {
         this.state = state;
         this.memory = memory;
     }
@@ -49,6 +52,14 @@ final class PowerOn implements AutoCloseable {
         // What makes no sense shows now, not when the guest resets the machine.
         board.restore(state);
         return new PowerOn(state, saved.memory(ram.bytes()));
+    }
+
+    MachineState state() {
+        return state;
+    }
+
+    HostFile memory() {
+        return memory;
     }
 
     /** Adds it to a machine that is being saved. */

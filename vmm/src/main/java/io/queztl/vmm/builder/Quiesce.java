@@ -26,12 +26,14 @@ final class Quiesce implements AutoCloseable {
      * Returns once the machine is paused. Devices finish their in-flight requests while the guest
      * runs; if one takes too long, all resume and the attempt is repeated with a longer timeout.
      *
+     * @param action the verb for the error message, such as "save"
      * @param started whether the machine has started
      * @param stood receives how many nanoseconds the guest was paused
      * @param nanos roughly how long to try
      * @throws VmException if that time was not enough
      */
     Quiesce(
+            String action,
             VirtualMachine machine,
             List<VirtioDevice> devices,
             BooleanSupplier started,
@@ -59,7 +61,8 @@ final class Quiesce implements AutoCloseable {
             if (System.nanoTime() - start > nanos) {
                 throw new VmException(
                         VmException.Code.HOST,
-                        "cannot save the VM while %s is busy; try again.".formatted(busy.name()));
+                        "cannot %s the VM while %s is busy; try again."
+                                .formatted(action, busy.name()));
             }
             TimeUnit.NANOSECONDS.sleep(patience);
         }
@@ -101,6 +104,11 @@ final class Quiesce implements AutoCloseable {
         if (started.getAsBoolean()) {
             devices.forEach(VirtioDevice::resume);
         }
+    }
+
+    /** How long the guest has been paused. */
+    long nanos() {
+        return hold.nanos();
     }
 
     @Override

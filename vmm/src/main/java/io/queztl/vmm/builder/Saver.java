@@ -21,6 +21,8 @@ final class Saver {
     /** Roughly how long the machine may be paused in each step of {@link #settle}. */
     private static final long SETTLE_NANOS = TimeUnit.MILLISECONDS.toNanos(3);
 
+    private static final long LOCK_POLL_MILLIS = 50;
+
     private final VirtualMachine machine;
     private final Board board;
     private final BooleanSupplier started;
@@ -33,6 +35,9 @@ final class Saver {
 
     /** The machine's longest pause since the snapshot began. */
     private long stoodNanos; // guarded by ramAtWork
+
+    /** Excludes snapshots and trimming; it outlasts {@link #saving} while the result is open. */
+    private volatile boolean migrating;
 
     /** Gives up the snapshot at work. */
     private volatile Runnable giveUp = () -> {};
@@ -94,7 +99,7 @@ final class Saver {
         if (ram == null) {
             throw new VmException(VmException.Code.HOST, "VMs can be saved only on a Linux host.");
         }
-        saving.lockInterruptibly();
+        lockSaving("save the VM");
         try (SavedMachine.Draft draft = beginning.draft();
                 DiskCopies disks = new DiskCopies(sources, draft)) {
             giveUp = ending(draft, disks);
@@ -178,6 +183,7 @@ final class Saver {
     /** Pauses the whole machine; see {@link Quiesce}. */
     private Quiesce stand(long nanos) throws InterruptedException {
         return new Quiesce(
+                migrating ? "migrate" : "save",
                 machine,
                 board.devices,
                 started,
@@ -185,9 +191,77 @@ final class Saver {
                 nanos);
     }
 
+    private void lockSaving(String action) throws InterruptedException {
+        do {
+            checkNotMigrating(action);
+        } while (!saving.tryLock(LOCK_POLL_MILLIS, TimeUnit.MILLISECONDS));
+        if (migrating) {
+            saving.unlock();
+            throw migrating(action);
+        }
+    }
+
+    /** Refuses an action, such as "resize the disk", during a migration. */
+    void checkNotMigrating(String action) {
+        if (migrating) {
+            throw migrating(action);
+        }
+    }
+
+    private static VmException migrating(String action) {
+        return new VmException(
+                VmException.Code.CONFIGURATION,
+                "cannot %s: the VM is being migrated; try again afterwards.".formatted(action));
+    }
+
+    /**
+     * Waits for a snapshot in progress, and refuses others until {@link #endMigration}. The machine
+     * is not closed until this thread calls {@link #allowClose}.
+     */
+    void beginMigration() throws InterruptedException {
+        lockSaving("start a migration");
+        migrating = true;
+    }
+
+    void allowClose() {
+        saving.unlock();
+    }
+
+    void endMigration() {
+        migrating = false;
+    }
+
+    /** Makes the file behind RAM show the guest's memory, which it does not after a restore. */
+    void settleRam(RamFile ram) throws InterruptedException {
+        ramAtWork.lockInterruptibly();
+        try {
+            settle(ram);
+        } finally {
+            ramAtWork.unlock();
+        }
+    }
+
+    /** Pauses the machine between two resets, until the result is closed by any thread. */
+    Quiesce quiesce() throws InterruptedException {
+        while (true) {
+            ramAtWork.lockInterruptibly();
+            try {
+                Quiesce paused = stand(DEVICE_NANOS);
+                // A reset that the guest has requested is in no state record.
+                if (!machine.resetPending() || machine.ended()) {
+                    return paused;
+                }
+                paused.close();
+            } finally {
+                ramAtWork.unlock();
+            }
+            Thread.sleep(1);
+        }
+    }
+
     /** Copies a disk as it is now. */
     void copy(DiskCopies.Source disk, Path file) throws IOException, InterruptedException {
-        saving.lockInterruptibly();
+        lockSaving("copy the disk");
         try (DiskCopies copy = new DiskCopies(disk, file)) {
             giveUp = copy::close;
             checkNotEnded();
@@ -211,7 +285,7 @@ final class Saver {
             return;
         }
         try {
-            for (int piece = 0; piece >= 0 && !machine.ended(); ) {
+            for (int piece = 0; piece >= 0 && !machine.ended() && !migrating; ) {
                 try (Quiesce _ = stand(0)) {
                     piece = ram.trim(piece);
                 }

@@ -19,7 +19,7 @@ final class SharedFolders {
     private SharedFolders() {}
 
     /**
-     * Adds one. A restored machine gets the kind of device that it was saved with.
+     * Adds one. A restored or migrated machine gets the kind of device that it had.
      *
      * @throws VmException if the folder cannot be shared
      */
@@ -41,7 +41,14 @@ final class SharedFolders {
             throw cannot(config, e.getMessage());
         }
         String name = "virtiofs-" + config.tag();
-        if (saved == null ? config.protocol() == ShareConfig.Protocol.VIRTIOFS : has(saved, name)) {
+        IncomingMachine incoming = board.incoming;
+        boolean virtiofs =
+                incoming != null
+                        ? incoming.parts().contains(name)
+                        : saved != null
+                                ? has(saved, name)
+                                : config.protocol() == ShareConfig.Protocol.VIRTIOFS;
+        if (virtiofs) {
             slots.add(new VirtioFs(name, board.memory, share, config.tag()), VirtioFs.PCI_CLASS);
         } else {
             slots.add(

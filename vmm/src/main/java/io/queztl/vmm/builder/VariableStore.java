@@ -13,6 +13,7 @@ import java.nio.channels.OverlappingFileLockException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
+import java.util.Arrays;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -20,8 +21,15 @@ import org.jspecify.annotations.Nullable;
  * A write is durable before the firmware continues.
  */
 final class VariableStore implements Pflash.Store, AutoCloseable {
-    private final @Nullable FileChannel channel;
-    private final byte[] content;
+    /** Null without a file, and while the store is detached. */
+    private @Nullable FileChannel channel; // guarded by this
+
+    /** What the flash has stored, and the file has unless a write has failed. */
+    private final byte[] content; // guarded by this
+
+    /** Whether the file may differ from {@link #content}. */
+    private boolean stale; // guarded by this
+
     private final @Nullable Path file;
     private volatile @Nullable DiskWatch watch;
 
@@ -35,9 +43,10 @@ final class VariableStore implements Pflash.Store, AutoCloseable {
      * Opens the file, or makes it of the firmware's template.
      *
      * @param limit how many bytes there may be
+     * @param detached leave the file alone until {@link #attach}
      * @throws VmException if that cannot be done
      */
-    static VariableStore open(FirmwareConfig config, int limit) {
+    static VariableStore open(FirmwareConfig config, int limit, boolean detached) {
         Path template = config.variables();
         if (template == null) {
             return new VariableStore(null, null, new byte[0]);
@@ -50,7 +59,7 @@ final class VariableStore implements Pflash.Store, AutoCloseable {
                             .formatted(template, fresh.length));
         }
         Path file = config.keep();
-        return file == null ? new VariableStore(null, null, fresh) : open(file, fresh);
+        return file == null || detached ? new VariableStore(file, null, fresh) : open(file, fresh);
     }
 
     private static VariableStore open(Path file, byte[] fresh) {
@@ -110,24 +119,54 @@ final class VariableStore implements Pflash.Store, AutoCloseable {
         watch = disks;
     }
 
+    /** Closes and unlocks the file, for the target of a migration on this host. */
+    synchronized void detach() throws IOException {
+        close();
+    }
+
+    /**
+     * Opens the file again, and updates it with what the flash has stored meanwhile.
+     *
+     * @throws VmException if it cannot be opened
+     */
+    synchronized void attach() {
+        if (file != null && channel == null) {
+            VariableStore opened = open(file, content);
+            channel = opened.channel;
+            stale = !Arrays.equals(opened.content, content);
+            boolean _ = keep(content, 0, content.length);
+        }
+    }
+
+    /** Whether the last write to the file has failed. */
+    synchronized boolean stale() {
+        return stale;
+    }
+
     /** What the flash holds at first; empty if there is none. */
-    byte[] content() {
+    synchronized byte[] content() {
         return content.clone();
     }
 
     @Override
-    public boolean keep(byte[] flash, int start, int bytes) {
+    public synchronized boolean keep(byte[] flash, int start, int bytes) {
+        // Each restore stores the whole flash; a migration's downtime has no time for the fsync.
+        boolean same = Arrays.equals(flash, start, start + bytes, content, start, start + bytes);
+        System.arraycopy(flash, start, content, start, bytes);
         FileChannel to = channel;
-        if (to == null) {
+        if (to == null || same && !stale) {
             return true;
         }
         try {
-            ByteBuffer range = ByteBuffer.wrap(flash, start, bytes);
-            long at = start;
+            ByteBuffer range =
+                    stale ? ByteBuffer.wrap(content) : ByteBuffer.wrap(content, start, bytes);
+            long at = range.position();
+            stale = true;
             while (range.hasRemaining()) {
                 at += to.write(range, at);
             }
             to.force(false);
+            stale = false;
             return true;
         } catch (IOException e) {
             DiskWatch told = watch;
@@ -143,9 +182,11 @@ final class VariableStore implements Pflash.Store, AutoCloseable {
     }
 
     @Override
-    public void close() throws IOException {
-        if (channel != null) {
-            channel.close();
+    public synchronized void close() throws IOException {
+        FileChannel open = channel;
+        channel = null;
+        if (open != null) {
+            open.close();
         }
     }
 }

@@ -61,6 +61,7 @@ public final class VirtualMachine implements AutoCloseable {
     private final List<VcpuThread> vcpus;
     private final Holds holds;
     private final Saver saver;
+    private final MigrationAccess migration;
 
     private final AtomicBoolean restarting = new AtomicBoolean();
 
@@ -101,7 +102,8 @@ public final class VirtualMachine implements AutoCloseable {
             }
         }
         holds = new Holds(vcpus, board.clock, board.timers, Holder.BUILDER);
-        saver = new Saver(this, board, () -> !holds.by(Holder.BUILDER));
+        saver = new Saver(this, board, this::started);
+        migration = new MigrationAccess(this, board, saver, accelerator);
         board.peripherals.onPause(() -> hold(Holder.USER));
         board.peripherals.disks().machine(new ForDisks());
         // Stop the vCPUs however the VM ends, even if no thread is waiting for it.
@@ -126,12 +128,15 @@ public final class VirtualMachine implements AutoCloseable {
      * Makes a guest reset restart the machine instead of ending it. Must be called before the start
      * and before {@link #restore}.
      *
-     * @return false if this host cannot do so, or if the machine is restored from one without this
-     *     setting
+     * @return false if this host cannot do so, or if the machine is restored or migrated from one
+     *     without this setting
      * @throws VmException if that saved machine is damaged
      */
     public boolean restarts() {
         RamFile ram = board.memory.file();
+        if (board.incoming != null) {
+            return board.incoming.restarts();
+        }
         if (powerOn != null || ram == null) {
             return powerOn != null;
         }
@@ -139,6 +144,12 @@ public final class VirtualMachine implements AutoCloseable {
         if (first == null) {
             return false;
         }
+        powerOn(first);
+        return true;
+    }
+
+    /** Makes a guest reset bring the machine back to this state. */
+    void powerOn(PowerOn first) {
         powerOn = board.closer.add(first);
         board.restart =
                 () -> {
@@ -151,7 +162,11 @@ public final class VirtualMachine implements AutoCloseable {
                     }
                     return true;
                 };
-        return true;
+    }
+
+    /** Whether the guest has requested a reset that has not happened yet. */
+    boolean resetPending() {
+        return restarting.get();
     }
 
     /** What a reset brings it back to, if one does not end it. */
@@ -213,13 +228,33 @@ public final class VirtualMachine implements AutoCloseable {
         saver.undisturbed(() -> {
             if (saved) {
                 // Other machines may be restored from this snapshot too.
-                board.renew.run();
+                board.generation.renew();
             }
             vcpus.forEach(VcpuThread::start);
-            // What a restored device had to do waits for this.
-            board.devices.forEach(VirtioDevice::resume);
-            holds.release(Holder.BUILDER, Holder.USER);
+            release(false);
         });
+    }
+
+    /** Completes the start, once the vCPUs' threads exist. */
+    void release(boolean paused) {
+        // What a restored device had to do waits for this.
+        board.devices.forEach(VirtioDevice::resume);
+        if (paused) {
+            holds.add(Holder.USER);
+            holds.release(Holder.BUILDER);
+        } else {
+            holds.release(Holder.BUILDER, Holder.USER);
+        }
+    }
+
+    /** Whether the machine has been started. */
+    boolean started() {
+        return !holds.by(Holder.BUILDER);
+    }
+
+    /** The internals that a migration works with. */
+    public MigrationAccess migration() {
+        return migration;
     }
 
     /** Starts the vCPUs' threads; nothing runs before a debugger says so, or leaves. */
@@ -532,6 +567,7 @@ public final class VirtualMachine implements AutoCloseable {
     public void resizeDisk(int index, long bytes) {
         List<VirtioBlock> disks = devices(VirtioBlock.class);
         checkDisk(index, disks.size());
+        saver.checkNotMigrating("resize the disk");
         try {
             disks.get(index).resize(bytes);
         } catch (IOException e) {

@@ -2,8 +2,6 @@ package io.queztl.vmm.snapshot;
 
 import io.queztl.machine.state.Bytes;
 import io.queztl.vmm.snapshot.StateReader.Fields;
-import java.lang.reflect.Constructor;
-import java.lang.reflect.InvocationTargetException;
 import java.lang.reflect.ParameterizedType;
 import java.lang.reflect.RecordComponent;
 import java.lang.reflect.Type;
@@ -23,7 +21,14 @@ import org.jspecify.annotations.Nullable;
  * these are the right values; what needs more is the business of the record's constructor.
  */
 final class StateBinder {
-    private StateBinder() {}
+    private static final StateBinder LENIENT = new StateBinder(false);
+    private static final StateBinder STRICT = new StateBinder(true);
+
+    private final boolean strict;
+
+    private StateBinder(boolean strict) {
+        this.strict = strict;
+    }
 
     /**
      * A record with these components.
@@ -32,34 +37,65 @@ final class StateBinder {
      *     them
      */
     static <R extends Record> R record(Class<R> type, @Nullable Object value) {
+        return LENIENT.bind(type, value, null);
+    }
+
+    /**
+     * Like {@link #record}, but refuses a component that the record lacks, unless it is 0, false or
+     * null and so says no more than its absence.
+     *
+     * @param earlier supplies the components that the value lacks; null for their defaults
+     */
+    static <R extends Record> R exactly(
+            Class<R> type, @Nullable Object value, @Nullable Record earlier) {
+        return STRICT.bind(type, value, earlier);
+    }
+
+    private <R extends Record> R bind(
+            Class<R> type, @Nullable Object value, @Nullable Record earlier) {
         if (!(value instanceof Fields fields)) {
             throw new IllegalArgumentException(
                     "a %s is not a record".formatted(type.getSimpleName()));
         }
-        RecordComponent[] components = type.getRecordComponents();
-        Class<?>[] types = new Class<?>[components.length];
-        @Nullable Object[] arguments = new @Nullable Object[components.length];
-        for (int i = 0; i < components.length; i++) {
-            types[i] = components[i].getType();
-            String name = components[i].getName();
+        RecordShape shape = RecordShape.of(type);
+        @Nullable Object[] arguments = new @Nullable Object[shape.components.size()];
+        int known = 0;
+        for (int i = 0; i < arguments.length; i++) {
+            RecordComponent component = shape.components.get(i);
+            String name = component.getName();
+            boolean present = fields.values().containsKey(name);
+            known += present ? 1 : 0;
             try {
                 arguments[i] =
-                        value(types[i], components[i].getGenericType(), fields.values().get(name));
+                        present || earlier == null
+                                ? value(
+                                        component.getType(),
+                                        component.getGenericType(),
+                                        fields.values().get(name))
+                                : RecordShape.value(component, earlier);
             } catch (ClassCastException | IllegalArgumentException e) {
                 throw new IllegalArgumentException(name + ": " + e.getMessage(), e);
             }
         }
-        try {
-            Constructor<R> constructor = type.getDeclaredConstructor(types);
-            return constructor.newInstance(arguments);
-        } catch (InvocationTargetException e) {
-            throw new IllegalArgumentException(String.valueOf(e.getCause()), e);
-        } catch (ReflectiveOperationException e) {
-            throw new IllegalStateException(e);
+        if (strict && known != fields.values().size()) {
+            refuseUnknown(shape, fields);
         }
+        return type.cast(shape.create(arguments));
     }
 
-    private static @Nullable Object value(Class<?> type, Type full, @Nullable Object value) {
+    private static void refuseUnknown(RecordShape shape, Fields fields) {
+        fields.values()
+                .forEach((name, value) -> {
+                    boolean empty = value == null || value.equals(0L) || value.equals(false);
+                    if (!empty
+                            && shape.components.stream().noneMatch(c -> c.getName().equals(name))) {
+                        throw new IllegalArgumentException(
+                                "this version of Queztl does not know '%s'".formatted(name));
+                    }
+                });
+    }
+
+    private @Nullable Object value(Class<?> type, Type full, @Nullable Object value) {
         if (type == int.class || type == Integer.class) {
             return value == null && type.isPrimitive() ? (Integer) 0 : integer(value);
         }
@@ -92,7 +128,7 @@ final class StateBinder {
             return map(((ParameterizedType) full).getActualTypeArguments(), (Map<?, ?>) value);
         }
         if (type.isRecord()) {
-            return record(type.asSubclass(Record.class), value);
+            return bind(type.asSubclass(Record.class), value, null);
         }
         throw new IllegalStateException("unsupported state type " + type);
     }
@@ -117,7 +153,7 @@ final class StateBinder {
         return (int) n;
     }
 
-    private static List<Object> list(Type element, List<?> values) {
+    private List<Object> list(Type element, List<?> values) {
         List<Object> list = new ArrayList<>(values.size());
         for (Object each : values) {
             list.add(present(element, each));
@@ -125,13 +161,13 @@ final class StateBinder {
         return List.copyOf(list);
     }
 
-    private static SortedMap<Object, Object> map(Type[] types, Map<?, ?> values) {
+    private SortedMap<Object, Object> map(Type[] types, Map<?, ?> values) {
         SortedMap<Object, Object> map = new TreeMap<>();
         values.forEach((key, value) -> map.put(present(types[0], key), present(types[1], value)));
         return map;
     }
 
-    private static Object present(Type type, @Nullable Object value) {
+    private Object present(Type type, @Nullable Object value) {
         Class<?> raw = (Class<?>) type;
         Object bound = value(raw, type, value);
         if (bound == null) {

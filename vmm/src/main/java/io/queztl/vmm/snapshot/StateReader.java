@@ -19,11 +19,17 @@ import org.jspecify.annotations.Nullable;
 final class StateReader {
     private static final int MAX_DEPTH = 32;
 
+    /** A stated count is not trusted with more memory than this many elements take. */
+    private static final int MAX_PRESIZE = 1024;
+
     private final ByteBuffer in;
     private final List<List<String>> shapes = new ArrayList<>();
 
-    private StateReader(ByteBuffer in) {
+    private int valuesLeft;
+
+    private StateReader(ByteBuffer in, int maxValues) {
         this.in = in;
+        valuesLeft = maxValues;
     }
 
     /** What the components of a record hold, by name. */
@@ -31,7 +37,12 @@ final class StateReader {
 
     /** The one value that the bytes are. */
     static @Nullable Object read(ByteBuffer bytes) {
-        StateReader reader = new StateReader(bytes);
+        return read(bytes, Integer.MAX_VALUE);
+    }
+
+    /** Like {@link #read(ByteBuffer)}, with a limit for the number of nested values. */
+    static @Nullable Object read(ByteBuffer bytes, int maxValues) {
+        StateReader reader = new StateReader(bytes, maxValues);
         Object value = reader.value(0);
         if (bytes.hasRemaining()) {
             throw new IllegalArgumentException(bytes.remaining() + " trailing bytes");
@@ -43,6 +54,7 @@ final class StateReader {
         if (depth > MAX_DEPTH) {
             throw new IllegalArgumentException("values are nested too deeply");
         }
+        countValue();
         int kind = next();
         return switch (kind) {
             case NULL -> null;
@@ -53,7 +65,7 @@ final class StateReader {
             case BYTES -> Bytes.of(bytes());
             case LIST -> {
                 int count = count();
-                List<@Nullable Object> list = new ArrayList<>(count);
+                List<@Nullable Object> list = new ArrayList<>(Math.min(count, MAX_PRESIZE));
                 for (int i = 0; i < count; i++) {
                     list.add(value(depth + 1));
                 }
@@ -61,8 +73,9 @@ final class StateReader {
             }
             case NUMBERS -> {
                 int count = count();
-                List<Object> list = new ArrayList<>(count);
+                List<Object> list = new ArrayList<>(Math.min(count, MAX_PRESIZE));
                 for (int i = 0; i < count; i++) {
+                    countValue();
                     list.add(number());
                 }
                 yield list;
@@ -81,6 +94,12 @@ final class StateReader {
         };
     }
 
+    private void countValue() {
+        if (--valuesLeft < 0) {
+            throw new IllegalArgumentException("it has too many values");
+        }
+    }
+
     private Fields record(int depth) {
         long shape = number();
         if (shape < 0 || shape > shapes.size()) {
@@ -88,11 +107,12 @@ final class StateReader {
         }
         if (shape == shapes.size()) {
             int count = count();
-            List<String> names = new ArrayList<>(count);
+            List<String> names = new ArrayList<>(Math.min(count, MAX_PRESIZE));
             for (int i = 0; i < count; i++) {
                 if (next() != STRING) {
                     throw new IllegalArgumentException("a component without a name");
                 }
+                countValue();
                 names.add(new String(bytes(), StandardCharsets.UTF_8));
             }
             shapes.add(names);

@@ -4,9 +4,11 @@ import io.queztl.machine.state.Bytes;
 import java.io.ByteArrayOutputStream;
 import java.lang.reflect.RecordComponent;
 import java.nio.charset.StandardCharsets;
+import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -53,6 +55,20 @@ final class StateWriter {
         return writer.out.toByteArray();
     }
 
+    /** The bytes of a record with only the components that differ from an earlier one's. */
+    static byte[] writeChanges(Record state, Record earlier) {
+        List<RecordComponent> changed = new ArrayList<>();
+        for (RecordComponent c : RecordShape.of(state.getClass()).components) {
+            if (!Objects.equals(RecordShape.value(c, state), RecordShape.value(c, earlier))) {
+                changed.add(c);
+            }
+        }
+        StateWriter writer = new StateWriter();
+        // No nested record may share this incomplete shape.
+        writer.record(state, Record.class, changed);
+        return writer.out.toByteArray();
+    }
+
     private void value(@Nullable Object value) {
         switch (value) {
             case null -> out.write(NULL);
@@ -89,21 +105,20 @@ final class StateWriter {
     }
 
     private void record(Record record) {
-        RecordComponent[] components = record.getClass().getRecordComponents();
-        Integer shape = shapes.putIfAbsent(record.getClass(), shapes.size());
+        record(record, record.getClass(), RecordShape.of(record.getClass()).components);
+    }
+
+    private void record(Record record, Class<?> key, List<RecordComponent> components) {
+        Integer shape = shapes.putIfAbsent(key, shapes.size());
         number(RECORD, shape == null ? shapes.size() - 1 : shape);
         if (shape == null) {
-            number(components.length);
+            number(components.size());
             for (RecordComponent c : components) {
                 bytes(STRING, c.getName().getBytes(StandardCharsets.UTF_8));
             }
         }
         for (RecordComponent c : components) {
-            try {
-                value(c.getAccessor().invoke(record));
-            } catch (ReflectiveOperationException e) {
-                throw new IllegalArgumentException("%s cannot be read".formatted(c), e);
-            }
+            value(RecordShape.value(c, record));
         }
     }
 
