@@ -46,11 +46,16 @@ enum TinyKernel {
 
     /** Writes the kernel into {@code folder}. */
     Path write(Path folder) throws IOException {
+        return write(folder.resolve(name() + ".multiboot"), code);
+    }
+
+    /** Writes a kernel with other code. */
+    static Path write(Path file, byte[] code) throws IOException {
         ByteBuffer b = ByteBuffer.allocate(4096).order(ByteOrder.LITTLE_ENDIAN);
         b.putInt(MAGIC).putInt(ADDRESSES_VALID).putInt(-(MAGIC + ADDRESSES_VALID));
         b.putInt(LOAD_ADDRESS).putInt(LOAD_ADDRESS).putInt(0).putInt(0);
         b.putInt(LOAD_ADDRESS + HEADER_BYTES);
         b.put(code);
-        return Files.write(folder.resolve(name() + ".multiboot"), b.array());
+        return Files.write(file, b.array());
     }
 }
