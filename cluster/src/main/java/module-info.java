@@ -14,6 +14,7 @@ module io.queztl.cluster {
 
     // Services and their records are reached by reflection, so their packages must be exported.
     exports io.queztl.cluster;
+    exports io.queztl.cluster.content;
     exports io.queztl.cluster.member;
     exports io.queztl.cluster.peer;
     exports io.queztl.cluster.raft;

@@ -21,4 +21,18 @@ public record MigrationResult(
         long downtimeMicros,
         long sentBytes,
         int rounds,
-        int anchoredConnections) {}
+        int anchoredConnections) {
+    /** Returns the result of a migration within one node, with that node's name. */
+    public MigrationResult within(String node) {
+        return new MigrationResult(
+                vm,
+                node,
+                node,
+                live,
+                totalMillis,
+                downtimeMicros,
+                sentBytes,
+                rounds,
+                anchoredConnections);
+    }
+}

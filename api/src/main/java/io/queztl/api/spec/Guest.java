@@ -162,6 +162,21 @@ public sealed interface Guest {
             }
         }
 
+        /** Returns a copy with another image name and kernel. */
+        public Image from(String otherImage, Linux otherLinux) {
+            return new Image(
+                    otherImage,
+                    pull,
+                    persist,
+                    init,
+                    command,
+                    changes,
+                    surroundings,
+                    hostName,
+                    publishAll,
+                    otherLinux);
+        }
+
         /** Returns a copy with another container setup. */
         public Image with(ContainerSetup other) {
             return new Image(

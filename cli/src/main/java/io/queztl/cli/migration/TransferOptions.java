@@ -1,6 +1,7 @@
 package io.queztl.cli.migration;
 
 import io.queztl.api.cluster.MigrationOptions;
+import io.queztl.api.spec.AcceleratorChoice;
 import io.queztl.api.spec.VolumePaths;
 import io.queztl.base.CommandException;
 import io.queztl.base.process.Durations;
@@ -44,9 +45,19 @@ final class TransferOptions {
                             + " not copied; repeatable")
     private List<String> shared = new ArrayList<>();
 
+    @Option(
+            names = "--accel",
+            paramLabel = "auto|kvm|software",
+            description = "what runs the vCPUs at the target (default: as at the source)")
+    private @Nullable String accelerator;
+
     /** Returns whether the user has given any of them. */
     boolean given() {
-        return postCopy || linger != null || bandwidth != null || !shared.isEmpty();
+        return postCopy
+                || linger != null
+                || bandwidth != null
+                || !shared.isEmpty()
+                || accelerator != null;
     }
 
     MigrationOptions options(boolean check) {
@@ -55,7 +66,8 @@ final class TransferOptions {
                 postCopy,
                 linger == null ? MigrationOptions.DEFAULT.lingerSeconds() : seconds(linger),
                 bandwidth == null ? 0 : bytes(bandwidth),
-                shared.stream().map(TransferOptions::absolute).toList());
+                shared.stream().map(TransferOptions::absolute).toList(),
+                accelerator == null ? null : AcceleratorChoice.parse(accelerator));
     }
 
     private static int seconds(String text) {

@@ -64,7 +64,7 @@ public final class LocalMigrations implements MigrationService {
             MigrationOptions options,
             Consumer<MigrationProgress> progress)
             throws IOException, InterruptedException {
-        if (node != null) {
+        if (node != null || isElsewhere(vm)) {
             return cluster().migrate(vm, node, options, progress);
         }
         long start = System.nanoTime();
@@ -91,6 +91,10 @@ public final class LocalMigrations implements MigrationService {
                 status.sentBytes(),
                 status.round(),
                 0);
+    }
+
+    private boolean isElsewhere(String vm) {
+        return MemberFile.exists(home) && VmStore.of(home).find(vm) == null;
     }
 
     private static long millisSince(long nanos) {
@@ -194,7 +198,16 @@ public final class LocalMigrations implements MigrationService {
     }
 
     @Override
+    public void forceCancel(String vm) throws InterruptedException {
+        cluster().forceCancel(vm);
+    }
+
+    @Override
     public void cancel(String vm) throws InterruptedException {
+        if (MemberFile.exists(home)) {
+            daemon.get().cancel(vm);
+            return;
+        }
         StoredVm stored = VmStore.of(home).get(vm);
         if (!endpoint.ask(stored, new Operation.MigrationCancel(null)).cancelled()) {
             throw new CommandException(

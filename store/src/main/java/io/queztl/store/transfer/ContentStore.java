@@ -37,7 +37,9 @@ public final class ContentStore {
     private static final String NEW = ".new-";
     private static final String DIGESTS = "digests";
     private static final Duration DIGEST_LIFE = Duration.ofDays(30);
-    private static final int STAT_BLOCK = 512;
+
+    /** The unit of {@link FileStatus#blocks}. */
+    static final int STAT_BLOCK = 512;
 
     private final Path root;
 

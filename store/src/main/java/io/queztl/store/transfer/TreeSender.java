@@ -13,8 +13,10 @@ import java.nio.file.Path;
 import java.security.MessageDigest;
 import java.time.Instant;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.SortedSet;
 import org.jspecify.annotations.Nullable;
 
@@ -88,6 +90,32 @@ public final class TreeSender implements AutoCloseable {
         } catch (LinuxException e) {
             throw new IOException("cannot open %s: %s".formatted(folder, e.getMessage()), e);
         }
+    }
+
+    /** Returns about how much disk space a copy of a folder takes. */
+    public static long allocatedBytes(Path folder) throws IOException {
+        try (TreeSender tree = new TreeSender(folder)) {
+            return tree.allocatedBytes("", new HashSet<>());
+        }
+    }
+
+    private long allocatedBytes(String name, Set<Long> counted) {
+        FileStatus status;
+        Set<String> names = Set.of();
+        try (HostFolder.Entry entry = root.find(name)) {
+            status = entry.status();
+            if (status.type() == FileStatus.DIRECTORY) {
+                names = Folders.list(entry);
+            }
+        } catch (LinuxException e) {
+            return 0; // it has vanished, or the round will report it
+        }
+        boolean again = status.links() > 1 && !counted.add(status.inode());
+        long bytes = again ? 0 : status.blocks() * ContentStore.STAT_BLOCK;
+        for (String child : names) {
+            bytes += allocatedBytes(Folders.child(name, child), counted);
+        }
+        return bytes;
     }
 
     /** Sends what has changed since the previous round. After a failure, start with a new copy. */

@@ -509,6 +509,14 @@ public final class VmStore {
 
     // ---- migration
 
+    /** Returns where the folder of a VM is, or will be. */
+    public Path path(String id) {
+        if (!isId(id)) {
+            throw CommandException.usage("invalid VM id.");
+        }
+        return root.resolve(id);
+    }
+
     /** Returns the VM with an id, with its name, whatever its {@link Place}; or null. */
     public @Nullable StoredVm folder(String id) {
         if (!isId(id) || !Files.isDirectory(root.resolve(id))) {
@@ -550,6 +558,12 @@ public final class VmStore {
         } catch (IOException e) {
             throw failed("cannot name the VM", e);
         }
+    }
+
+    /** Takes over a stopped VM whose files have arrived from another node. */
+    public void arrive(StoredVm vm) throws IOException {
+        vm.place(vm.place().with(Place.State.HERE));
+        journal().note("migrate", vm, null);
     }
 
     /**

@@ -108,6 +108,20 @@ public final class VolumeStore {
         }
     }
 
+    /** Counts the processes that have locked a volume, as running VMs do (proc_locks(5)). */
+    public long holders(VolumeInfo volume) {
+        try {
+            Object inode =
+                    Files.getAttribute(root.resolve(volume.name()).resolve(LOCK), "unix:ino");
+            return Files.readAllLines(Path.of("/proc/locks")).stream()
+                    .filter(line ->
+                            line.contains(" READ ") && line.endsWith(":" + inode + " 0 EOF"))
+                    .count();
+        } catch (IOException e) {
+            return isLocked(volume) ? 1 : 0;
+        }
+    }
+
     /**
      * Creates a volume. If it exists, returns it unchanged, as Docker does.
      *

@@ -1,0 +1,2 @@
+/** Brings files to other nodes: image bases, kernels and firmware, by their content. */
+package io.queztl.cluster.content;
