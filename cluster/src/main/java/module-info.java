@@ -4,6 +4,8 @@ import org.jspecify.annotations.NullMarked;
 @NullMarked
 module io.queztl.cluster {
     requires io.queztl.linux;
+    requires io.queztl.devices;
+    requires io.queztl.vmm;
     requires io.queztl.base;
     requires transitive io.queztl.api;
     requires io.queztl.store;
@@ -16,6 +18,7 @@ module io.queztl.cluster {
     exports io.queztl.cluster;
     exports io.queztl.cluster.content;
     exports io.queztl.cluster.member;
+    exports io.queztl.cluster.network;
     exports io.queztl.cluster.peer;
     exports io.queztl.cluster.raft;
     exports io.queztl.cluster.replica;

@@ -12,5 +12,6 @@ module io.queztl.node {
     requires io.queztl.guests;
 
     exports io.queztl.node;
+    exports io.queztl.node.link;
     exports io.queztl.node.migration;
 }

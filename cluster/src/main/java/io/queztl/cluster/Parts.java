@@ -4,6 +4,7 @@ import io.queztl.api.Node;
 import io.queztl.api.cluster.MigrationService;
 import io.queztl.cluster.member.Cluster;
 import io.queztl.cluster.member.ClusterPart;
+import io.queztl.cluster.network.NetworkPart;
 import io.queztl.node.LocalNode;
 import java.util.ArrayList;
 import java.util.List;
@@ -25,6 +26,7 @@ record Parts(Node node, @Nullable MigrationService migrations, List<ClusterPart>
     /** Builds those of a member. */
     static Parts of(Cluster cluster) {
         List<ClusterPart> all = new ArrayList<>();
+        all.add(new NetworkPart(cluster));
 
         Node node = cluster.local();
 

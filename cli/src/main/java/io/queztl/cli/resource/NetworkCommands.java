@@ -62,7 +62,7 @@ public final class NetworkCommands extends CommandGroup {
         @Option(
                 names = "--subnet",
                 paramLabel = "ADDRESS/BITS",
-                description = "its IPv4 addresses (default: a free /24)")
+                description = "its IPv4 addresses (default: a free /24; in a cluster, a /21)")
         private @Nullable String subnet;
 
         @Option(
@@ -80,6 +80,13 @@ public final class NetworkCommands extends CommandGroup {
                 description = "set a label; repeatable")
         private Map<String, String> labels = new LinkedHashMap<>();
 
+        @Option(
+                names = "--bridge",
+                paramLabel = "NAME",
+                description =
+                        "for guests on TAP in a cluster: create this bridge on each node, joined by VXLAN; needs root, and is not encrypted")
+        private @Nullable String bridge;
+
         Create(HostIo io, Node node) {
             this.io = io;
             this.node = node;
@@ -87,7 +94,8 @@ public final class NetworkCommands extends CommandGroup {
 
         @Override
         public Integer call() {
-            NetworkRequest request = new NetworkRequest(name, subnet, gateway, internal, labels);
+            NetworkRequest request =
+                    new NetworkRequest(name, subnet, gateway, internal, labels, bridge);
             io.lines().println(node.networks().create(request).name());
             return ExitStatus.OK;
         }
@@ -107,17 +115,35 @@ public final class NetworkCommands extends CommandGroup {
 
         @Override
         protected List<String> heading() {
-            return List.of(FORMAT.formatted("NAME", "ADDRESSES", "OUTSIDE"));
+            String heading = FORMAT.formatted("NAME", "ADDRESSES", "OUTSIDE");
+            return List.of(hasScopes(node.networks().list()) ? heading + " SCOPE" : heading);
+        }
+
+        private static boolean hasScopes(List<NetworkInfo> networks) {
+            return networks.stream().anyMatch(NetworkInfo::spansCluster);
+        }
+
+        private static String scope(NetworkInfo network) {
+            if (network.bridge() != null) {
+                return "cluster, bridge " + network.bridge();
+            }
+            return network.spansCluster() ? "cluster" : "local";
         }
 
         @Override
         protected List<Row> rows() {
             List<Row> rows = new ArrayList<>();
-            for (NetworkInfo each : node.networks().list()) {
+            List<NetworkInfo> networks = node.networks().list();
+            boolean scopes = hasScopes(networks);
+            for (NetworkInfo each : networks) {
                 String line =
                         FORMAT.formatted(
                                 each.name(), each.subnet(), each.internal() ? "no" : "yes");
-                rows.add(new Row(each.name(), each.json(), line));
+                rows.add(
+                        new Row(
+                                each.name(),
+                                each.json(),
+                                scopes ? line + " " + scope(each) : line));
             }
             for (Map.Entry<String, String> each : node.networks().damaged().entrySet()) {
                 String name = each.getKey();

@@ -1,0 +1,296 @@
+package io.queztl.cluster.network;
+
+import static io.queztl.cluster.network.NodeCalls.unchecked;
+
+import io.queztl.api.resource.NetworkInfo;
+import io.queztl.api.resource.NetworkService;
+import io.queztl.api.spec.Guest;
+import io.queztl.api.spec.ImageReference;
+import io.queztl.api.spec.PublishedPorts;
+import io.queztl.api.spec.VmSpec;
+import io.queztl.api.spec.VmSpecJson;
+import io.queztl.base.CommandException;
+import io.queztl.base.ErrorCode;
+import io.queztl.base.files.CacheFolder;
+import io.queztl.cluster.member.Cluster;
+import io.queztl.cluster.state.ClusterState;
+import io.queztl.cluster.state.NetworkChange;
+import io.queztl.cluster.state.NetworkChange.Address;
+import io.queztl.cluster.state.NetworkChange.ReserveNetworking;
+import io.queztl.devices.net.user.PortForward;
+import io.queztl.guests.oci.ImageStore;
+import io.queztl.store.network.Reservation.Port;
+import io.queztl.store.vm.StoredVm;
+import io.queztl.vmm.config.DeviceConfig;
+import io.queztl.vmm.config.Membership;
+import io.queztl.vmm.config.NetConfig;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Set;
+import java.util.concurrent.ThreadLocalRandom;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Reserves the addresses and published ports of the VMs in the cluster state, when they are created
+ * or first migrate. Nothing has to be released: a reservation ends with its VM's record.
+ */
+public final class VmNetworking {
+    /**
+     * Free ports are chosen below Linux's ephemeral range, so that they stay free on every node.
+     */
+    private static final int FIRST_FREE_PORT = 20_000;
+
+    private static final int FREE_PORTS = 10_000;
+    private static final int PORT_ATTEMPTS = 8;
+    private static final int SHORT_ID = 12;
+
+    private final Cluster cluster;
+    private final NetworkService networks;
+    private final NodeCalls nodes;
+
+    /** Creates the service; it has no state. */
+    public VmNetworking(Cluster cluster) {
+        this.cluster = cluster;
+        networks = cluster.local().networks();
+        nodes = new NodeCalls(cluster);
+    }
+
+    /** Names the network or interface that keeps a VM on this node; null if there is none. */
+    public @Nullable String tie(VmSpec spec) {
+        for (Membership each : spec.networks()) {
+            NetworkInfo network = networks.find(each.network());
+            if (network != null && !network.spansCluster()) {
+                return "the local network '%s'".formatted(network.name());
+            }
+        }
+        for (NetConfig card : spec.devices(NetConfig.class)) {
+            if (card.link() instanceof NetConfig.TapLink tap && bridged(tap) == null) {
+                return "a TAP interface that is not on a bridge of the cluster";
+            }
+        }
+        return null;
+    }
+
+    private @Nullable NetworkInfo bridged(NetConfig.TapLink tap) {
+        return cluster.store().current().networks().named().values().stream()
+                .filter(network ->
+                        network.bridge() != null && network.bridge().equals(tap.bridge()))
+                .findAny()
+                .orElse(null);
+    }
+
+    /**
+     * Reserves what a new VM of this node needs, after its record is committed and before it
+     * starts. It does nothing for a VM without networks and ports.
+     *
+     * @param askedOn the node that listens on the ports that are not on a wildcard address
+     * @throws CommandException if an address or a port is in use
+     */
+    public void reserve(String vmId, VmSpec spec, String askedOn) {
+        unchecked(() -> {
+            if (!askedOn.equals(cluster.self())) {
+                checkTarget(spec);
+            }
+            List<Address> addresses = new ArrayList<>();
+            for (Membership each : spec.networks()) {
+                NetworkInfo network = networks.get(each.network());
+                if (network.spansCluster()) {
+                    addresses.add(new Address(network.name(), each.address()));
+                }
+            }
+            List<Port> ports = missing(vmId, ports(spec), askedOn);
+            return commit(new ReserveNetworking(vmId, addresses, ports), true, false);
+        });
+    }
+
+    /**
+     * Checks on the source that a registered VM can leave this node, and reserves the addresses and
+     * ports that it uses.
+     *
+     * @param checkOnly changes nothing; the VM need not be registered
+     * @throws CommandException if it cannot
+     */
+    public void prepareMigration(String vmId, boolean checkOnly) {
+        StoredVm vm = cluster.local().store().get(vmId);
+        VmSpec spec = VmSpecJson.read(vm.description(), cluster.home());
+        String tie = tie(spec);
+        if (tie != null) {
+            throw new CommandException(
+                    ErrorCode.CONFLICT,
+                    "cannot migrate VM '%s' to another node: it uses %s; connect it to a network of the cluster instead."
+                            .formatted(vm.title(), tie));
+        }
+        List<Address> addresses = new ArrayList<>();
+        for (Membership each : spec.networks()) {
+            NetworkInfo network = networks.find(each.network());
+            if (network != null) {
+                addresses.add(new Address(network.name(), addressOf(vmId, network, each)));
+            }
+        }
+        boolean running = vm.running();
+        List<Port> ports = missing(vmId, running ? boundPorts(vmId) : ports(spec), cluster.self());
+        if (!checkOnly || cluster.store().current().vms().containsKey(vmId)) {
+            // A running VM's process has the ports until it has migrated, so they are not probed.
+            unchecked(() ->
+                    commit(new ReserveNetworking(vmId, addresses, ports), !running, checkOnly));
+        }
+    }
+
+    /**
+     * Checks that this node has the networks of a VM that another node sends, and returns once its
+     * files have the VM's reservation.
+     *
+     * @throws CommandException if a network is missing, or hidden by a local one
+     */
+    public void checkTarget(VmSpec spec) {
+        unchecked(() -> {
+            if (!spec.devices(NetConfig.class).isEmpty() && needsFiles(spec)) {
+                nodes.of(cluster.self()).sync(cluster.store().latest().index());
+            }
+            for (Membership each : spec.networks()) {
+                if (!networks.get(each.network()).spansCluster()) {
+                    throw new CommandException(
+                            ErrorCode.CONFLICT,
+                            "node '%s' has a local network '%s', which hides the cluster's; delete it there, or choose another node."
+                                    .formatted(cluster.self(), each.network()));
+                }
+            }
+            for (NetConfig card : spec.devices(NetConfig.class)) {
+                NetworkInfo network =
+                        card.link() instanceof NetConfig.TapLink tap ? bridged(tap) : null;
+                if (network != null) {
+                    nodes.of(cluster.self()).requireBridge(network);
+                }
+            }
+            return true;
+        });
+    }
+
+    private static boolean needsFiles(VmSpec spec) {
+        return !spec.networks().isEmpty()
+                || !PublishedPorts.of(spec.devices()).isEmpty()
+                || spec.guest() instanceof Guest.Image image && image.publishAll();
+    }
+
+    private @Nullable String addressOf(String vmId, NetworkInfo network, Membership membership) {
+        for (NetworkService.Member member : networks.members(network)) {
+            if (member.names().contains(vmId.substring(0, SHORT_ID))) {
+                return member.address();
+            }
+        }
+        return membership.address();
+    }
+
+    /** The ports of a spec, and with {@code -P} those that its image exposes. */
+    private List<PortForward> ports(VmSpec spec) {
+        List<DeviceConfig> devices = new ArrayList<>(spec.devices());
+        if (spec.guest() instanceof Guest.Image image && image.publishAll()) {
+            ImageStore store =
+                    new ImageStore(CacheFolder.of(cluster.home()), cluster.home(), line -> {});
+            ImageReference name = ImageReference.parse(image.image());
+            ImageStore.Image found =
+                    image.pull() == Guest.Pull.NEVER ? store.stored(name) : store.obtain(name);
+            PublishedPorts.publishAll(devices, found.config().ports());
+        }
+        return PublishedPorts.of(devices);
+    }
+
+    private List<PortForward> boundPorts(String vmId) {
+        List<String> ports = cluster.local().get(vmId).ports();
+        return ports == null
+                ? List.of()
+                : PublishedPorts.parse(
+                        ports.stream().map(port -> port.replace("->", ":")).toList());
+    }
+
+    /** The requests that no port of the VM's reservation fulfils. */
+    private List<Port> missing(String vmId, List<PortForward> requests, String askedOn) {
+        List<Port> reserved = cluster.store().current().networks().reservation(vmId).ports();
+        return requests.stream()
+                .filter(request ->
+                        reserved.stream()
+                                .noneMatch(port ->
+                                        port.published()
+                                                .serves(
+                                                        request.udp(),
+                                                        request.host().getPort(),
+                                                        request.guestPort())))
+                .map(request -> Port.of(request, askedOn))
+                .toList();
+    }
+
+    /** Chooses the ports that are 0, and commits a request; returns whether it changed anything. */
+    private boolean commit(ReserveNetworking request, boolean probe, boolean checkOnly)
+            throws IOException, InterruptedException {
+        if (request.addresses().isEmpty() && request.ports().isEmpty()) {
+            return false;
+        }
+        boolean chooses = request.ports().stream().anyMatch(port -> port.port() == 0);
+        for (int attempt = 1; ; attempt++) {
+            ClusterState state = cluster.store().latest();
+            List<Port> ports = chosen(request.ports(), state);
+            NetworkChange change = new ReserveNetworking(request.vm(), request.addresses(), ports);
+            Set<String> listeners = new HashSet<>();
+            for (String node : state.members().keySet()) {
+                if (ports.stream().anyMatch(port -> port.isOn(node))) {
+                    listeners.add(node);
+                }
+            }
+            try {
+                // A conflict with another VM comes first, since its message names that VM.
+                boolean changes = !change.apply(state).networks().equals(state.networks());
+                if (probe) {
+                    // Each link closes the ports of removed VMs before the probe.
+                    nodes.tell(
+                            listeners,
+                            node -> {
+                                node.sync(state.index());
+                                node.checkPorts(ports);
+                            });
+                }
+                if (checkOnly || !changes) {
+                    return false;
+                }
+                cluster.store().commit(change);
+            } catch (CommandException e) {
+                if (chooses && e.code() == ErrorCode.CONFLICT && attempt < PORT_ATTEMPTS) {
+                    continue;
+                }
+                throw e;
+            }
+            long index = cluster.store().current().index();
+            listeners.add(cluster.self());
+            nodes.tell(listeners, node -> node.sync(index));
+            return true;
+        }
+    }
+
+    private static List<Port> chosen(List<Port> requests, ClusterState state) {
+        Set<Integer> taken = new HashSet<>();
+        state.networks()
+                .vms()
+                .values()
+                .forEach(vm -> vm.ports().forEach(port -> taken.add(port.port())));
+        requests.forEach(port -> taken.add(port.port()));
+        int next = ThreadLocalRandom.current().nextInt(FREE_PORTS);
+        int end = next + FREE_PORTS;
+        List<Port> ports = new ArrayList<>();
+        for (Port port : requests) {
+            while (port.port() == 0
+                    && next < end
+                    && taken.contains(FIRST_FREE_PORT + next % FREE_PORTS)) {
+                next++;
+            }
+            if (port.port() == 0 && next == end) {
+                throw new CommandException(
+                        ErrorCode.CONFLICT,
+                        "cannot publish guest port %d: no port of the cluster's range is free; specify a host port."
+                                .formatted(port.guestPort()));
+            }
+            ports.add(port.port() == 0 ? port.at(FIRST_FREE_PORT + next++ % FREE_PORTS) : port);
+        }
+        return ports;
+    }
+}

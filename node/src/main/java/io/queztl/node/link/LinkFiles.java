@@ -1,0 +1,32 @@
+package io.queztl.node.link;
+
+import io.queztl.base.files.Home;
+import io.queztl.base.files.RuntimeFolder;
+import java.nio.file.Path;
+
+/** The files in the runtime folder by which a daemon and its link watch each other. */
+record LinkFiles(Path folder) {
+    static LinkFiles of(Home home) {
+        return new LinkFiles(RuntimeFolder.of(home).path());
+    }
+
+    /** Locked while a link runs. */
+    Path lock() {
+        return folder.resolve("link.lock");
+    }
+
+    /** The link's process id. */
+    Path pid() {
+        return folder.resolve("link.pid");
+    }
+
+    /** The stamp of the plan that the link follows. */
+    Path applied() {
+        return folder.resolve("link.applied");
+    }
+
+    /** The daemon's process id. A daemon that exits in order deletes it, and is not restarted. */
+    Path daemon() {
+        return folder.resolve("link.daemon");
+    }
+}

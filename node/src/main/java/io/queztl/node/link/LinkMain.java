@@ -1,0 +1,149 @@
+package io.queztl.node.link;
+
+import io.queztl.base.CommandException;
+import io.queztl.base.ErrorCode;
+import io.queztl.base.files.Home;
+import io.queztl.base.files.LockFile;
+import io.queztl.base.tls.Identity;
+import io.queztl.linux.DurableFiles;
+import io.queztl.node.DaemonClient;
+import io.queztl.store.cluster.MemberFile;
+import io.queztl.store.network.NetworkFolders;
+import io.queztl.store.network.NetworkPlan;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
+import java.time.Instant;
+import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The process of a {@link Link}. It follows the node's {@link NetworkPlan}, restarts a daemon that
+ * has crashed, and exits when the node leaves its cluster or its folders are deleted. Its standard
+ * error is the link's log.
+ */
+public final class LinkMain {
+    private static final int STEP_MILLIS = 50;
+
+    /** The daemon takes the lock for an instant to see whether a link runs. */
+    private static final int LOCK_ATTEMPTS = 5;
+
+    /** A daemon is checked this often, and restarted if it is dead twice in a row. */
+    private static final int DAEMON_MILLIS = 2_000;
+
+    private final Home home;
+    private final LinkFiles files;
+    private volatile double timeScale = 1;
+
+    private LinkMain(Home home) {
+        this.home = home;
+        files = LinkFiles.of(home);
+    }
+
+    /** Runs the link. There are no arguments. */
+    public static void main(String[] arguments) {
+        // A link without one of its threads would drop traffic in silence; the daemon starts
+        // another.
+        Thread.setDefaultUncaughtExceptionHandler((thread, e) -> {
+            e.printStackTrace();
+            Runtime.getRuntime().halt(ErrorCode.INTERNAL.exitStatus());
+        });
+        try {
+            new LinkMain(new Home(System.getenv())).run();
+            System.exit(0);
+        } catch (IOException | CommandException | InterruptedException e) {
+            log("the link has failed: " + e.getMessage());
+            System.exit(ErrorCode.HOST_FAILURE.exitStatus());
+        }
+    }
+
+    private static void log(String line) {
+        System.err.println(Instant.now() + " " + line);
+    }
+
+    private void run() throws IOException, InterruptedException {
+        MemberFile member = MemberFile.read(home);
+        try (LockFile lock = member == null ? null : lock()) {
+            if (member == null || lock == null) {
+                return;
+            }
+            DurableFiles.writeUnsynced(files.pid(), ProcessHandle.current().pid() + "\n");
+            Thread.ofPlatform().daemon().name("queztl-daemon-watch").start(this::watchDaemon);
+            try (Link link =
+                    new Link(
+                            Identity.decode(member.key()),
+                            NetworkFolders.of(home),
+                            LinkMain::log)) {
+                follow(link, member);
+            } finally {
+                Files.deleteIfExists(files.applied());
+                Files.deleteIfExists(files.pid());
+            }
+        }
+    }
+
+    private @Nullable LockFile lock() throws IOException, InterruptedException {
+        for (int i = 0; i < LOCK_ATTEMPTS; i++) {
+            LockFile lock = LockFile.tryExclusive(files.lock());
+            if (lock != null) {
+                return lock;
+            }
+            Thread.sleep(STEP_MILLIS);
+        }
+        return null;
+    }
+
+    private void follow(Link link, MemberFile member) throws IOException, InterruptedException {
+        String applied = null;
+        while (MemberFile.exists(home) && Files.exists(files.lock())) {
+            String stamp = NetworkPlan.stamp(home);
+            if (stamp == null) {
+                return;
+            }
+            if (!stamp.equals(applied)) {
+                NetworkPlan plan = NetworkPlan.read(home);
+                if (plan == null || !member.equals(MemberFile.read(home))) {
+                    return; // it has left, and may have joined again with another key
+                }
+                timeScale = plan.timeScale();
+                link.apply(plan);
+                DurableFiles.writeUnsynced(files.applied(), stamp);
+                applied = stamp;
+            }
+            Thread.sleep(STEP_MILLIS);
+            link.maintain();
+        }
+    }
+
+    private void watchDaemon() {
+        boolean dead = false;
+        try {
+            while (true) {
+                TimeUnit.MILLISECONDS.sleep(Math.round(DAEMON_MILLIS * timeScale));
+                boolean before = dead;
+                try {
+                    dead = hasDaemonCrashed();
+                    if (before && dead && MemberFile.exists(home)) {
+                        log("the daemon has crashed; starting it again");
+                        dead = false;
+                        new DaemonClient(home).ensureRunning();
+                    }
+                } catch (IOException | CommandException | NumberFormatException e) {
+                    log("cannot start the daemon: " + e.getMessage());
+                }
+            }
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+        }
+    }
+
+    private boolean hasDaemonCrashed() throws IOException {
+        try {
+            long pid = Long.parseLong(Files.readString(files.daemon()).strip());
+            // A zombie has no command.
+            return ProcessHandle.of(pid).flatMap(daemon -> daemon.info().command()).isEmpty();
+        } catch (NoSuchFileException e) {
+            return false;
+        }
+    }
+}
