@@ -145,11 +145,16 @@ public final class NetworkSource implements AutoCloseable {
         }
     }
 
+    /** Returns the number of TCP connections and UDP flows that end in this process. */
+    public int flows() {
+        return relays.stream().mapToInt(AnchoredInterface::flows).sum();
+    }
+
     /**
      * Relays the flows of a VM that runs at the target, until none is left, the VM has ended, or
      * the time to linger is over. The machine may be closed before.
      *
-     * @param flows receives their number whenever it changes; it is 0 at first
+     * @param flows receives their number at first, and whenever it changes
      */
     public void relay(IntConsumer flows) throws InterruptedException {
         long start = System.nanoTime();
@@ -157,11 +162,11 @@ public final class NetworkSource implements AutoCloseable {
         for (int i = 0; i < relays.size(); i++) {
             active.add(i);
         }
-        int reported = 0;
+        int reported = -1;
         while (true) {
             long elapsed = System.nanoTime() - start;
             active.removeIf(index -> !poll(index, elapsed));
-            int count = active.stream().mapToInt(index -> relays.get(index).flows()).sum();
+            int count = flows();
             if (count != reported) {
                 reported = count;
                 flows.accept(count);
