@@ -72,7 +72,7 @@ final class NetworkDevices {
 
     private NetworkBackend open(NetConfig config) throws IOException {
         return switch (config.link()) {
-            case NetConfig.UserLink user -> board.networks.open(user, false);
+            case NetConfig.UserLink user -> board.networks.open(user, board.incoming != null);
             case NetConfig.TapLink tap ->
                     TapNetwork.open(tap.name(), tap.bridge(), tap.queues(), config.mtu());
             case NetConfig.PasstLink passt ->
