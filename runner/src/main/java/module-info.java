@@ -22,6 +22,10 @@ module io.queztl.runner {
     exports io.queztl.runner.cpu;
     exports io.queztl.runner.pool;
 
+    // Records that are sent as JSON.
+    exports io.queztl.runner.migration to
+            io.queztl.base;
+
     // States that are saved with a machine.
     opens io.queztl.runner.agent to
             io.queztl.vmm;

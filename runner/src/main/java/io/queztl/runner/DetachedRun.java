@@ -2,10 +2,13 @@ package io.queztl.runner;
 
 import io.queztl.api.LaunchRequest;
 import io.queztl.api.VmDefinition;
+import io.queztl.api.migration.ReceiveRequest;
+import io.queztl.api.migration.TargetCheck;
 import io.queztl.base.CommandException;
 import io.queztl.base.files.Home;
 import io.queztl.base.process.HostIo;
 import io.queztl.linux.Terminal;
+import io.queztl.runner.migration.TargetAccelerator;
 import io.queztl.store.vm.VmStore;
 import java.io.FileDescriptor;
 import java.io.FileOutputStream;
@@ -67,10 +70,17 @@ public final class DetachedRun {
             Home home,
             LaunchRequest request,
             HostIo io,
-            RunListener listener,
+            LaunchReporter listener,
             RunnerFactory runners)
             throws IOException, InterruptedException {
         VmDefinition vm = request.vm();
+        if (request.migration() instanceof TargetCheck check) {
+            TargetAccelerator.check(home, String.valueOf(vm.spec().name()), check);
+            return ExitStatus.OK;
+        }
+        if (request.migration() instanceof ReceiveRequest receive) {
+            return IncomingRun.run(home, request, receive, io, listener);
+        }
         if (request.id() != null) {
             return PersistentRun.run(VmStore.of(home).get(request.id()), vm, io, listener, runners);
         }

@@ -45,6 +45,9 @@ public final class ExitStatus {
     /** The guest's kernel panicked, and reported it through pvpanic. */
     public static final int PANICKED = 13;
 
+    /** The VM has ended because post-copy could not deliver the rest of its memory. */
+    public static final int POST_COPY_FAILED = 15;
+
     /** An error in Queztl itself, or the launcher could not build or find a JDK. */
     public static final int INTERNAL = 125;
 

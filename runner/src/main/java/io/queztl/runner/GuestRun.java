@@ -1,5 +1,6 @@
 package io.queztl.runner;
 
+import io.queztl.api.control.ControlServer;
 import io.queztl.api.spec.Guest;
 import io.queztl.api.spec.HealthCheck;
 import io.queztl.api.spec.ProcessSettings;
@@ -24,6 +25,9 @@ import io.queztl.runner.control.Snapshotter;
 import io.queztl.runner.control.TerminalControl;
 import io.queztl.runner.cpu.IdleMemory;
 import io.queztl.runner.cpu.SelectedAccelerator;
+import io.queztl.runner.migration.IncomingMigration;
+import io.queztl.runner.migration.MigrationControl;
+import io.queztl.runner.migration.SourceVm;
 import io.queztl.runner.start.BuiltVm;
 import io.queztl.runner.start.PrebootedGuest;
 import io.queztl.runner.start.StartContext;
@@ -56,13 +60,28 @@ final class GuestRun {
     /** Completes when the guest has received its command or settings. */
     private final CompletableFuture<Void> handedOff;
 
+    /** Completes when the VM is recorded as running, and its vCPUs are started. */
+    private final CompletableFuture<Void> announced = new CompletableFuture<>();
+
     /** The agent, if it stays available for {@code exec} and health checks. */
     private final @Nullable GuestAgent lastingAgent;
 
     private final GuestStreams streams;
     private @Nullable CommandWatch commandWatch;
 
-    GuestRun(StartContext context, BuiltVm built, ControlSocket socket, RunListener listener) {
+    /** The migration that brings the guest, if it does not start here. */
+    private final @Nullable IncomingMigration incoming;
+
+    /** Null unless the VM can migrate. */
+    private @Nullable MigrationControl migrations;
+
+    GuestRun(
+            StartContext context,
+            BuiltVm built,
+            ControlSocket socket,
+            RunListener listener,
+            @Nullable IncomingMigration incoming) {
+        this.incoming = incoming;
         this.context = context;
         this.built = built;
         this.socket = socket;
@@ -76,7 +95,7 @@ final class GuestRun {
         // On a terminal, the agent may exist only to deliver the command.
         boolean lasts =
                 prebooted == null || stdio.piped() || !spec.devices(AgentConfig.class).isEmpty();
-        lastingAgent = lasts ? built.agent() : null;
+        lastingAgent = (incoming == null ? lasts : incoming.setup().agent()) ? built.agent() : null;
         boolean deferred = prebooted != null && prebooted.awaitsCommand();
         boolean disposable = prebooted != null && deferred && prebooted.isDisposable();
         streams = new GuestStreams(vm, stdio, built.agent(), deferred, disposable);
@@ -91,6 +110,11 @@ final class GuestRun {
     Ending awaitEnd(@Nullable HealthCheck health, boolean dropPrivileges)
             throws IOException, InterruptedException {
         OpenJars.holdSoon();
+        if (incoming != null) {
+            restore();
+            Privileges.drop();
+            incoming.run(vm, socket);
+        }
         Thread memory = IdleMemory.watch(built.accelerator()::dropCold, vm::trim);
         Outcome outcome;
         OptionalInt pipedStatus;
@@ -104,20 +128,16 @@ final class GuestRun {
                                 vm,
                                 lastingAgent,
                                 handedOff)) {
-            // Before any input is consumed or the VM is announced: a snapshot may be damaged.
-            restore();
-            streams.start(spec.guest().commanded(), built.status());
-            String name = socket.name();
-            if (name != null) {
-                socket.serve(controlService(probes));
-                announce(name);
+            if (incoming == null) {
+                start(probes, dropPrivileges);
+            } else {
+                attach(probes);
+                incoming.record();
             }
-            if (dropPrivileges) {
-                Privileges.drop();
-            }
-            startVcpus();
-            handOff();
             outcome = vm.awaitExit();
+            if (migrations != null && migrations.awaitEnd()) {
+                outcome = new Outcome.Migrated();
+            }
             vm.flush();
             pipedStatus = streams.finish(outcome);
         } finally {
@@ -125,6 +145,30 @@ final class GuestRun {
         }
         vm.finish();
         return ending(outcome, pipedStatus);
+    }
+
+    private void start(@Nullable HealthProbes probes, boolean dropPrivileges) {
+        // Before any input is consumed or the VM is announced: a snapshot may be damaged.
+        restore();
+        attach(probes);
+        String name = socket.name();
+        if (name != null) {
+            announce(name);
+        }
+        if (dropPrivileges) {
+            Privileges.drop();
+        }
+        startVcpus();
+        handOff();
+        announced.complete(null);
+    }
+
+    /** Connects the streams and the control socket. */
+    private void attach(@Nullable HealthProbes probes) {
+        streams.start(spec.guest().commanded(), built.status());
+        if (socket.name() != null) {
+            socket.serve(controlService(probes));
+        }
     }
 
     /** Reports a command that failed to start, and lets the boot cache finish writing. */
@@ -154,10 +198,9 @@ final class GuestRun {
         }
     }
 
-    private ControlService controlService(@Nullable HealthProbes probes) {
+    private ControlServer.Handler controlService(@Nullable HealthProbes probes) {
         boolean restored = built.phase() == BuiltVm.Phase.TO_RESTORE;
         InitChannel init = new InitChannel(vm, built.status(), restored, handedOff);
-        init.startClockSync();
         vm.peripherals().onPaused(this::pausedByWatchdog);
         RunningVm running =
                 new RunningVm(
@@ -169,10 +212,15 @@ final class GuestRun {
                         lastingAgent,
                         init,
                         handedOff);
-        return new ControlService(
-                running,
-                new ResourceControl(running, built.config(), spec),
-                new TerminalControl(running, stdio, streams.command()),
+        ResourceControl resources = new ResourceControl(running, built.config(), spec);
+        if (incoming == null) {
+            init.startClockSync();
+        } else {
+            init.startClockSync(incoming.setup().clockOffsetNanos());
+            running.uptime(incoming.uptime());
+            resources.continueAt(incoming.setup().size());
+        }
+        Snapshotter snapshots =
                 new Snapshotter(
                         context.home(),
                         context.vmFolder(),
@@ -180,8 +228,34 @@ final class GuestRun {
                         stdio.piped(),
                         built.config(),
                         vm,
-                        built.origin()),
-                probes);
+                        built.origin());
+        ControlService service =
+                new ControlService(
+                        running,
+                        resources,
+                        new TerminalControl(running, stdio, streams.command()),
+                        snapshots,
+                        probes);
+        VmLock lock = context.lock();
+        if (lock == null || !listener.isDetached()) {
+            return service;
+        }
+        SourceVm source =
+                new SourceVm(
+                        context.home(),
+                        lock,
+                        spec,
+                        built,
+                        running,
+                        resources,
+                        snapshots,
+                        init,
+                        lastingAgent != null,
+                        listener.parent());
+        migrations =
+                new MigrationControl(
+                        source, service, incoming == null ? announced : incoming.arrived());
+        return migrations;
     }
 
     private void pausedByWatchdog() {

@@ -43,6 +43,17 @@ final class LaunchReporter implements RunListener {
     }
 
     @Override
+    public @Nullable Long parent() {
+        return request.parent();
+    }
+
+    /** The target of a migration waits for its source; the launcher has no more to wait for. */
+    synchronized void listening(int port) {
+        started = true;
+        sendLast(new LaunchEvent.Listening(port));
+    }
+
+    @Override
     public void progress(String step) {
         if (!request.quiet()) {
             line("queztl: " + step + " ...");
@@ -79,7 +90,11 @@ final class LaunchReporter implements RunListener {
         if (!started || closed) {
             return;
         }
-        send(new LaunchEvent.Running());
+        sendLast(new LaunchEvent.Running());
+    }
+
+    private synchronized void sendLast(LaunchEvent event) {
+        send(event);
         closed = true;
         try {
             channel.close(log);

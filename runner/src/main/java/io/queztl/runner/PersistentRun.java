@@ -50,8 +50,17 @@ final class PersistentRun {
         return PendingFiles.addTo(spec, vm);
     }
 
-    private static int record(Ending ending, VmLock lock, boolean booted, HostIo io) {
+    /**
+     * Records the end of a run, and returns the exit status.
+     *
+     * @param booted whether the guest has unpacked the VM's pending files
+     */
+    static int record(Ending ending, VmLock lock, boolean booted, HostIo io) {
         int status = RunEnd.status(ending, io);
+        if (ending.outcome() instanceof Outcome.Migrated) {
+            lock.migrated();
+            return status;
+        }
         lock.ended(
                 status,
                 ending.outOfMemory() ? VmRun.OUT_OF_MEMORY : describe(ending.outcome()),
@@ -80,7 +89,7 @@ final class PersistentRun {
             case Outcome.Crashed _ -> "crashed";
             case Outcome.NoRoom _ -> "no room for a disk";
             case Outcome.Migrated _ -> "migrated";
-            case Outcome.MigrationFailed _ -> "migration failed";
+            case Outcome.MigrationFailed _ -> "post-copy failed";
             case Outcome.Failed _ -> "error in Queztl";
         };
     }

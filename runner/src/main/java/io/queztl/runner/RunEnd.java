@@ -45,8 +45,9 @@ public final class RunEnd {
             case Outcome.Migrated _ -> ExitStatus.OK;
             case Outcome.MigrationFailed f ->
                     io.fail(
-                            ErrorCode.HOST_FAILURE,
-                            "the VM was lost in a post-copy migration: " + f.reason() + ".");
+                            ExitStatus.POST_COPY_FAILED,
+                            "the VM has ended because its post-copy migration failed: %s; the guest's memory is lost, and its disks are intact."
+                                    .formatted(f.reason()));
             case Outcome.Failed f ->
                     io.fail(
                             ErrorCode.INTERNAL,

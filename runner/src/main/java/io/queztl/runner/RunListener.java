@@ -2,6 +2,7 @@ package io.queztl.runner;
 
 import java.io.IOException;
 import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Receives the milestones of a VM's start from its runner. Any thread may call it.
@@ -30,6 +31,11 @@ public interface RunListener {
      */
     default boolean isDetached() {
         return false;
+    }
+
+    /** The process that the VM ends with; null if there is none. */
+    default @Nullable Long parent() {
+        return null;
     }
 
     /** A slow step of the start begins, such as a download. */

@@ -11,6 +11,8 @@ import io.queztl.base.files.Home;
 import io.queztl.base.process.HostSupport;
 import io.queztl.base.process.Privileges;
 import io.queztl.linux.DescriptorSocket;
+import io.queztl.runner.migration.MigrationControl;
+import io.queztl.runner.migration.SourceVm;
 import io.queztl.store.snapshot.CloneSpec;
 import io.queztl.store.snapshot.RestoredState;
 import io.queztl.store.snapshot.SnapshotManifest;
@@ -93,6 +95,8 @@ public final class RunnerMain {
                 RunnerMain.class,
                 DetachedRun.class,
                 PersistentRun.class,
+                MigrationControl.class,
+                SourceVm.class,
                 LaunchReporter.class,
                 StartupErrors.class,
                 RunnerFactory.class,

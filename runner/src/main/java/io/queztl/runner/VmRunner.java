@@ -14,6 +14,7 @@ import io.queztl.runner.console.StdioMode;
 import io.queztl.runner.control.ControlSocket;
 import io.queztl.runner.control.DiskReports;
 import io.queztl.runner.control.PortReports;
+import io.queztl.runner.migration.IncomingMigration;
 import io.queztl.runner.start.BootCacheSource;
 import io.queztl.runner.start.BuiltVm;
 import io.queztl.runner.start.ColdBootSource;
@@ -44,6 +45,7 @@ public final class VmRunner {
     private @Nullable VmLock lock;
     private @Nullable HealthCheckSpec health;
     private @Nullable BuiltVm standby;
+    private @Nullable IncomingMigration incoming;
     private boolean rehearsal;
 
     /**
@@ -81,6 +83,12 @@ public final class VmRunner {
         return this;
     }
 
+    /** Receives the VM from a migration, which has supplied the spec. */
+    VmRunner incoming(IncomingMigration migration) {
+        incoming = migration;
+        return this;
+    }
+
     /**
      * Runs only to warm up the JVM for a later VM: without a control socket, and without dropping
      * this process's privileges.
@@ -104,7 +112,7 @@ public final class VmRunner {
      * @return that exit status
      */
     public int run(ToIntFunction<Ending> exitStatus) throws IOException, InterruptedException {
-        if (lock == null) {
+        if (lock == null || incoming != null) {
             return run(requested, exitStatus);
         }
         try {
@@ -129,8 +137,10 @@ public final class VmRunner {
                 disks.watch(vm.peripherals().disks(), spec.patience(), io);
                 vm.limit(spec.limits());
                 vm.peripherals().onRefused(line -> io.err().println("queztl: " + line + "."));
-                PortReports.printChosen(built.config(), vm, io.err());
-                GuestRun guest = new GuestRun(context, built, socket, listener);
+                if (incoming == null) {
+                    PortReports.printChosen(built.config(), vm, io.err());
+                }
+                GuestRun guest = new GuestRun(context, built, socket, listener, incoming);
                 Ending ending = guest.awaitEnd(resolveHealthCheck(), !rehearsal);
                 int status = exitStatus.applyAsInt(ending);
                 guest.finish(ending, status);
@@ -152,6 +162,9 @@ public final class VmRunner {
             new ColdBootSource()
         };
         try (context) {
+            if (incoming != null) {
+                return incoming.open(context);
+            }
             for (VmSource source : sources) {
                 BuiltVm built = source.open(context);
                 if (built != null) {

@@ -9,8 +9,10 @@ import java.nio.file.Files;
 import java.nio.file.LinkOption;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
+import java.nio.file.attribute.BasicFileAttributes;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Objects;
 import java.util.function.Predicate;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
@@ -25,6 +27,7 @@ public final class RuntimeFolder {
 
     private static final String SUFFIX = ".sock";
     private static final String LOCK = ".lock";
+    private static final String NEXT = ".next";
 
     /** {@code sun_path} has room for 107 bytes and a NUL. */
     private static final int MAX_PATH = 107;
@@ -87,7 +90,11 @@ public final class RuntimeFolder {
         private final ServerSocketChannel channel;
         private volatile String name;
 
-        private Endpoint(String name, ServerSocketChannel channel) {
+        /** Identifies the socket's file, which the target of a migration may replace. */
+        private final @Nullable Object file;
+
+        private Endpoint(String name, ServerSocketChannel channel, Path path) {
+            file = identity(path);
             this.name = name;
             this.channel = channel;
         }
@@ -171,7 +178,34 @@ public final class RuntimeFolder {
 
     private @Nullable Endpoint tryListen(String name) throws IOException {
         Path path = socket(name);
-        return isTaken(path) ? null : new Endpoint(name, PrivateFolder.listen(path, BACKLOG));
+        return isTaken(path) ? null : new Endpoint(name, PrivateFolder.listen(path, BACKLOG), path);
+    }
+
+    /**
+     * Opens the control socket of a VM that has migrated into this process. It atomically replaces
+     * the socket of the VM's previous process, if that is on this node.
+     */
+    public Endpoint takeOver(String name) throws IOException {
+        return folder.locked(() -> {
+            Path next = path().resolve(NEXT);
+            Files.deleteIfExists(next);
+            Endpoint endpoint = new Endpoint(name, PrivateFolder.listen(next, BACKLOG), next);
+            Files.move(next, socket(name), StandardCopyOption.ATOMIC_MOVE);
+            return endpoint;
+        });
+    }
+
+    /** Returns whether a running VM has a name. */
+    public boolean isInUse(String name) throws IOException {
+        return folder.locked(() -> isTaken(socket(name)));
+    }
+
+    private static @Nullable Object identity(Path socket) {
+        try {
+            return Files.readAttributes(socket, BasicFileAttributes.class).fileKey();
+        } catch (IOException e) {
+            return null;
+        }
     }
 
     /** Whether a process listens on the socket, as opposed to a stale file. */
@@ -213,7 +247,10 @@ public final class RuntimeFolder {
             folder.locked(() -> {
                 if (endpoint.channel().isOpen()) {
                     // Unlink first: once the socket is closed, another VM may take the name.
-                    Files.deleteIfExists(socket(endpoint.name()));
+                    Path path = socket(endpoint.name());
+                    if (Objects.equals(identity(path), endpoint.file)) {
+                        Files.deleteIfExists(path);
+                    }
                     endpoint.channel().close();
                 }
                 return endpoint;

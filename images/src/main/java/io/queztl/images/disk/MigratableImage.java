@@ -127,6 +127,12 @@ public final class MigratableImage implements DiskImage {
         return files;
     }
 
+    /** The format of its nearest backing file; null if it has none. */
+    public @Nullable ImageFormat backingFormat() {
+        DiskImage backing = attached instanceof Qcow2Image qcow2 ? qcow2.backing() : null;
+        return backing == null ? null : backing.format();
+    }
+
     /** The paths by which its backing files were opened, the nearest first. */
     public List<Path> backingFiles() {
         return files().stream().skip(1).map(ImageFile::path).toList();

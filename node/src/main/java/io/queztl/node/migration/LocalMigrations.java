@@ -172,9 +172,7 @@ public final class LocalMigrations implements MigrationService {
         boolean ran = endpoint.settle(vm.id(), id);
         // The source records the status just before it exits.
         status = Objects.requireNonNullElse(MigrationFiles.of(vm).recorded(id), status);
-        if (ran
-                && status.phase() != Phase.LOST
-                && (vm.running() || status.phase() == Phase.COMPLETED)) {
+        if (ran && (status.phase() == Phase.COMPLETED || hasSurvived(vm))) {
             return status;
         }
         String error = status.error();
@@ -184,6 +182,16 @@ public final class LocalMigrations implements MigrationService {
                         ? error
                         : "VM '%s' has ended during its migration; 'queztl start %s' boots it again."
                                 .formatted(vm.title(), vm.title()));
+    }
+
+    /** The source was killed, or has lost its connection. The target answers after post-copy. */
+    private boolean hasSurvived(StoredVm vm) {
+        try {
+            endpoint.describe(vm.id());
+            return true;
+        } catch (CommandException e) {
+            return false;
+        }
     }
 
     /** Once the target has the control socket, the source can be observed only by its lock. */

@@ -103,6 +103,10 @@ final class AgentLink implements AgentChannel, PortOutput, Snapshottable<AgentLi
         }
     }
 
+    boolean isEarly() {
+        return early;
+    }
+
     /** The early program has ended; the next agent serves all programs. */
     void endEarly() {
         early = false;

@@ -364,6 +364,11 @@ public final class GuestAgent implements Snapshottable<GuestAgentState> {
         return link.drain(millis);
     }
 
+    /** Whether the guest's setup is over, parts of which a saved state does not have. */
+    public boolean isSettled() {
+        return !blocked && pendingSetup == null && !link.isEarly();
+    }
+
     /** At the source: the guest runs at the target now. */
     public void markMigrated() {
         migratedAway = true;

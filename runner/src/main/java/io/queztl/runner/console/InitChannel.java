@@ -23,6 +23,9 @@ public final class InitChannel {
     private final boolean restored;
     private final CompletableFuture<Void> handedOff;
 
+    /** The {@link #offset} at which the guest's date was right. */
+    private volatile long known;
+
     /**
      * Creates the channel.
      *
@@ -58,6 +61,17 @@ public final class InitChannel {
 
     /** Keeps the guest's clock in step with the host's, until the VM ends. */
     public void startClockSync() {
+        startClockSync(restored ? 0 : offset(machine.clock()));
+    }
+
+    /** Returns the argument of {@link #startClockSync(long)} for the target of a migration. */
+    public long clockOffset() {
+        return known;
+    }
+
+    /** Like {@link #startClockSync()}, for a guest that has migrated into this process. */
+    public void startClockSync(long clockOffset) {
+        known = clockOffset;
         Thread.ofPlatform().daemon().name("queztl-clock").start(this::watch);
     }
 
@@ -69,7 +83,6 @@ public final class InitChannel {
     private void watch() {
         Clock clock = machine.clock();
         try {
-            long known = restored ? 0 : offset(clock);
             while (restored && clock.paused() && !machine.ended()) {
                 Thread.sleep(1); // the VM is about to start
             }

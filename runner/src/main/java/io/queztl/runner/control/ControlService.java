@@ -44,7 +44,12 @@ public final class ControlService implements ControlServer.Handler {
     @Override
     public void serve(String name, Arguments arguments, ControlConnection connection)
             throws ControlException, IOException, InterruptedException {
-        Operation<?> operation = Operations.read(name, arguments);
+        serve(Operations.read(name, arguments), connection);
+    }
+
+    /** Executes an operation, and answers on the connection. */
+    public void serve(Operation<?> operation, ControlConnection connection)
+            throws ControlException, IOException, InterruptedException {
         if (operation instanceof Operation.Exec exec) {
             ExecService.serve(vm.agent(), vm.settings(), exec, connection);
         } else if (operation instanceof Operation.ResumeExec position) {

@@ -5,6 +5,7 @@ import io.queztl.base.CommandException;
 import io.queztl.base.files.Home;
 import io.queztl.base.files.RuntimeFolder;
 import io.queztl.store.vm.VmStore;
+import java.io.IOException;
 import java.io.PrintStream;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
@@ -52,6 +53,20 @@ public final class ControlSocket implements AutoCloseable {
             if (requestedName != null) {
                 throw e;
             }
+            err.println("queztl: no command will reach this VM: " + e.getMessage());
+        }
+    }
+
+    /**
+     * Takes the name of a VM that has migrated into this process, from the previous process if
+     * necessary. The guest is running, so a failure is only reported.
+     */
+    public void takeOver() {
+        pending = false;
+        try {
+            RuntimeFolder folder = RuntimeFolder.of(home);
+            bound = new Bound(folder, folder.takeOver(Objects.requireNonNull(requestedName)));
+        } catch (IOException | CommandException e) {
             err.println("queztl: no command will reach this VM: " + e.getMessage());
         }
     }

@@ -14,6 +14,7 @@ import io.queztl.vmm.builder.VirtualMachine;
 import java.nio.charset.StandardCharsets;
 import java.time.Instant;
 import java.util.List;
+import java.util.Objects;
 import java.util.OptionalInt;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Future;
@@ -74,6 +75,9 @@ public final class HealthProbes implements AutoCloseable {
         this.machine = machine;
         this.agent = agent;
         clock = machine.clock();
+        if (lock != null && lock.isIncoming()) {
+            health = Objects.requireNonNullElse(lock.vm().health(), Health.UNKNOWN);
+        }
         thread =
                 Thread.ofPlatform()
                         .daemon()

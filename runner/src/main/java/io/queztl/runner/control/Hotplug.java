@@ -55,6 +55,11 @@ final class Hotplug {
         return new Operation.SizeState(cpus, config.cpus(), memoryBytes(), config.memoryBytes());
     }
 
+    synchronized void continueAt(Operation.SizeState size) {
+        cpus = Math.clamp(size.cpus(), 1, config.cpus());
+        memoryBytes = size.memoryBytes();
+    }
+
     /** Asks the balloon, since a restored VM may have been resized before its snapshot. */
     private long memoryBytes() {
         return spec.mostMemory() > spec.memoryBytes()

@@ -63,8 +63,13 @@ public final class ResourceControl {
     }
 
     /** The current and the maximum vCPUs and memory. */
-    Operation.SizeState size() {
+    public Operation.SizeState size() {
         return hotplug.state();
+    }
+
+    /** Takes over the size that the guest had before a migration. */
+    public void continueAt(Operation.SizeState size) {
+        hotplug.continueAt(size);
     }
 
     /**

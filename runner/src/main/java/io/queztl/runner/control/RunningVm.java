@@ -12,6 +12,7 @@ import io.queztl.runner.agent.GuestAgent;
 import io.queztl.runner.console.InitChannel;
 import io.queztl.store.vm.VmLock;
 import io.queztl.vmm.builder.VirtualMachine;
+import java.time.Duration;
 import java.util.Objects;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Future;
@@ -40,6 +41,8 @@ public final class RunningVm {
     private final Future<Void> handedOff;
     private final ProcessSettings settings;
     private volatile String name;
+    private volatile long startedNanos = System.nanoTime();
+    private volatile boolean pausedByMigration;
 
     /**
      * Wraps a machine that is about to start.
@@ -69,8 +72,38 @@ public final class RunningVm {
         settings = ProcessSettings.of(spec.guest());
     }
 
-    String name() {
+    /** The current name. */
+    public String name() {
         return name;
+    }
+
+    /** How long the guest has run, including the time before a migration. */
+    public Duration uptime() {
+        return Duration.ofNanos(System.nanoTime() - startedNanos);
+    }
+
+    /** Continues the uptime of a guest that has migrated into this process. */
+    public void uptime(Duration soFar) {
+        startedNanos = System.nanoTime() - soFar.toNanos();
+    }
+
+    /** Sets whether the VM waits for the verdict of a migration's target. */
+    public void pausedByMigration(boolean paused) {
+        pausedByMigration = paused;
+    }
+
+    /** Why the VM is paused although no client paused it; null if it is not. */
+    @Nullable String pauseReason() {
+        NoRoomException full = diskFull();
+        if (full != null) {
+            return String.valueOf(full.getMessage());
+        }
+        return pausedByMigration ? "the target of its migration does not answer" : null;
+    }
+
+    /** Whether the guest has received its command or settings. */
+    public boolean isHandedOff() {
+        return handedOff.isDone();
     }
 
     VirtualMachine machine() {
@@ -82,8 +115,8 @@ public final class RunningVm {
         return settings;
     }
 
-    /** Why the VM is paused although no client paused it: the host's disk is full. Or null. */
-    @Nullable NoRoomException diskFull() {
+    /** The failure that has paused the VM if the host's disk is full, or null. */
+    private @Nullable NoRoomException diskFull() {
         return machine.peripherals().disks().reason();
     }
 

@@ -205,7 +205,13 @@ public final class Snapshotter {
                 : null;
     }
 
-    private SnapshotManifest description(String vm, long cpus) {
+    /**
+     * Describes the machine as it is now.
+     *
+     * @param vm the VM's name
+     * @param cpus the number of CPUs that the guest has
+     */
+    public SnapshotManifest description(String vm, long cpus) {
         Guest booted = spec.guest() instanceof Guest.Saved saved ? saved.origin() : spec.guest();
         if (booted instanceof Guest.Kernel files) {
             // A restored VM boots these again, perhaps in another working directory.
@@ -249,7 +255,10 @@ public final class Snapshotter {
         if (vmFolder != null && RestoredState.of(vmFolder).exists()) {
             return RestoredState.of(vmFolder).isTrusted();
         }
-        return !(spec.guest() instanceof Guest.Saved) || inherited != null && inherited.trusted();
+        // A VM that has migrated names its own folder in place of a snapshot.
+        return !(spec.guest() instanceof Guest.Saved saved)
+                || saved.snapshot().equals(vmFolder)
+                || inherited != null && inherited.trusted();
     }
 
     /** Returns the devices as they were built, with the MAC addresses that were chosen. */

@@ -2,11 +2,9 @@ package io.queztl.runner.control;
 
 import io.queztl.api.control.Operation;
 import io.queztl.api.control.StatisticsReport;
-import io.queztl.images.disk.NoRoomException;
 import io.queztl.machine.time.TrafficMeter;
 import io.queztl.vmm.builder.VirtualMachine;
 import java.util.List;
-import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
 /** Answers the queries about a running VM: its state, counters and traffic. */
@@ -16,7 +14,6 @@ final class VmReports {
     private final ResourceControl resources;
     private final @Nullable HealthProbes probes;
     private final @Nullable List<String> ports;
-    private final long started = System.nanoTime();
 
     /**
      * @param probes null if the VM has no health check
@@ -32,17 +29,17 @@ final class VmReports {
     Operation.Summary summary() {
         // A pause or a rename that is in progress completes first.
         synchronized (vm) {
-            NoRoomException full = vm.diskFull();
-            boolean paused = machine.paused() || full != null;
+            String reason = vm.pauseReason();
+            boolean paused = machine.paused() || reason != null;
             Operation.SizeState size = resources.size();
             return new Operation.Summary(
                     vm.name(),
                     ProcessHandle.current().pid(),
                     machine.ended() ? "ending" : paused ? "paused" : "running",
-                    full == null ? null : String.valueOf(full.getMessage()),
+                    reason,
                     size.cpus(),
                     size.memoryBytes(),
-                    TimeUnit.NANOSECONDS.toSeconds(System.nanoTime() - started),
+                    vm.uptime().toSeconds(),
                     ports,
                     probes == null ? null : probes.health().status().text());
         }

@@ -42,7 +42,9 @@ public record BuiltVm(
          * Attach the streams of its command, which is already running; then restore its state and
          * start its vCPUs.
          */
-        TO_RESTORE
+        TO_RESTORE,
+        /** Attach the streams of its command; a migration then fills and starts it. */
+        INCOMING
     }
 
     /** Returns this VM in another phase. */

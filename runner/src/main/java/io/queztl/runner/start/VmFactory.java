@@ -21,6 +21,7 @@ import io.queztl.vmm.snapshot.SavedMachine;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.function.Consumer;
+import java.util.function.UnaryOperator;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -103,6 +104,19 @@ public final class VmFactory implements AutoCloseable {
      * @param saved the state that it is to be restored to later; null for a machine that boots
      */
     BuiltVm build(VmConfig config, @Nullable SavedMachine saved) {
+        return assemble(config, builder -> saved == null ? builder : builder.from(saved));
+    }
+
+    /**
+     * Builds an empty machine for a migration to fill.
+     *
+     * @param prepare makes the builder that of a migration's target
+     */
+    public BuiltVm buildIncoming(UnaryOperator<MachineBuilder> prepare) throws IOException {
+        return assemble(bootConfig(), prepare).in(BuiltVm.Phase.INCOMING, null);
+    }
+
+    private BuiltVm assemble(VmConfig config, UnaryOperator<MachineBuilder> prepare) {
         HostIo io = stdio.io();
         TrackedOutput console = new TrackedOutput(stdio.piped() ? io.err() : io.out());
         StatusPort status = new StatusPort();
@@ -112,13 +126,10 @@ public final class VmFactory implements AutoCloseable {
                         .networks(networks)
                         .console(console)
                         .second(status);
-        if (saved != null) {
-            builder.from(saved);
-        }
         if (spec.inspection().trace()) {
             builder.trace(io.err()::println);
         }
-        VirtualMachine vm = builder.build();
+        VirtualMachine vm = prepare.apply(builder).build();
         ConsolePort port = vm.peripherals().agent();
         GuestAgent agent = port == null ? null : vm.part("host.agent", new GuestAgent(port));
         vm.part("host.status", status);

@@ -28,7 +28,6 @@ import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -313,16 +312,25 @@ public final class RestoredState {
         if (!exists() || willResume()) {
             return;
         }
-        try (DirectoryStream<Path> files = Files.newDirectoryStream(snapshot())) {
-            for (Path file : files) {
-                String name = Objects.toString(file.getFileName());
-                if (name.startsWith("memory") || name.startsWith("power-on")) {
-                    Files.delete(file);
-                }
+        try {
+            for (Path file : memoryFiles()) {
+                Files.delete(file);
             }
             WorkFolder.clean(vmFolder, WORK);
         } catch (IOException e) {
             DebugLog.ended(RestoredState.class, "deleting the saved memory of a VM", e);
         }
+    }
+
+    /** Returns the files of the saved memory, which only the run that resumes it needs. */
+    public List<Path> memoryFiles() throws IOException {
+        List<Path> all = new ArrayList<>();
+        if (exists()) {
+            try (DirectoryStream<Path> files =
+                    Files.newDirectoryStream(snapshot(), "{memory,power-on}*")) {
+                files.forEach(all::add);
+            }
+        }
+        return all;
     }
 }

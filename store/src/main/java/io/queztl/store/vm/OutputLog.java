@@ -28,6 +28,9 @@ public final class OutputLog implements Closeable {
     /** The most data in a frame. */
     static final int MAX = 1 << 16;
 
+    /** The position is not known before the first write. */
+    private static final long AT_END = -1;
+
     /** The stream of a frame. */
     public enum Kind {
         /** Padding: the next frame is in the next block. */
@@ -80,8 +83,17 @@ public final class OutputLog implements Closeable {
         return new OutputLog(file, end);
     }
 
+    /** Opens the log of a migrating VM, to which the source adds frames until this process does. */
+    public static OutputLog continued(StoredVm vm) throws IOException {
+        CappedLog.watch(file(vm));
+        return new OutputLog(FileChannel.open(file(vm), StandardOpenOption.WRITE), AT_END);
+    }
+
     private synchronized void write(Kind kind, byte[] bytes, int start, int length)
             throws IOException {
+        if (at == AT_END) {
+            at = file.size();
+        }
         if (at % BLOCK + HEADER + length > BLOCK) {
             at = (at / BLOCK + 1) * BLOCK;
         }

@@ -117,6 +117,13 @@ public final class PendingFiles {
                 spec.name(), image.with(image.surroundings().unpacking(archives)), devices);
     }
 
+    /** Returns whether a machine has the disk that {@link #addTo} adds. */
+    public static boolean isAttached(VmSpec spec, StoredVm vm) {
+        String location = vm.folder().resolve(DISK).toString();
+        return spec.devices(DiskConfig.class).stream()
+                .anyMatch(disk -> disk.location().equals(location));
+    }
+
     /** Deletes the archives once the guest has unpacked them. */
     public static void done(StoredVm vm) throws IOException {
         DurableFiles.delete(vm.folder().resolve(LIST));

@@ -403,6 +403,13 @@ public final class VmLock implements AutoCloseable {
         }
     }
 
+    /** Returns whether the VM is migrating into this process, and its run continues here. */
+    public boolean isIncoming() {
+        synchronized (HELD) {
+            return incoming != null;
+        }
+    }
+
     /** Returns whether the guest has started. */
     public boolean isStarted() {
         return started;

@@ -7,13 +7,19 @@ import io.queztl.vmm.config.DiskConfig;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A disk of a running VM, for choosing its {@link DiskTransfer}.
  *
  * @param backingFiles the nearest first; they may have been deleted since they were opened
+ * @param backingFormat of the nearest one; null if there is none
  */
-public record MigrationDisk(DiskConfig config, long size, List<Path> backingFiles) {
+public record MigrationDisk(
+        DiskConfig config,
+        long size,
+        List<Path> backingFiles,
+        @Nullable ImageFormat backingFormat) {
     /** Lists the disks of a VM, in the order of its configuration. */
     public static List<MigrationDisk> of(VirtualMachine machine) {
         List<DiskConfig> configs = machine.migration().config().devices(DiskConfig.class);
@@ -21,7 +27,10 @@ public record MigrationDisk(DiskConfig config, long size, List<Path> backingFile
         for (MigratableImage image : machine.migration().disks()) {
             disks.add(
                     new MigrationDisk(
-                            configs.get(disks.size()), image.size(), image.backingFiles()));
+                            configs.get(disks.size()),
+                            image.size(),
+                            image.backingFiles(),
+                            image.backingFormat()));
         }
         return List.copyOf(disks);
     }

@@ -1,0 +1,103 @@
+package io.queztl.runner;
+
+import io.queztl.api.LaunchRequest;
+import io.queztl.api.migration.ReceiveRequest;
+import io.queztl.api.spec.AcceleratorChoice;
+import io.queztl.api.spec.VmSpec;
+import io.queztl.base.CommandException;
+import io.queztl.base.DebugLog;
+import io.queztl.base.ErrorCode;
+import io.queztl.base.files.CacheFolder;
+import io.queztl.base.files.Home;
+import io.queztl.base.process.HostIo;
+import io.queztl.guests.stock.StockGuest;
+import io.queztl.runner.cpu.HostKvm;
+import io.queztl.runner.migration.IncomingMigration;
+import io.queztl.store.pool.PoolKey;
+import io.queztl.store.vm.OutputLog;
+import io.queztl.store.vm.PendingFiles;
+import io.queztl.store.vm.StoredVm;
+import io.queztl.store.vm.VmLock;
+import io.queztl.store.vm.VmStore;
+import io.queztl.vmm.config.VmException;
+import java.io.IOException;
+import java.time.Duration;
+
+/** The part of a persistent VM's run that follows its migration into this process. */
+final class IncomingRun {
+    /** Each run of the stock guest shortens the first pauses of the real one, less and less. */
+    private static final int REHEARSALS = 3;
+
+    private static final Duration REHEARSAL_TIME = Duration.ofMillis(500);
+
+    private IncomingRun() {}
+
+    /**
+     * Waits for the VM, runs it to its end, and returns the exit status.
+     *
+     * @param io writes to this process's standard error, which becomes the VM's log
+     */
+    static int run(
+            Home home,
+            LaunchRequest launch,
+            ReceiveRequest request,
+            HostIo io,
+            LaunchReporter reporter)
+            throws IOException, InterruptedException {
+        StoredVm vm = VmStore.of(home).folder(String.valueOf(launch.id()));
+        if (vm == null) {
+            throw new CommandException(
+                    ErrorCode.NOT_FOUND, "the folder of the migrating VM has been deleted.");
+        }
+        try (VmLock lock = VmLock.incoming(vm, request.migration());
+                IncomingMigration migration = new IncomingMigration(home, lock, request)) {
+            warmUp(home, launch.vm().spec());
+            reporter.listening(migration.port());
+            try {
+                return run(home, lock, migration, io, reporter);
+            } catch (IOException | RuntimeException e) {
+                CommandException failure =
+                        e instanceof IOException
+                                ? new CommandException(
+                                        ErrorCode.HOST_FAILURE, e.getMessage() + ".", e)
+                                : Failures.classify(e);
+                migration.refuse(String.valueOf(failure.getMessage()));
+                lock.failed(failure.code().exitStatus());
+                throw failure;
+            }
+        }
+    }
+
+    private static int run(
+            Home home, VmLock lock, IncomingMigration migration, HostIo io, RunListener listener)
+            throws IOException, InterruptedException {
+        VmSpec spec = migration.accept();
+        boolean unpacks = PendingFiles.isAttached(spec, lock.vm());
+        try (OutputLog output =
+                migration.setup().output() ? OutputLog.continued(lock.vm()) : null) {
+            return new VmRunner(home, spec, output == null ? io : output.streams(io), listener)
+                    .persistent(lock)
+                    .incoming(migration)
+                    .run(ending -> PersistentRun.record(ending, lock, unpacks, io));
+        }
+    }
+
+    /** Runs the code of devices and the software CPU once, if the stock guest needs no download. */
+    private static void warmUp(Home home, VmSpec vm) throws InterruptedException {
+        CacheFolder cache = CacheFolder.of(home);
+        if (vm.accelerator() != AcceleratorChoice.SOFTWARE && HostKvm.trouble(cache).isEmpty()
+                || StockGuest.identity(cache, StockGuest.Flavour.CLOUD) == null) {
+            return;
+        }
+        long end = System.nanoTime() + REHEARSAL_TIME.toNanos();
+        try {
+            for (int i = 0; i < REHEARSALS && System.nanoTime() - end < 0; i++) {
+                new VmRunner(home, PoolKey.anyVm(), HostIo.NONE, RunListener.NONE)
+                        .rehearsal()
+                        .run(ending -> ExitStatus.OK);
+            }
+        } catch (IOException | CommandException | VmException e) {
+            DebugLog.ended(IncomingRun.class, "the warm-up for a migration", e);
+        }
+    }
+}
