@@ -8,6 +8,7 @@ import io.queztl.base.CommandException;
 import io.queztl.base.files.Home;
 import io.queztl.base.process.HostIo;
 import io.queztl.linux.Terminal;
+import io.queztl.runner.anchor.AnchorProcess;
 import io.queztl.runner.migration.TargetAccelerator;
 import io.queztl.store.vm.VmStore;
 import java.io.FileDescriptor;
@@ -53,6 +54,9 @@ public final class DetachedRun {
             }
             int status = run(home, request, io, reporter, runners);
             reporter.exited(status);
+            if (reporter.anchor() instanceof AnchorProcess anchor) {
+                anchor.await();
+            }
             return status;
         } catch (IOException | InterruptedException | RuntimeException e) {
             CommandException failure = Failures.classify(e);

@@ -12,6 +12,7 @@ import io.queztl.base.process.OpenJars;
 import io.queztl.base.process.Privileges;
 import io.queztl.base.process.ShutdownHook;
 import io.queztl.runner.agent.GuestAgent;
+import io.queztl.runner.anchor.AnchorProcess;
 import io.queztl.runner.console.GuestStreams;
 import io.queztl.runner.console.InitChannel;
 import io.queztl.runner.console.StatusPort;
@@ -135,7 +136,8 @@ final class GuestRun {
                 incoming.record();
             }
             outcome = vm.awaitExit();
-            if (migrations != null && migrations.awaitEnd()) {
+            if (migrations != null && migrations.awaitEnd() instanceof AnchorProcess anchor) {
+                listener.migrated(anchor);
                 outcome = new Outcome.Migrated();
             }
             vm.flush();

@@ -6,6 +6,7 @@ import io.queztl.base.CommandException;
 import io.queztl.base.DebugLog;
 import io.queztl.base.ErrorCode;
 import io.queztl.base.files.Home;
+import io.queztl.runner.anchor.AnchorProcess;
 import io.queztl.store.vm.CappedLog;
 import io.queztl.store.vm.TransientLogs;
 import java.io.IOException;
@@ -29,6 +30,7 @@ final class LaunchReporter implements RunListener {
     private boolean commandIsRunning;
     private boolean closed;
     private LaunchEvent.@Nullable Failed commandFailure;
+    private @Nullable AnchorProcess anchor;
 
     LaunchReporter(Home home, LaunchRequest request, Path log, EventChannel channel) {
         this.home = home;
@@ -106,6 +108,16 @@ final class LaunchReporter implements RunListener {
     @Override
     public synchronized void commandFailed(int status, String reason) {
         commandFailure = new LaunchEvent.Failed(ErrorCode.ofExitStatus(status), reason);
+    }
+
+    @Override
+    public synchronized void migrated(AnchorProcess relay) {
+        anchor = relay;
+    }
+
+    /** What relays the connections of a guest that has migrated; null if it has not. */
+    synchronized @Nullable AnchorProcess anchor() {
+        return anchor;
     }
 
     /** The run has ended, and has released the VM and its name. */

@@ -1,5 +1,6 @@
 package io.queztl.runner;
 
+import io.queztl.runner.anchor.AnchorProcess;
 import java.io.IOException;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
@@ -61,4 +62,11 @@ public interface RunListener {
      * @param reason an error message of one line
      */
     default void commandFailed(int status, String reason) {}
+
+    /**
+     * The guest has migrated to another process.
+     *
+     * @param anchor needs this process after the run has released the VM
+     */
+    default void migrated(AnchorProcess anchor) {}
 }

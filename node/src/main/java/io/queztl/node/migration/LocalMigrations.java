@@ -20,6 +20,7 @@ import io.queztl.base.files.Home;
 import io.queztl.base.files.LockFile;
 import io.queztl.base.files.RuntimeFolder;
 import io.queztl.store.cluster.MemberFile;
+import io.queztl.store.vm.Anchors;
 import io.queztl.store.vm.IncomingLock;
 import io.queztl.store.vm.MigrationFiles;
 import io.queztl.store.vm.StoredVm;
@@ -90,11 +91,18 @@ public final class LocalMigrations implements MigrationService {
                 status.downtimeMicros(),
                 status.sentBytes(),
                 status.round(),
-                0);
+                anchoredConnections(stored));
     }
 
     private boolean isElsewhere(String vm) {
         return MemberFile.exists(home) && VmStore.of(home).find(vm) == null;
+    }
+
+    private int anchoredConnections(StoredVm vm) throws IOException {
+        return Anchors.of(home).list().stream()
+                .filter(anchor -> anchor.vmId().equals(vm.id()))
+                .mapToInt(Anchors.Entry::connections)
+                .sum();
     }
 
     private static long millisSince(long nanos) {

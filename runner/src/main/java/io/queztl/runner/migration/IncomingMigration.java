@@ -12,6 +12,7 @@ import io.queztl.base.files.RuntimeFolder;
 import io.queztl.base.process.Checkpoints;
 import io.queztl.linux.DescriptorSocket;
 import io.queztl.runner.agent.GuestAgent;
+import io.queztl.runner.anchor.NetworkReceiver;
 import io.queztl.runner.control.ControlSocket;
 import io.queztl.runner.start.BuiltVm;
 import io.queztl.runner.start.StartContext;
@@ -29,6 +30,7 @@ import io.queztl.vmm.migration.MigrationReceiver;
 import io.queztl.vmm.migration.TargetExtension;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
+import java.io.PrintStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -159,7 +161,11 @@ public final class IncomingMigration implements VmSource, AutoCloseable {
 
     @Override
     public BuiltVm open(StartContext context) throws IOException {
-        BuiltVm built = context.factory().buildIncoming(Objects.requireNonNull(receiver)::prepare);
+        MigrationReceiver accepted = Objects.requireNonNull(receiver);
+        BuiltVm built = context.factory().buildIncoming(accepted::prepare);
+        PrintStream err = context.stdio().io().err();
+        accepted.extension(
+                new NetworkReceiver(built.vm(), line -> err.println("queztl: " + line + ".")));
         Objects.requireNonNull(disks).deleteTemporary();
         agent = built.agent();
         if (agent != null) {

@@ -15,6 +15,7 @@ import io.queztl.base.CommandException;
 import io.queztl.base.files.CacheFolder;
 import io.queztl.base.files.RuntimeFolder;
 import io.queztl.base.json.RecordJson;
+import io.queztl.runner.anchor.AnchorProcess;
 import io.queztl.runner.control.ControlService;
 import io.queztl.vmm.config.VmException;
 import java.io.IOException;
@@ -68,22 +69,23 @@ public final class MigrationControl implements ControlServer.Handler {
     /**
      * Called when the machine has ended: waits for a migration that is under way.
      *
-     * @return whether the guest has run at its target
+     * @return what relays the connections of a guest that has run at its target; otherwise null
      */
-    public boolean awaitEnd() throws InterruptedException {
+    public @Nullable AnchorProcess awaitEnd() throws InterruptedException {
         OutgoingMigration migration;
         synchronized (this) {
             closed = true;
             migration = last;
         }
         if (migration == null) {
-            return false;
+            return null;
         }
         migration.awaitEnd();
-        if (migration.hasLeft()) {
-            await(() -> programs.get() == 0, EXEC_MILLIS);
+        if (!migration.hasLeft()) {
+            return null;
         }
-        return migration.hasLeft();
+        await(() -> programs.get() == 0, EXEC_MILLIS);
+        return migration.anchor();
     }
 
     @Override

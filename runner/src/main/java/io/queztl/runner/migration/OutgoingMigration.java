@@ -7,6 +7,8 @@ import io.queztl.base.CommandException;
 import io.queztl.base.DebugLog;
 import io.queztl.base.ErrorCode;
 import io.queztl.base.process.Checkpoints;
+import io.queztl.runner.anchor.AnchorProcess;
+import io.queztl.runner.anchor.NetworkSender;
 import io.queztl.store.vm.Place;
 import io.queztl.vmm.config.VmException;
 import io.queztl.vmm.migration.MigrationConnection;
@@ -43,6 +45,7 @@ final class OutgoingMigration {
     private final SourceVm vm;
     private final SendRequest request;
     private final Lock switchover;
+    private final AnchorProcess anchor;
     private final Thread thread;
 
     /** Whether the guest has run at the target; empty if this VM has ended without knowing. */
@@ -66,6 +69,7 @@ final class OutgoingMigration {
         this.vm = vm;
         this.request = request;
         this.switchover = switchover;
+        anchor = new AnchorProcess(vm.home(), vm.lock().vm().id(), vm.name());
         status = MigrationStatus.of(request.migration(), Phase.PRE_COPY, null);
         thread = Thread.ofPlatform().daemon().name("queztl-migration").unstarted(this::run);
     }
@@ -80,6 +84,10 @@ final class OutgoingMigration {
 
     String id() {
         return request.migration();
+    }
+
+    AnchorProcess anchor() {
+        return anchor;
     }
 
     boolean isSameNode() {
@@ -220,6 +228,7 @@ final class OutgoingMigration {
         } else {
             configured.extension(new RunFiles.Sender(vm.lock().vm()));
         }
+        configured.extension(new NetworkSender(vm.machine(), request, anchor));
         configured.disks(disks.transfers(request.sameNode()));
         if (request.options().postCopy()) {
             configured.postCopy(open(MigrationSockets.Role.PAGES));
