@@ -25,6 +25,7 @@ import java.net.InetSocketAddress;
 import java.net.ServerSocket;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.security.cert.CertificateException;
 import java.time.Duration;
 import java.util.Objects;
 import java.util.UUID;
@@ -108,7 +109,7 @@ final class NodeSetup {
                             && (e.code() != ErrorCode.UNAVAILABLE || RpcClient.wasNotSent(e))) {
                         CacheFolder.delete(folder);
                     }
-                    throw e;
+                    throw explained(e, token);
                 }
                 Checkpoints.reach(home, "join-admitted");
                 Ledger ledger =
@@ -116,6 +117,19 @@ final class NodeSetup {
                 write(cluster, self, key, Objects.requireNonNull(ledger));
             }
         }
+    }
+
+    private static CommandException explained(CommandException failure, JoinToken token) {
+        for (Throwable cause = failure; cause != null; cause = cause.getCause()) {
+            if (cause instanceof CertificateException) {
+                return new CommandException(
+                        ErrorCode.CONFLICT,
+                        "cannot verify that the node at %s issued this token: %s; if the cluster has changed, create a new token."
+                                .formatted(token.address(), cause.getMessage()),
+                        failure);
+            }
+        }
+        return failure;
     }
 
     /** Decodes the key that a file holds. */

@@ -49,6 +49,7 @@ final class RatisSettings {
         String netty = "org.apache.ratis.thirdparty.io.netty.";
         System.setProperty(netty + "transport.noNative", "true");
         System.setProperty(netty + "handler.ssl.noOpenSsl", "true");
+        System.setProperty(netty + "eventLoopThreads", "2");
         // Netty's pools hold megabytes for each thread.
         System.setProperty(netty + "allocator.type", "unpooled");
         System.setProperty("org.apache.ratis.thirdparty.io.grpc.netty.useCustomAllocator", "false");
@@ -74,10 +75,6 @@ final class RatisSettings {
         RaftServerConfigKeys.setStorageDir(all, List.of(folder.toFile()));
         GrpcConfigKeys.Server.setHost(all, address.host());
         GrpcConfigKeys.Server.setPort(all, address.raft().getPort());
-        GrpcConfigKeys.setUseEpoll(all, false);
-        GrpcConfigKeys.Server.setBossGroupSize(all, 1);
-        GrpcConfigKeys.Server.setWorkerGroupSize(all, 1);
-        GrpcConfigKeys.Client.setWorkerGroupSize(all, 1);
         GrpcConfigKeys.Server.setHeartbeatChannel(all, false);
         Read.setOption(all, Read.Option.LINEARIZABLE);
         setTimes(all, alone);

@@ -1,0 +1,257 @@
+package io.queztl.cluster.member;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.queztl.api.cluster.NodeInfo;
+import io.queztl.base.ErrorCode;
+import io.queztl.base.files.CacheFolder;
+import io.queztl.cluster.state.MemberChange;
+import io.queztl.cluster.state.MigrationChange;
+import io.queztl.cluster.state.Seat;
+import io.queztl.testkit.LongTest;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
+import java.util.concurrent.Future;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.Test;
+
+/** Clusters of real Ratis servers in this JVM, whose nodes come, go and fail. */
+class MembershipTest extends NodesFixture {
+    @Test
+    void twoNodes_haveOneVoter_whichHandsOverWhenItLeaves() throws Exception {
+        TestNode a = founder();
+        TestNode b = joined(a);
+        assertThat(b.status().nodes())
+                .extracting(NodeInfo::role)
+                .containsExactly("leader", "listener");
+        assertThat(b.files().resolve("raft")).doesNotExist();
+        assertThat(b.cluster().health().apply("a"))
+                .isNotNull()
+                .matches(health -> health.cpus() > 0);
+
+        a.store().commit(mark("from a"));
+        assertThat(b.store().latest().roster().tokens()).containsKey("from a");
+        assertThat(b.store().commit(mark("from b")).roster().tokens()).containsKey("from b");
+        refused(
+                ErrorCode.NOT_FOUND,
+                "node 'x'",
+                () -> b.store().commit(new MemberChange.Leave("x", true)));
+        refused(
+                ErrorCode.INVALID_ARGUMENT,
+                "1 MiB",
+                () -> b.store().commit(mark("x".repeat(1 << 20))));
+        String large = "x".repeat((1 << 20) - 200);
+        assertThat(b.store().commit(mark(large)).roster().tokens().containsKey(large)).isTrue();
+
+        assertThat(a.service().leave(null, false)).isTrue();
+        assertThat(a.files()).doesNotExist();
+        assertThat(b.store().commit(mark("alone")).roster().tokens())
+                .containsKeys("from a", "alone");
+        assertThat(b.service().leave(null, false)).isTrue();
+        assertThat(b.files()).doesNotExist();
+    }
+
+    @Test
+    void minority_refusesChanges_untilItIsRecovered_andTheOthersLearnTheirFate() throws Exception {
+        TestNode a = founder();
+        TestNode b = joined(a);
+        TestNode c = joined(b);
+        assertThat(c.voters()).containsExactly("a", "b", "c");
+        refused(ErrorCode.CONFLICT, "needs no recovery", () -> c.service().recover());
+        b.stop();
+        a.store().commit(mark("before"));
+        a.stop();
+
+        refused(
+                ErrorCode.UNAVAILABLE,
+                "no quorum: 1 of 3 voters answer (silent: a, b); start",
+                () -> c.store().commit(mark("refused")));
+        assertThat(c.status().quorum()).isFalse();
+        assertThat(c.cluster().health().apply("a")).isNull();
+
+        assertThat(c.service().recover().leader()).isEqualTo("c");
+        assertThat(c.store().commit(mark("after")).roster().tokens())
+                .containsKey("before")
+                .doesNotContainKey("refused");
+        refused(ErrorCode.UNAVAILABLE, "does not answer", () -> c.service().leave("a", false));
+        c.service().leave("a", true);
+
+        a.start();
+        b.start();
+        await("a to learn of its removal", () -> !Files.exists(a.files()));
+        await("b to adopt the recovered state", () -> has(b, "after"));
+        assertThat(b.store().commit(mark("again")).members()).containsOnlyKeys("b", "c");
+    }
+
+    @Test
+    void changeOfANewerVersion_isRefusedUntilAllMembersHaveIt() throws Exception {
+        TestNode a = founder();
+        TestNode b = joined(a);
+        b.start(2);
+        await("b's version", () -> a.store().current().roster().version("b") == 2);
+        b.store().commit(mark("old"));
+        refused(ErrorCode.CONFLICT, "newer Queztl on a", () -> b.store().commit(mark("new"), 2));
+
+        a.start(2);
+        await("a's version", () -> b.store().current().roster().version("a") == 2);
+        assertThat(b.store().commit(mark("new"), 2).roster().tokens()).containsKeys("old", "new");
+
+        refused(ErrorCode.CONFLICT, "upgrade it", () -> joined(a));
+        b.start(1);
+        refused(ErrorCode.CONFLICT, "upgrade it", b::status);
+    }
+
+    @Test
+    @LongTest
+    void leadersLostDuringChanges_eachIsAppliedOnce() throws Exception {
+        TestNode a = founder();
+        joined(a);
+        joined(a);
+        TestNode d = joined(a);
+        long first = d.store().latest().index();
+        int changes = 0;
+        try (ExecutorService threads = Executors.newCachedThreadPool()) {
+            for (int round = 0; round < 3; round++) {
+                TestNode leader = leader(d);
+                List<Future<?>> writers = new ArrayList<>();
+                for (int writer = 0; writer < 4; writer++) {
+                    writers.add(threads.submit(() -> drainOften(d, 50)));
+                    changes += 50;
+                }
+                long stopAt = first + changes - 150;
+                await("some changes", () -> d.store().current().index() > stopAt);
+                leader.stop();
+                for (Future<?> writer : writers) {
+                    writer.get();
+                }
+                leader.start();
+                await(
+                        "all to answer",
+                        () -> d.status().nodes().stream().allMatch(NodeInfo::reachable));
+            }
+        }
+        for (TestNode node : nodes) {
+            assertThat(node.store().latest()).isEqualTo(d.store().latest());
+        }
+        assertThat(d.store().latest().index()).isEqualTo(first + changes);
+    }
+
+    private static boolean drainOften(TestNode node, int times) throws InterruptedException {
+        for (int i = 0; i < times; i++) {
+            node.store().commit(new MigrationChange.SetDrained("a", i % 2 == 0));
+        }
+        return true;
+    }
+
+    @Test
+    @LongTest
+    void voterThatWasAway_catchesUpFromASnapshot_withMembersThatItNeverKnew() throws Exception {
+        TestNode a = founder();
+        TestNode b = joined(a);
+        TestNode c = joined(a);
+        c.stop();
+        TestNode d = joined(a);
+        TestNode e = joined(a);
+        // Large entries, so that whole segments of the log become obsolete.
+        for (int i = 0; i < 1400; i++) {
+            a.store().commit(new MemberChange.IssueToken(i + "x".repeat(4000), i * (1L << 30), 0));
+        }
+        a.store().commit(mark("last"));
+        assertThat(bytesOfLog(a)).as("the log, of 5.8 MB written").isLessThan(5 << 20);
+
+        c.start();
+        await("five voters", () -> c.voters().size() == 5);
+        // The rest is a majority only with c.
+        a.stop();
+        b.stop();
+        await("a quorum", () -> c.status().quorum());
+        assertThat(c.store().commit(mark("by c")).roster().tokens()).containsKey("last");
+
+        for (TestNode node : List.of(c, d, e)) {
+            node.stop();
+        }
+        c.start();
+        assertThat(has(c, "by c")).as("the state without a quorum").isTrue();
+        a.start();
+        b.start();
+        await("a quorum", () -> a.status().quorum());
+        assertThat(a.store().latest().roster().tokens()).containsKey("by c");
+    }
+
+    private static long bytesOfLog(TestNode node) throws Exception {
+        try (Stream<Path> files = Files.walk(node.files().resolve("raft"))) {
+            return files.filter(file -> String.valueOf(file.getFileName()).startsWith("log_"))
+                    .mapToLong(file -> file.toFile().length())
+                    .sum();
+        }
+    }
+
+    @Test
+    @LongTest
+    void shrinkingCluster_adjustsItsVoters_whoeverLeaves() throws Exception {
+        TestNode a = founder();
+        for (int i = 0; i < 5; i++) {
+            joined(a);
+        }
+        List<TestNode> members = new ArrayList<>(nodes);
+        List<Integer> counts = new ArrayList<>(List.of(a.voters().size()));
+        while (members.size() > 1) {
+            TestNode gone = leader(members.getFirst());
+            members.remove(gone);
+            if (members.size() % 2 == 0) {
+                gone.stop();
+                await("a quorum", () -> members.getLast().status().quorum());
+            }
+            members.getLast().service().leave(gone.name, members.size() % 2 == 0);
+            counts.add(members.getLast().voters().size());
+            gone.start();
+            await("the removed node to learn it", () -> !gone.isMember());
+        }
+        assertThat(counts).containsExactly(5, 5, 3, 3, 1, 1);
+    }
+
+    @Test
+    @LongTest
+    void voterWhoseLogIsLost_receivesANewSeat() throws Exception {
+        TestNode a = founder();
+        TestNode b = joined(a);
+        TestNode c = joined(a);
+        Seat old = a.store().latest().roster().seats().get("c");
+        c.stop();
+        CacheFolder.delete(c.files().resolve("raft"));
+        c.start();
+
+        await(
+                "a new seat",
+                () ->
+                        a.store().current().roster().seats().get("c") instanceof Seat seat
+                                && !seat.equals(old)
+                                && seat.phase() == Seat.Phase.VOTING
+                                && a.voters().size() == 3);
+        assertThat(c.log).anyMatch(line -> line.contains("the log is missing"));
+        a.stop();
+        await("a quorum", () -> b.status().quorum());
+    }
+
+    @Test
+    @LongTest
+    void listenerWhoseVoterIsLost_recoversTheCluster() throws Exception {
+        TestNode a = founder();
+        TestNode b = joined(a);
+        a.store().commit(mark("kept"));
+        await("the listener's copy", () -> has(b, "kept"));
+        a.stop();
+        b.start();
+
+        assertThat(b.service().recover().leader()).isEqualTo("b");
+        b.start();
+        assertThat(b.store().commit(mark("new")).roster().tokens()).containsKey("kept");
+        a.start();
+        await("the old voter to follow", () -> has(a, "new"));
+        assertThat(a.voters()).containsExactly("b");
+    }
+}
