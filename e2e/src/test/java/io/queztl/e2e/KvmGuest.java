@@ -41,7 +41,7 @@ final class KvmGuest {
 
     private KvmGuest() {}
 
-    private static Accelerator accelerator(String name) {
+    static Accelerator accelerator(String name) {
         if (name.equals("software")) {
             return new SoftwareAccelerator();
         }
@@ -54,7 +54,7 @@ final class KvmGuest {
                 .open(features, SoftwareAccelerator::spare, 2);
     }
 
-    private static long steps(ByteArrayOutputStream printed) {
+    static long steps(ByteArrayOutputStream printed) {
         return printed.toString(StandardCharsets.US_ASCII)
                 .lines()
                 .filter(line -> line.startsWith("step "))

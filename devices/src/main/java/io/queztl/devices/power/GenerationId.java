@@ -41,15 +41,8 @@ public final class GenerationId implements BusDevice {
         return id == null ? new byte[0] : id.array().clone();
     }
 
-    /**
-     * Takes over the {@link #value} of a migration's source, which is the same machine.
-     *
-     * @throws IllegalArgumentException if it is no such value
-     */
+    /** Takes over the {@link #value} of a migration's source, which is the same machine. */
     public synchronized void value(byte[] bytes) {
-        if (bytes.length != 0 && bytes.length != BYTES) {
-            throw new IllegalArgumentException("a generation ID of " + bytes.length + " bytes");
-        }
         id = bytes.length == 0 ? null : ByteBuffer.wrap(bytes.clone());
     }
 

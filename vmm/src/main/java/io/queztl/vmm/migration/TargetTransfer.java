@@ -1,5 +1,6 @@
 package io.queztl.vmm.migration;
 
+import io.queztl.devices.power.GenerationId;
 import io.queztl.vmm.builder.MigrationAccess;
 import io.queztl.vmm.migration.FrameStream.Frame;
 import io.queztl.vmm.snapshot.MachineState;
@@ -70,7 +71,12 @@ final class TargetTransfer implements AutoCloseable {
         if ((flags & ~1) != 0) {
             throw MigrationException.malformed("the final state has unknown flags");
         }
-        access.generation().value(frame.rest());
+        byte[] generation = frame.rest();
+        if (generation.length != 0 && generation.length != GenerationId.BYTES) {
+            throw MigrationException.malformed(
+                    "the generation ID has %d bytes".formatted(generation.length));
+        }
+        access.generation().value(generation);
         if (!offer.sameHost()) {
             access.attachVariables();
         }
