@@ -22,5 +22,7 @@ module io.queztl.cluster {
     exports io.queztl.cluster.peer;
     exports io.queztl.cluster.raft;
     exports io.queztl.cluster.replica;
+    exports io.queztl.cluster.scheduler;
     exports io.queztl.cluster.state;
+    exports io.queztl.cluster.view;
 }

@@ -19,9 +19,9 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The VMs of one host, and all that can be done with them. The command line, REST, Docker's API and
- * the library translate their requests into calls of this interface. Arguments and results are
- * plain data, so that an implementation can forward them to another host.
+ * The VMs of one host or of a cluster, and all that can be done with them. The command line, REST,
+ * Docker's API and the library translate their requests into calls of this interface. Arguments and
+ * results are plain data, so that an implementation can forward them to another host.
  *
  * <p>A <em>persistent</em> VM has an id and exists until it is removed. A <em>transient</em> VM (a
  * foreground run, or {@link VmDefinition#autoRemove}) has only a name and exists while it runs.
@@ -96,6 +96,9 @@ public interface Node {
      * @param all append the other VMs, newest first
      */
     List<VmInfo> list(boolean all) throws IOException;
+
+    /** Returns what the process of a running VM uses of its host. */
+    HostUsage usage(String vm);
 
     /** Waits until a VM is not running, and returns how its last run ended. */
     VmExit await(String vm) throws InterruptedException;

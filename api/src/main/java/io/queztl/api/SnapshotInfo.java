@@ -12,6 +12,7 @@ import org.jspecify.annotations.Nullable;
  * @param addedBytes the part of that space which no older snapshot shares
  * @param parent the snapshot that it holds the changes to, if that still exists
  * @param damaged why it cannot be used; null if it can
+ * @param node the cluster member that stores it; null without a cluster
  */
 public record SnapshotInfo(
         String name,
@@ -21,4 +22,11 @@ public record SnapshotInfo(
         long bytes,
         long addedBytes,
         @Nullable String parent,
-        @Nullable String damaged) {}
+        @Nullable String damaged,
+        @Nullable String node) {
+    /** Returns a copy that names its node. */
+    public SnapshotInfo on(String other) {
+        return new SnapshotInfo(
+                name, vm, taken, memoryBytes, bytes, addedBytes, parent, damaged, other);
+    }
+}

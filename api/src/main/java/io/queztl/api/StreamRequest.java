@@ -33,4 +33,15 @@ public sealed interface StreamRequest {
      * @param tailBytes how much earlier output comes first
      */
     record Console(long tailBytes) implements StreamRequest {}
+
+    /**
+     * Opens {@link Logs} or a {@link Console} so that the reader can continue on another node. The
+     * first frame is {@link #OFFSET}.
+     *
+     * @param offset where in the log to start; null for where {@code output} says
+     */
+    record Resumable(StreamRequest output, @Nullable Long offset) implements StreamRequest {
+        /** The kind of the frame with the offset [8] of the first {@code OUTPUT} byte. */
+        public static final int OFFSET = 32;
+    }
 }

@@ -22,6 +22,8 @@ import org.jspecify.annotations.Nullable;
  * @param labels free-form metadata of a persistent VM
  * @param autoRemove the VM is transient: nothing of it is stored
  * @param folder where relative paths of the spec start; null for the node's working directory
+ * @param node the cluster member on which to create the VM, or {@link #LOCAL}; null to let the
+ *     cluster choose. It is not stored.
  */
 public record VmDefinition(
         VmSpec spec,
@@ -29,7 +31,22 @@ public record VmDefinition(
         @Nullable HealthCheckSpec health,
         Map<String, String> labels,
         boolean autoRemove,
-        @Nullable Path folder) {
+        @Nullable Path folder,
+        @Nullable String node) {
+    /** In place of a node's name: this node, without a record in its cluster. */
+    public static final String LOCAL = ".";
+
+    /** Creates a definition that requests no node. */
+    public VmDefinition(
+            VmSpec spec,
+            Restart restart,
+            @Nullable HealthCheckSpec health,
+            Map<String, String> labels,
+            boolean autoRemove,
+            @Nullable Path folder) {
+        this(spec, restart, health, labels, autoRemove, folder, null);
+    }
+
     /** Copies the labels. */
     public VmDefinition {
         labels = Map.copyOf(labels);
@@ -42,7 +59,7 @@ public record VmDefinition(
 
     /** Returns a copy with another spec. */
     public VmDefinition withSpec(VmSpec other) {
-        return new VmDefinition(other, restart, health, labels, autoRemove, folder);
+        return new VmDefinition(other, restart, health, labels, autoRemove, folder, node);
     }
 
     /** Returns a copy with another name; null for any free name. */
@@ -52,27 +69,32 @@ public record VmDefinition(
 
     /** Returns a copy with another restart policy. */
     public VmDefinition withRestart(Restart other) {
-        return new VmDefinition(spec, other, health, labels, autoRemove, folder);
+        return new VmDefinition(spec, other, health, labels, autoRemove, folder, node);
     }
 
     /** Returns a copy with another health check. */
     public VmDefinition withHealth(@Nullable HealthCheckSpec other) {
-        return new VmDefinition(spec, restart, other, labels, autoRemove, folder);
+        return new VmDefinition(spec, restart, other, labels, autoRemove, folder, node);
     }
 
     /** Returns a copy with other labels. */
     public VmDefinition withLabels(Map<String, String> other) {
-        return new VmDefinition(spec, restart, health, other, autoRemove, folder);
+        return new VmDefinition(spec, restart, health, other, autoRemove, folder, node);
     }
 
     /** Returns a copy that is transient or persistent. */
     public VmDefinition withAutoRemove(boolean other) {
-        return new VmDefinition(spec, restart, health, labels, other, folder);
+        return new VmDefinition(spec, restart, health, labels, other, folder, node);
     }
 
     /** Returns a copy whose relative paths start in another folder. */
     public VmDefinition withFolder(@Nullable Path other) {
-        return new VmDefinition(spec, restart, health, labels, autoRemove, other);
+        return new VmDefinition(spec, restart, health, labels, autoRemove, other, node);
+    }
+
+    /** Returns a copy that requests another node. */
+    public VmDefinition withNode(@Nullable String other) {
+        return new VmDefinition(spec, restart, health, labels, autoRemove, folder, other);
     }
 
     /**

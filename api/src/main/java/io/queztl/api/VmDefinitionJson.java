@@ -17,7 +17,8 @@ import org.jspecify.annotations.Nullable;
  * Keys with default values are left out, so a plain description is a definition, too.
  *
  * <p>Users write {@code restart}, {@code health} and {@code labels}. Messages between processes
- * also carry {@code autoRemove} and {@code folder}, which a user chooses by how the VM is started.
+ * also carry {@code autoRemove}, {@code folder} and {@code node}, which a user chooses by how the
+ * VM is started.
  */
 public final class VmDefinitionJson {
     private static final String RESTART = "restart";
@@ -25,6 +26,7 @@ public final class VmDefinitionJson {
     private static final String LABELS = "labels";
     private static final String AUTO_REMOVE = "autoRemove";
     private static final String FOLDER = "folder";
+    private static final String NODE = "node";
 
     private VmDefinitionJson() {}
 
@@ -56,6 +58,9 @@ public final class VmDefinitionJson {
         }
         if (definition.folder() != null) {
             members.put(FOLDER, definition.folder().toString());
+        }
+        if (definition.node() != null) {
+            members.put(NODE, definition.node());
         }
         return members;
     }
@@ -107,6 +112,10 @@ public final class VmDefinitionJson {
         Map<?, ?> rest = new LinkedHashMap<>(members);
         Object autoRemove = rest.remove(AUTO_REMOVE);
         Object folder = rest.remove(FOLDER);
+        Object node = rest.remove(NODE);
+        if (node != null && !(node instanceof String)) {
+            throw VmSpecJson.wrong(source, "'node' must be a string");
+        }
         if (autoRemove != null && !(autoRemove instanceof Boolean)) {
             throw VmSpecJson.wrong(source, "'autoRemove' must be true or false");
         }
@@ -115,7 +124,8 @@ public final class VmDefinitionJson {
         }
         return readDescription(rest, source, home)
                 .withAutoRemove(Boolean.TRUE.equals(autoRemove))
-                .withFolder(folder == null ? null : Path.of(folder.toString()));
+                .withFolder(folder == null ? null : Path.of(folder.toString()))
+                .withNode((String) node);
     }
 
     /** Reads the value of {@code restart}, which may be absent. */

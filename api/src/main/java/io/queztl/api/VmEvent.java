@@ -7,11 +7,12 @@ import org.jspecify.annotations.Nullable;
  * An event of a persistent VM. The components are the JSON keys of {@code queztl events --json}.
  *
  * @param time in UTC, as {@link java.time.Instant} writes it
- * @param event {@code create}, {@code start}, {@code end}, {@code rename}, {@code remove}, or the
- *     VM's new health status
+ * @param event {@code create}, {@code start}, {@code end}, {@code rename}, {@code remove}, {@code
+ *     migrate}, or the VM's new health status
  * @param status the exit status, for {@code end}
  * @param labels the VM's labels at that time; null in events of earlier versions
  * @param image the name of its image, if it has one
+ * @param node the cluster member on which it happened; null without a cluster
  */
 public record VmEvent(
         String time,
@@ -20,4 +21,10 @@ public record VmEvent(
         String name,
         @Nullable Integer status,
         @Nullable Map<String, String> labels,
-        @Nullable String image) {}
+        @Nullable String image,
+        @Nullable String node) {
+    /** Returns a copy that names its node. */
+    public VmEvent on(String other) {
+        return new VmEvent(time, event, id, name, status, labels, image, other);
+    }
+}

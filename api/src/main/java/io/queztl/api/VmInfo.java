@@ -6,9 +6,10 @@ import org.jspecify.annotations.Nullable;
 /**
  * The state of a VM. The components are the JSON keys of {@code queztl ps --json} and of REST.
  *
- * @param pid its runner's process
+ * @param pid its runner's process, on its node
  * @param state {@code running}, {@code paused}, {@code ending}, {@code silent} or {@code starting};
- *     without a process, {@code created}, {@code ended} or {@code damaged}
+ *     without a process, {@code created}, {@code ended} or {@code damaged}; in a cluster also
+ *     {@code unknown} or {@code migrating}
  * @param reason why it paused by itself, is silent or is damaged
  * @param ports the host ports that are forwarded to it
  * @param id null for a transient VM
@@ -56,6 +57,9 @@ public record VmInfo(
 
     /** The state of a VM whose node does not answer. */
     public static final String UNKNOWN = "unknown";
+
+    /** The state of a VM that has left one node, and is not listed by the next yet. */
+    public static final String MIGRATING = "migrating";
 
     /** Returns a copy that names its node. */
     public VmInfo on(String other) {

@@ -25,6 +25,7 @@ import io.queztl.cli.run.RunCommand;
 import io.queztl.cli.run.RunHelp;
 import io.queztl.cli.vm.VmCommands;
 import io.queztl.node.LocalNode;
+import io.queztl.node.Nodes;
 import io.queztl.runner.AotTraining;
 import io.queztl.runner.Failures;
 import java.io.InputStream;
@@ -117,7 +118,7 @@ public final class Cli extends CommandGroup {
                     ImageStoreCommands.addTo(
                             new CommandLine(new ImageCommand(io)), io, new LocalNode(home));
             case "kernel" -> KernelCommands.line(io, home);
-            case "network" -> NetworkCommands.line(io, new LocalNode(home));
+            case "network" -> NetworkCommands.line(io, Nodes.of(home));
             case "volume" -> VolumeCommands.line(io, new LocalNode(home));
             case "pool" -> PoolCommand.line(home, io);
             case "daemon" -> new CommandLine(new DaemonCommand(home, io));

@@ -5,6 +5,7 @@ import io.queztl.api.cluster.MigrationService;
 import io.queztl.cluster.member.Cluster;
 import io.queztl.cluster.member.ClusterPart;
 import io.queztl.cluster.network.NetworkPart;
+import io.queztl.cluster.view.ViewPart;
 import io.queztl.node.LocalNode;
 import java.util.ArrayList;
 import java.util.List;
@@ -28,7 +29,9 @@ record Parts(Node node, @Nullable MigrationService migrations, List<ClusterPart>
         List<ClusterPart> all = new ArrayList<>();
         all.add(new NetworkPart(cluster));
 
-        Node node = cluster.local();
+        ViewPart view = new ViewPart(cluster);
+        all.add(view);
+        Node node = view.node();
 
         MigrationService migrations = null;
 

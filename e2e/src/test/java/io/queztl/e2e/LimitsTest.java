@@ -2,7 +2,7 @@ package io.queztl.e2e;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.queztl.node.HostUsage;
+import io.queztl.api.HostUsage;
 import io.queztl.testkit.LongTest;
 import java.net.InetAddress;
 import java.net.ServerSocket;

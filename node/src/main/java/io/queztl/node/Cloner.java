@@ -12,6 +12,7 @@ import io.queztl.store.snapshot.CloneSpec;
 import io.queztl.store.snapshot.RestoredState;
 import io.queztl.store.snapshot.SnapshotManifest;
 import io.queztl.store.vm.StoredVm;
+import io.queztl.store.vm.VmStore;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
@@ -22,8 +23,10 @@ import org.jspecify.annotations.Nullable;
 /** Creates and starts VMs from a saved state. */
 final class Cloner {
     private final LocalNode node;
+    private final VmRegistry registry;
 
-    Cloner(LocalNode node) {
+    Cloner(LocalNode node, VmRegistry registry) {
+        this.registry = registry;
         this.node = node;
     }
 
@@ -57,8 +60,7 @@ final class Cloner {
             Consumer<String> progress)
             throws IOException, InterruptedException {
         Guest guest = definition.spec().guest();
-        return node.<IOException>run(
-                definition,
+        VmStore.Filling<IOException> filling =
                 vm -> {
                     RestoredState state = RestoredState.of(vm.folder());
                     state.create(
@@ -72,8 +74,9 @@ final class Cloner {
                     if (guest instanceof Guest.Image image) {
                         copyImageMetadata(manifest, image.image(), vm, progress);
                     }
-                },
-                progress);
+                };
+        return registry.run(
+                definition, progress, (id, named) -> node.run(named, id, filling, progress));
     }
 
     /** Gives a VM what it needs of its image to boot. Older snapshots do not have that. */

@@ -41,16 +41,23 @@ public final class DaemonClient {
         this.home = home;
     }
 
+    /** Returns whether the daemon accepts connections. */
+    public boolean isRunning() {
+        try (SocketChannel _ = connect()) {
+            return true;
+        } catch (IOException e) {
+            return false;
+        }
+    }
+
     /**
      * Starts the daemon unless it is running.
      *
      * @throws CommandException if it does not start
      */
     public void ensureRunning() throws IOException, InterruptedException {
-        try (SocketChannel _ = connect()) {
+        if (isRunning()) {
             return;
-        } catch (IOException e) {
-            // It is not running.
         }
         Path log = VmStore.of(home).logs().resolve("daemon.log");
         Process process = start(ProcessBuilder.Redirect.to(log.toFile()));

@@ -31,6 +31,7 @@ final class Forker {
     static final String LABEL = "io.queztl.fork-of";
 
     private final LocalNode node;
+    private final VmRegistry registry;
 
     /** The names of the forks that any thread is starting on this node. */
     private final Set<String> reserved;
@@ -38,7 +39,8 @@ final class Forker {
     /** The result of one start, which is reported when those of the earlier names have been. */
     private record Attempt(List<String> lines, @Nullable CommandException failure) {}
 
-    Forker(LocalNode node, Set<String> reserved) {
+    Forker(LocalNode node, Set<String> reserved, VmRegistry registry) {
+        this.registry = registry;
         this.reserved = reserved;
         this.node = node;
     }
@@ -64,8 +66,10 @@ final class Forker {
     }
 
     /** Adds the first available names to the list. */
-    private void reserve(String vm, ForkOptions options, List<String> names) throws IOException {
-        Set<String> running = new HashSet<>(node.runningNames());
+    private void reserve(String vm, ForkOptions options, List<String> names)
+            throws IOException, InterruptedException {
+        Set<String> taken = new HashSet<>(node.runningNames());
+        taken.addAll(registry.namesElsewhere());
         // An id is too long to be the start of a name.
         StoredVm stored = node.store().find(vm);
         String own = stored != null && stored.id().equals(vm) ? stored.title() : vm;
@@ -75,7 +79,7 @@ final class Forker {
                 throw CommandException.usage(
                         "invalid VM name '%s'; choose another prefix with --name.".formatted(name));
             }
-            if (!running.contains(name) && isAvailable(name, options) && reserved.add(name)) {
+            if (!taken.contains(name) && isAvailable(name, options) && reserved.add(name)) {
                 names.add(name);
             }
         }
@@ -137,7 +141,7 @@ final class Forker {
 
     /** The saved state that all forks of one call start from. */
     private final class Source {
-        private final Cloner cloner = new Cloner(node);
+        private final Cloner cloner = new Cloner(node, registry);
         private final Path folder;
         private final SnapshotManifest manifest;
         private final @Nullable VmDefinition parent;

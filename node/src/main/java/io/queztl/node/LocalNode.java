@@ -1,5 +1,6 @@
 package io.queztl.node;
 
+import io.queztl.api.HostUsage;
 import io.queztl.api.Node;
 import io.queztl.api.SnapshotService;
 import io.queztl.api.StopOptions;
@@ -34,6 +35,7 @@ import io.queztl.store.vm.StoredVm;
 import io.queztl.store.vm.VmRun;
 import io.queztl.store.vm.VmStore;
 import java.io.IOException;
+import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
 import java.util.Set;
@@ -99,7 +101,12 @@ public final class LocalNode implements Node {
 
     @Override
     public SnapshotService snapshots() {
-        return new LocalSnapshots(this, forkNames);
+        return snapshots(VmRegistry.NONE);
+    }
+
+    /** Returns the snapshots, with a registry for the persistent VMs that start from them. */
+    public SnapshotService snapshots(VmRegistry registry) {
+        return new LocalSnapshots(this, forkNames, registry);
     }
 
     @Override
@@ -164,8 +171,17 @@ public final class LocalNode implements Node {
             throw CommandException.usage(
                     "an auto-removed VM exists only while it runs; run it instead of creating it.");
         }
-        definition.validate();
+        check(definition);
         return StoredDefinition.create(home, id, definition, filling);
+    }
+
+    private static void check(VmDefinition definition) {
+        definition.validate();
+        if (definition.node() != null && !definition.node().equals(VmDefinition.LOCAL)) {
+            throw CommandException.usage(
+                    "cannot place the VM on node '%s': this node is in no cluster; see 'queztl cluster --help'."
+                            .formatted(definition.node()));
+        }
     }
 
     @Override
@@ -174,15 +190,30 @@ public final class LocalNode implements Node {
         if (!definition.autoRemove()) {
             return run(definition, vm -> {}, progress);
         }
-        definition.validate();
-        return queue.inTurn(progress, () -> launcher.startTransient(definition, progress));
+        check(definition);
+        return queue.inTurn(
+                progress, () -> launcher.startTransient(definition.withNode(null), progress));
     }
 
     /** Runs a new persistent VM with further files, which appear atomically with it. */
     public <E extends Exception> String run(
             VmDefinition definition, VmStore.Filling<E> filling, Consumer<String> progress)
             throws E, IOException, InterruptedException {
-        StoredVm vm = createUnnamed(definition, VmStore.newId(), filling);
+        return run(definition, VmStore.newId(), filling, progress);
+    }
+
+    /**
+     * Runs a new persistent VM under a given id.
+     *
+     * @param id from {@link VmStore#newId}
+     */
+    public <E extends Exception> String run(
+            VmDefinition definition,
+            String id,
+            VmStore.Filling<E> filling,
+            Consumer<String> progress)
+            throws E, IOException, InterruptedException {
+        StoredVm vm = createUnnamed(definition, id, filling);
         String name;
         try {
             name =
@@ -362,6 +393,29 @@ public final class LocalNode implements Node {
     @Override
     public List<VmInfo> list(boolean all) throws IOException {
         return catalog.list(all);
+    }
+
+    /** Lists the VMs in a limited time; those that have not answered by then are silent. */
+    public List<VmInfo> list(boolean all, Duration limit) throws IOException, InterruptedException {
+        return catalog.list(all, limit);
+    }
+
+    /** Returns whether and how this node has a VM, without querying it; null if it has none. */
+    public @Nullable VmPresence presence(String vm) {
+        return catalog.presence(vm);
+    }
+
+    @Override
+    public HostUsage usage(String vm) {
+        VmInfo info = get(vm);
+        try {
+            if (info.pid() != null) {
+                return HostUsage.of(info.pid());
+            }
+        } catch (IOException e) {
+            // It has just ended.
+        }
+        throw VmCatalog.notRunning(info.name());
     }
 
     /** Lists the names of the running VMs without querying them, which is slow on a busy host. */

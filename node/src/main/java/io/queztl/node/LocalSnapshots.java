@@ -23,11 +23,13 @@ import org.jspecify.annotations.Nullable;
 /** The snapshots of a {@link LocalNode}. */
 final class LocalSnapshots implements SnapshotService {
     private final LocalNode node;
+    private final VmRegistry registry;
     private final Forker forker;
 
-    LocalSnapshots(LocalNode node, Set<String> forkNames) {
+    LocalSnapshots(LocalNode node, Set<String> forkNames, VmRegistry registry) {
+        this.registry = registry;
         this.node = node;
-        forker = new Forker(node, forkNames);
+        forker = new Forker(node, forkNames, registry);
     }
 
     private SnapshotStore store() {
@@ -59,7 +61,15 @@ final class LocalSnapshots implements SnapshotService {
                     long bytes = store.bytes(name);
                     all.add(
                             new SnapshotInfo(
-                                    name, "", Instant.EPOCH, 0, bytes, 0, null, e.getMessage()));
+                                    name,
+                                    "",
+                                    Instant.EPOCH,
+                                    0,
+                                    bytes,
+                                    0,
+                                    null,
+                                    e.getMessage(),
+                                    null));
                 }
             }
         }
@@ -79,6 +89,7 @@ final class LocalSnapshots implements SnapshotService {
                             store.bytes(entry.name()),
                             store.bytes(entry.name(), counted),
                             parents.get(entry.name()),
+                            null,
                             null));
         }
         all.sort(Comparator.comparing(SnapshotInfo::name));
@@ -108,7 +119,7 @@ final class LocalSnapshots implements SnapshotService {
     @Override
     public String restore(String snapshot, RestoreOptions options, Consumer<String> progress)
             throws IOException, InterruptedException {
-        return new Cloner(node).restore(store().folder(snapshot), options, progress);
+        return new Cloner(node, registry).restore(store().folder(snapshot), options, progress);
     }
 
     @Override

@@ -11,7 +11,9 @@ import java.io.IOException;
 import java.io.InterruptedIOException;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
+import java.util.ArrayDeque;
 import java.util.Arrays;
+import java.util.Deque;
 import org.jspecify.annotations.Nullable;
 
 /** The log of a background VM as a stream; with a control connection, its console. */
@@ -25,7 +27,7 @@ final class LogStream implements VmStream {
     private final boolean follow;
     private final @Nullable ControlClient console;
     private final byte[] buffer = new byte[ExecFrames.MAX];
-    private @Nullable String notice;
+    private final Deque<ExecFrames.Frame> preamble = new ArrayDeque<>();
     private boolean idle;
 
     private LogStream(LogReader log, boolean follow, @Nullable ControlClient console) {
@@ -40,9 +42,7 @@ final class LogStream implements VmStream {
         if (request.tailLines() != null) {
             log.tail(request.tailLines());
         } else if (log.discarded() > 0) {
-            stream.notice =
-                    "queztl: the first %d MiB of this output have been discarded.\n"
-                            .formatted(log.discarded() >> 20);
+            stream.noteDiscarded();
         }
         return stream;
     }
@@ -54,12 +54,36 @@ final class LogStream implements VmStream {
         return new LogStream(log, true, client);
     }
 
+    /**
+     * Makes the stream start with its offset, as {@link StreamRequest.Resumable} describes.
+     *
+     * @param offset null to start where the stream is
+     */
+    LogStream resumable(@Nullable Long offset) throws IOException {
+        if (offset != null) {
+            preamble.clear();
+            log.seek(offset);
+            if (offset < log.discarded()) {
+                noteDiscarded();
+            }
+        }
+        byte[] position = ByteBuffer.allocate(Long.BYTES).putLong(log.position()).array();
+        preamble.addFirst(new ExecFrames.Frame(StreamRequest.Resumable.OFFSET, position));
+        return this;
+    }
+
+    private void noteDiscarded() {
+        String notice =
+                "queztl: the first %d MiB of this output have been discarded.\n"
+                        .formatted(log.discarded() >> 20);
+        preamble.add(
+                new ExecFrames.Frame(ExecFrames.ERROR, notice.getBytes(StandardCharsets.UTF_8)));
+    }
+
     @Override
     public ExecFrames.@Nullable Frame read() throws IOException {
-        if (notice != null) {
-            byte[] text = notice.getBytes(StandardCharsets.UTF_8);
-            notice = null;
-            return new ExecFrames.Frame(ExecFrames.ERROR, text);
+        if (!preamble.isEmpty()) {
+            return preamble.remove();
         }
         if (idle) {
             pause();

@@ -59,7 +59,8 @@ final class Rollback {
                 state.prepare(snapshot, manifest.spec(), guest, resume())) {
             if (guest instanceof Guest.Image image && ImageMetadata.ofVm(vm.folder()).isEmpty()) {
                 // The VM has never run.
-                new Cloner(node).copyImageMetadata(manifest, image.image(), vm, progress);
+                new Cloner(node, VmRegistry.NONE)
+                        .copyImageMetadata(manifest, image.image(), vm, progress);
             }
             node.stop(vm.id(), StopOptions.FORCE);
             try (VmLock _ = VmLock.take(vm)) {

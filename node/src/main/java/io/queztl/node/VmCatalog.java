@@ -10,6 +10,7 @@ import io.queztl.base.ErrorCode;
 import io.queztl.base.files.Home;
 import io.queztl.base.files.RuntimeFolder;
 import io.queztl.store.vm.Health;
+import io.queztl.store.vm.Place;
 import io.queztl.store.vm.StoredVm;
 import io.queztl.store.vm.VmLock;
 import io.queztl.store.vm.VmMetadata;
@@ -17,11 +18,19 @@ import io.queztl.store.vm.VmRun;
 import io.queztl.store.vm.VmStore;
 import java.io.IOException;
 import java.nio.file.Files;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashSet;
+import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.Future;
+import java.util.concurrent.FutureTask;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -96,11 +105,60 @@ final class VmCatalog {
         }
     }
 
+    @Nullable VmPresence presence(String vm) {
+        StoredVm stored = store.find(vm);
+        boolean running = stored != null && stored.running();
+        if (!running && isTransient(vm)) {
+            return new VmPresence(null, true, false);
+        }
+        if (stored == null) {
+            return null;
+        }
+        // The place is read last: it says 'left' before the lock is released.
+        boolean here = stored.place().state() == Place.State.HERE;
+        return here && !stored.exists() ? null : new VmPresence(stored.id(), running, !here);
+    }
+
     List<VmInfo> list(boolean all) throws IOException {
+        Map<String, Operation.@Nullable Summary> running = new LinkedHashMap<>();
+        for (String name : sockets().names()) {
+            running.put(name, summary(name));
+        }
+        return list(all, running);
+    }
+
+    /** Queries all running VMs at once. */
+    List<VmInfo> list(boolean all, Duration limit) throws IOException, InterruptedException {
+        long end = System.nanoTime() + limit.toNanos();
+        Map<String, Future<Operation.@Nullable Summary>> queries = new LinkedHashMap<>();
+        for (String name : sockets().names()) {
+            FutureTask<Operation.@Nullable Summary> query = new FutureTask<>(() -> summary(name));
+            Thread.startVirtualThread(query);
+            queries.put(name, query);
+        }
+        Map<String, Operation.@Nullable Summary> running = new LinkedHashMap<>();
+        for (var query : queries.entrySet()) {
+            try {
+                running.put(
+                        query.getKey(),
+                        query.getValue().get(end - System.nanoTime(), TimeUnit.NANOSECONDS));
+            } catch (ExecutionException | TimeoutException e) {
+                running.put(query.getKey(), silent(query.getKey()));
+            }
+        }
+        return list(all, running);
+    }
+
+    private static Operation.Summary silent(String name) {
+        return new Operation.Summary(name, null, VmInfo.SILENT, null, null, null, null);
+    }
+
+    private List<VmInfo> list(boolean all, Map<String, Operation.@Nullable Summary> running) {
         List<VmInfo> vms = new ArrayList<>();
         Set<String> seen = new HashSet<>();
-        for (String name : sockets().names()) {
-            Operation.Summary summary = summary(name);
+        for (var each : running.entrySet()) {
+            String name = each.getKey();
+            Operation.Summary summary = each.getValue();
             if (summary != null) {
                 StoredVm stored = store.find(name);
                 // A transient VM may have the name of a stopped one.
@@ -210,9 +268,7 @@ final class VmCatalog {
             try {
                 return Operations.ask(client, new Operation.Info());
             } catch (CommandException e) {
-                return client.silent()
-                        ? new Operation.Summary(name, null, VmInfo.SILENT, null, null, null, null)
-                        : null;
+                return client.silent() ? silent(name) : null;
             }
         } catch (CommandException e) {
             return null;

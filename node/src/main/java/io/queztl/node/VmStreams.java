@@ -23,6 +23,9 @@ final class VmStreams {
     }
 
     VmStream open(String vm, StreamRequest request) throws IOException {
+        if (request instanceof StreamRequest.Resumable resumable) {
+            return output(vm, resumable).resumable(resumable.offset());
+        }
         if (request instanceof StreamRequest.Logs logs) {
             return LogStream.ofLog(log(vm), logs);
         }
@@ -51,6 +54,22 @@ final class VmStreams {
             if (!opened) {
                 client.close();
             }
+        }
+    }
+
+    private LogStream output(String vm, StreamRequest.Resumable request) throws IOException {
+        StreamRequest output = request.output();
+        if (!(output instanceof StreamRequest.Logs || output instanceof StreamRequest.Console)) {
+            throw CommandException.usage("only a log or a console can be resumed at an offset.");
+        }
+        try {
+            return (LogStream) open(vm, output);
+        } catch (CommandException e) {
+            if (request.offset() == null || e.code() != ErrorCode.NOT_FOUND) {
+                throw e;
+            }
+            // The VM has ended since, and the console still has its last output to show.
+            return LogStream.ofLog(log(vm), new StreamRequest.Logs(null, true));
         }
     }
 

@@ -7,6 +7,7 @@ import io.queztl.base.process.HostIo;
 import io.queztl.base.process.Progress;
 import io.queztl.node.Launcher;
 import io.queztl.node.LocalNode;
+import io.queztl.node.Nodes;
 import io.queztl.node.PoolClient;
 import io.queztl.node.StartQueue;
 import io.queztl.runner.AotTraining;
@@ -14,6 +15,7 @@ import io.queztl.runner.RunEnd;
 import io.queztl.runner.RunListener;
 import io.queztl.runner.RunnerMain;
 import io.queztl.runner.VmRunner;
+import io.queztl.store.cluster.MemberFile;
 import io.queztl.store.pool.Pool;
 import java.io.IOException;
 import java.util.OptionalInt;
@@ -39,7 +41,7 @@ public final class ForegroundRun {
         RunListener listener = quiet ? RunListener.NONE : RunListener.of(new Progress(io));
         if (AotTraining.isRecording()) {
             RunnerMain.rehearse(home, vm);
-            AotTraining.load(RestoreRun.class, RestoreOptions.class);
+            AotTraining.load(RestoreRun.class, RestoreOptions.class, Nodes.class, MemberFile.class);
             AotTraining.load(LocalNode.class, Launcher.class, StartQueue.class, PoolClient.class);
         }
         return new VmRunner(home, vm.spec(), io, listener)

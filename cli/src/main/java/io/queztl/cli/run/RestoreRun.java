@@ -5,7 +5,7 @@ import io.queztl.api.VmDefinition;
 import io.queztl.api.spec.VmSpec;
 import io.queztl.base.files.Home;
 import io.queztl.base.process.HostIo;
-import io.queztl.node.LocalNode;
+import io.queztl.node.Nodes;
 import io.queztl.runner.ExitStatus;
 import io.queztl.store.snapshot.SnapshotManifest;
 import io.queztl.store.snapshot.SnapshotStore;
@@ -20,10 +20,7 @@ public record RestoreRun(String snapshot, RestoreOptions options, boolean detach
             return ForegroundRun.run(home, VmDefinition.of(foregroundSpec(home)), io, true);
         }
         io.lines()
-                .println(
-                        new LocalNode(home)
-                                .snapshots()
-                                .restore(snapshot, options, io.err()::println));
+                .println(Nodes.of(home).snapshots().restore(snapshot, options, io.err()::println));
         return ExitStatus.OK;
     }
 

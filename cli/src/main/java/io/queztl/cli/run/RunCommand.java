@@ -1,6 +1,5 @@
 package io.queztl.cli.run;
 
-import io.queztl.api.Node;
 import io.queztl.api.VmDefinition;
 import io.queztl.api.VmDefinitionJson;
 import io.queztl.api.spec.AcceleratorChoice;
@@ -18,10 +17,8 @@ import io.queztl.cli.common.CpuAmount;
 import io.queztl.cli.common.Version;
 import io.queztl.guests.kernel.KernelCommandLine;
 import io.queztl.guests.kernel.KernelStore;
-import io.queztl.node.Launcher;
-import io.queztl.node.LocalNode;
+import io.queztl.node.Nodes;
 import io.queztl.node.SpecResolver;
-import io.queztl.node.StartQueue;
 import io.queztl.runner.ExitStatus;
 import io.queztl.vmm.config.Limits;
 import io.queztl.vmm.config.MemorySize;
@@ -87,7 +84,15 @@ import picocli.CommandLine.Spec;
 public final class RunCommand implements Callable<Integer> {
     /** The options that go with {@code --spec}, beside those for health checks. */
     private static final List<String> WITH_SPEC =
-            List.of("--spec", "--print-spec", "--detach", "--rm", "--restart", "--no-healthcheck");
+            List.of(
+                    "--spec",
+                    "--print-spec",
+                    "--detach",
+                    "--rm",
+                    "--restart",
+                    "--no-healthcheck",
+                    "--node",
+                    "--local");
 
     private final Home home;
     private final HostIo io;
@@ -240,7 +245,7 @@ public final class RunCommand implements Callable<Integer> {
             names = "--spec",
             paramLabel = "FILE",
             description =
-                    "run the VM that this JSON file describes; only -d, --rm, --restart"
+                    "run the VM that this JSON file describes; only -d, --rm, --restart, --node, --local"
                             + " and the health options may be added")
     private @Nullable Path specFile;
 
@@ -259,6 +264,7 @@ public final class RunCommand implements Callable<Integer> {
 
     @Mixin private ControlOptions control = new ControlOptions();
 
+    @Mixin private PlacementOptions placement = new PlacementOptions();
     @Mixin private DeviceOptions devices = new DeviceOptions();
 
     @Mixin private InstrumentationOptions instrumentation = new InstrumentationOptions();
@@ -271,18 +277,23 @@ public final class RunCommand implements Callable<Integer> {
     @Override
     public Integer call() throws IOException, InterruptedException {
         VmDefinition vm = definition();
+        String node = placement.node(guestOptions.detached() && !printSpec);
         if (printSpec) {
             io.lines().println(VmDefinitionJson.write(vm, home));
             return ExitStatus.OK;
         }
         if (guestOptions.detached()) {
-            Launcher launcher =
-                    guestOptions.quiet() ? new Launcher(home).quiet() : new Launcher(home);
-            Node node = new LocalNode(home, launcher, StartQueue.unlimited(), null);
-            io.lines().println(node.run(vm, io.err()::println));
+            io.lines().println(Nodes.of(home).run(vm.withNode(node), this::report));
             return ExitStatus.OK;
         }
         return ForegroundRun.run(home, vm, io, guestOptions.quiet());
+    }
+
+    private void report(String line) {
+        // The steps of a start end with dots, on whichever node it happens.
+        if (!(guestOptions.quiet() && line.endsWith(" ..."))) {
+            io.err().println(line);
+        }
     }
 
     private void warn(String message) {

@@ -127,6 +127,7 @@ public final class RunHelp {
                         "--firmware-debug",
                         "--debug-exit",
                         "--debug-console"));
+        groups.put("In a cluster", List.of("--node", "--local"));
         groups.put("For programs that run VMs", List.of("--spec", "--print-spec"));
         return groups;
     }

@@ -3,7 +3,7 @@ package io.queztl.cli.snapshot;
 import io.queztl.api.ForkOptions;
 import io.queztl.base.files.Home;
 import io.queztl.base.process.HostIo;
-import io.queztl.node.LocalNode;
+import io.queztl.node.Nodes;
 import io.queztl.runner.ExitStatus;
 import java.io.IOException;
 import java.util.concurrent.Callable;
@@ -51,7 +51,7 @@ public final class ForkCommand implements Callable<Integer> {
     @Override
     public Integer call() throws IOException, InterruptedException {
         ForkOptions options = new ForkOptions(copies, prefix, autoRemove);
-        new LocalNode(home).snapshots().fork(vm, options, io.err()::println, io.lines()::println);
+        Nodes.of(home).snapshots().fork(vm, options, io.err()::println, io.lines()::println);
         return ExitStatus.OK;
     }
 }

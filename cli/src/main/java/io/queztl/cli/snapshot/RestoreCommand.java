@@ -8,7 +8,7 @@ import io.queztl.base.files.Home;
 import io.queztl.base.process.HostIo;
 import io.queztl.cli.run.RestoreRun;
 import io.queztl.devices.net.user.PortForward;
-import io.queztl.node.LocalNode;
+import io.queztl.node.Nodes;
 import io.queztl.runner.ExitStatus;
 import java.io.IOException;
 import java.util.ArrayList;
@@ -100,8 +100,7 @@ public final class RestoreCommand implements Callable<Integer> {
             throw CommandException.usage(
                     "--into keeps the VM's definition; leave out --name, --rm, --publish and --accel.");
         }
-        io.lines()
-                .println(new LocalNode(home).snapshots().rollback(snapshot, vm, io.err()::println));
+        io.lines().println(Nodes.of(home).snapshots().rollback(snapshot, vm, io.err()::println));
         return ExitStatus.OK;
     }
 }

@@ -5,7 +5,7 @@ import io.queztl.base.ErrorCode;
 import io.queztl.base.files.Home;
 import io.queztl.base.process.HostIo;
 import io.queztl.cli.common.EachName;
-import io.queztl.node.LocalNode;
+import io.queztl.node.Nodes;
 import io.queztl.runner.ExitStatus;
 import java.io.IOException;
 import java.util.List;
@@ -72,7 +72,7 @@ public final class SnapshotCommand implements Callable<Integer> {
                     ErrorCode.INVALID_ARGUMENT,
                     "missing VM name: 'queztl snapshot NAME' saves a VM, and 'queztl snapshot ls' lists the snapshots.");
         }
-        io.lines().println(new LocalNode(home).snapshots().take(vm, snapshot, full).name());
+        io.lines().println(Nodes.of(home).snapshots().take(vm, snapshot, full).name());
         return ExitStatus.OK;
     }
 
@@ -95,7 +95,7 @@ public final class SnapshotCommand implements Callable<Integer> {
 
         @Override
         public Integer call() throws IOException, InterruptedException {
-            return EachName.run(io, names, new LocalNode(home).snapshots()::remove);
+            return EachName.run(io, names, Nodes.of(home).snapshots()::remove);
         }
     }
 }

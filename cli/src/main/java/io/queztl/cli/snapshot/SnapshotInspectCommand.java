@@ -6,7 +6,7 @@ import io.queztl.api.spec.VmSpecJson;
 import io.queztl.base.files.Home;
 import io.queztl.base.json.Json;
 import io.queztl.base.process.HostIo;
-import io.queztl.node.LocalNode;
+import io.queztl.node.Nodes;
 import io.queztl.runner.ExitStatus;
 import io.queztl.store.snapshot.SnapshotManifest;
 import io.queztl.vmm.config.MemorySize;
@@ -49,7 +49,7 @@ final class SnapshotInspectCommand implements Callable<Integer> {
 
     @Override
     public Integer call() {
-        SnapshotDetails snapshot = new LocalNode(home).snapshots().inspect(name);
+        SnapshotDetails snapshot = Nodes.of(home).snapshots().inspect(name);
         SortedMap<String, Long> files = snapshot.files();
         String parent = snapshot.parent();
         PrintStream out = io.lines();

@@ -5,7 +5,8 @@ import io.queztl.base.files.Home;
 import io.queztl.base.json.Json;
 import io.queztl.base.process.HostIo;
 import io.queztl.cli.common.ListOptions;
-import io.queztl.node.LocalNode;
+import io.queztl.cli.common.NodeColumn;
+import io.queztl.node.Nodes;
 import io.queztl.runner.ExitStatus;
 import io.queztl.vmm.config.MemorySize;
 import java.io.PrintStream;
@@ -24,7 +25,7 @@ import picocli.CommandLine.Mixin;
 /** {@code queztl snapshot ls}. */
 @Command(name = "ls", description = "Lists snapshots.", mixinStandardHelpOptions = true)
 final class SnapshotLsCommand implements Callable<Integer> {
-    private static final String FORMAT = "%-24s %-20s %-20s %8s %10s  %s%n";
+    private static final String FORMAT = "%-24s %s%-20s %-20s %8s %10s  %s%n";
 
     private final Home home;
     private final HostIo io;
@@ -39,7 +40,7 @@ final class SnapshotLsCommand implements Callable<Integer> {
     @Override
     public Integer call() {
         PrintStream out = io.lines();
-        List<SnapshotInfo> all = new ArrayList<>(new LocalNode(home).snapshots().list());
+        List<SnapshotInfo> all = new ArrayList<>(Nodes.of(home).snapshots().list());
         if (form.quiet) {
             all.forEach(snapshot -> out.println(snapshot.name()));
             return ExitStatus.OK;
@@ -54,16 +55,18 @@ final class SnapshotLsCommand implements Callable<Integer> {
             out.println(Json.write(all.stream().map(SnapshotLsCommand::members).toList()));
             return ExitStatus.OK;
         }
-        out.printf(FORMAT, "NAME", "VM", "TAKEN", "MEMORY", "ON DISK", "PARENT");
+        NodeColumn nodes = NodeColumn.of(home, all.stream().map(SnapshotInfo::node).toList());
+        out.printf(FORMAT, "NAME", nodes.heading(), "VM", "TAKEN", "MEMORY", "ON DISK", "PARENT");
         for (SnapshotInfo snapshot : all) {
             if (snapshot.damaged() != null) {
-                out.printf("%-24s damaged%n", snapshot.name());
+                out.printf("%-24s %sdamaged%n", snapshot.name(), nodes.cell(snapshot.node()));
                 continue;
             }
             out.printf(
                     Locale.ROOT,
                     FORMAT,
                     snapshot.name(),
+                    nodes.cell(snapshot.node()),
                     snapshot.vm(),
                     snapshot.taken(),
                     MemorySize.format(snapshot.memoryBytes()),
@@ -75,6 +78,9 @@ final class SnapshotLsCommand implements Callable<Integer> {
 
     private static Map<String, @Nullable Object> members(SnapshotInfo snapshot) {
         Map<String, @Nullable Object> members = new LinkedHashMap<>();
+        if (snapshot.node() != null) {
+            members.put("node", snapshot.node());
+        }
         if (snapshot.damaged() != null) {
             members.put("damaged", snapshot.damaged());
             members.put("name", snapshot.name());

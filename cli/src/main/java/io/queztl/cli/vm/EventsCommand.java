@@ -16,7 +16,7 @@ import picocli.CommandLine.Option;
 @Command(
         name = "events",
         description = {
-            "Prints a line whenever a persistent VM is created, starts, ends, is renamed or deleted, or"
+            "Prints a line whenever a persistent VM is created, starts, ends, is renamed, migrated or deleted, or"
                     + " becomes healthy or unhealthy."
         },
         mixinStandardHelpOptions = true)
@@ -52,6 +52,7 @@ final class EventsCommand extends NodeCommand {
             return Json.write(RecordJson.PLAIN.write(event));
         }
         String status = event.status() == null ? "" : "  status " + event.status();
-        return "%s  %-7s %s%s".formatted(event.time(), event.event(), event.name(), status);
+        String node = event.node() == null ? "" : "  on " + event.node();
+        return "%s  %-7s %s%s%s".formatted(event.time(), event.event(), event.name(), status, node);
     }
 }

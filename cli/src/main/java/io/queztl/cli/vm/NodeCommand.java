@@ -4,7 +4,7 @@ import io.queztl.api.Node;
 import io.queztl.base.CommandException;
 import io.queztl.base.files.Home;
 import io.queztl.base.process.HostIo;
-import io.queztl.node.LocalNode;
+import io.queztl.node.Nodes;
 import io.queztl.runner.ExitStatus;
 import java.io.IOException;
 import java.util.List;
@@ -25,7 +25,7 @@ abstract class NodeCommand implements Callable<Integer> {
     /** Created on first use, because every command is constructed, whichever one runs. */
     final Node node() {
         if (node == null) {
-            node = new LocalNode(home);
+            node = Nodes.of(home);
         }
         return node;
     }

@@ -6,6 +6,7 @@ import io.queztl.base.json.Json;
 import io.queztl.base.json.RecordJson;
 import io.queztl.base.process.HostIo;
 import io.queztl.cli.common.ListOptions;
+import io.queztl.cli.common.NodeColumn;
 import io.queztl.vmm.config.MemorySize;
 import java.io.IOException;
 import java.io.PrintStream;
@@ -23,10 +24,11 @@ import picocli.CommandLine.Option;
 /** {@code queztl ps}: lists VMs. */
 @Command(
         name = "ps",
-        description = "Lists this user's running virtual machines.",
+        description =
+                "Lists this user's running virtual machines; in a cluster, those of all nodes.",
         mixinStandardHelpOptions = true)
 final class PsCommand extends NodeCommand {
-    private static final String FORMAT = "%-20s %8s %-8s %5s %8s %10s%s%n";
+    private static final String FORMAT = "%-20s %s%8s %-8s %5s %8s %10s%s%n";
 
     @Option(
             names = {"-a", "--all"},
@@ -51,11 +53,13 @@ final class PsCommand extends NodeCommand {
             vms.forEach(vm -> out.println(vm.name()));
             return 0;
         }
-        out.printf(FORMAT, "NAME", "PID", "STATE", "CPUS", "MEMORY", "UPTIME", "");
+        NodeColumn nodes = NodeColumn.of(home, vms.stream().map(VmInfo::node).toList());
+        out.printf(FORMAT, "NAME", nodes.heading(), "PID", "STATE", "CPUS", "MEMORY", "UPTIME", "");
         for (VmInfo vm : vms) {
             out.printf(
                     FORMAT,
                     vm.name(),
+                    nodes.cell(vm.node()),
                     text(vm.pid()),
                     vm.state(),
                     text(vm.cpus()),

@@ -1,5 +1,6 @@
 package io.queztl.docker.stream;
 
+import io.queztl.api.HostUsage;
 import io.queztl.api.VmInfo;
 import io.queztl.api.control.Operation;
 import io.queztl.base.CommandException;
@@ -9,7 +10,6 @@ import io.queztl.docker.container.Containers;
 import io.queztl.docker.http.DockerException;
 import io.queztl.docker.http.HttpExchange;
 import io.queztl.docker.http.Routes;
-import io.queztl.node.HostUsage;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.nio.charset.StandardCharsets;

@@ -101,6 +101,16 @@ public final class LogReader implements AutoCloseable {
         file.seek(Math.max(first, file.length() - bytes));
     }
 
+    /** Returns the offset of the next byte. */
+    public long position() throws IOException {
+        return file.getFilePointer();
+    }
+
+    /** Continues at an offset, or after the discarded bytes if it is among them. */
+    public void seek(long offset) throws IOException {
+        file.seek(Math.max(first, offset));
+    }
+
     /** Reads the available bytes; -1 if there are none yet. */
     public int read(byte[] buffer) throws IOException {
         return file.read(buffer);

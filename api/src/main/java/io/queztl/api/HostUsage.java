@@ -1,4 +1,4 @@
-package io.queztl.node;
+package io.queztl.api;
 
 import java.io.IOException;
 import java.nio.file.Files;

@@ -1,0 +1,22 @@
+package io.queztl.cluster.scheduler;
+
+import io.queztl.api.spec.AcceleratorChoice;
+import io.queztl.api.spec.VmSpec;
+
+/**
+ * What a VM needs of a node.
+ *
+ * @param kvm it runs only under KVM
+ */
+public record Demand(int cpus, long memoryBytes, boolean kvm) {
+    /** Creates the demand of a VM that runs with either accelerator. */
+    public Demand(int cpus, long memoryBytes) {
+        this(cpus, memoryBytes, false);
+    }
+
+    /** Returns the demand of a VM. */
+    public static Demand of(VmSpec spec) {
+        return new Demand(
+                spec.cpus(), spec.memoryBytes(), spec.accelerator() == AcceleratorChoice.KVM);
+    }
+}

@@ -1,0 +1,39 @@
+package io.queztl.cluster.scheduler;
+
+/**
+ * The size of a node, and how much of it is in use.
+ *
+ * @param drained it accepts no VMs
+ * @param kvm its user can open {@code /dev/kvm}
+ * @param usedCpus the vCPUs of its running and starting VMs
+ * @param usedMemoryBytes their RAM, whether or not the guests have touched it
+ * @param freeMemoryBytes what its host has available, less the RAM of the VMs that are starting
+ */
+public record NodeLoad(
+        String node,
+        boolean drained,
+        boolean kvm,
+        int cpus,
+        long memoryBytes,
+        long usedCpus,
+        long usedMemoryBytes,
+        long freeMemoryBytes) {
+    /** Returns the load with one more VM, which has not started yet. */
+    public NodeLoad plus(Demand vm) {
+        return new NodeLoad(
+                node,
+                drained,
+                kvm,
+                cpus,
+                memoryBytes,
+                usedCpus + vm.cpus(),
+                usedMemoryBytes + vm.memoryBytes(),
+                Math.max(freeMemoryBytes - vm.memoryBytes(), 0));
+    }
+
+    /** Returns a copy of a node that is drained, or is not. */
+    public NodeLoad withDrained(boolean other) {
+        return new NodeLoad(
+                node, other, kvm, cpus, memoryBytes, usedCpus, usedMemoryBytes, freeMemoryBytes);
+    }
+}

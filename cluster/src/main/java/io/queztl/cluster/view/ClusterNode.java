@@ -1,0 +1,151 @@
+package io.queztl.cluster.view;
+
+import io.queztl.api.Node;
+import io.queztl.api.SnapshotService;
+import io.queztl.api.VmDefinition;
+import io.queztl.api.VmDetails;
+import io.queztl.api.VmEvent;
+import io.queztl.api.VmInfo;
+import io.queztl.api.VmUpdate;
+import io.queztl.api.control.Follower;
+import io.queztl.api.resource.NetworkService;
+import io.queztl.base.CommandException;
+import io.queztl.base.ErrorCode;
+import io.queztl.cluster.member.Cluster;
+import io.queztl.cluster.network.ClusterNetworks;
+import io.queztl.cluster.state.VmRecord;
+import io.queztl.node.RoutingNode;
+import java.io.IOException;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.function.Consumer;
+
+/**
+ * The {@link Node} of a member's daemon, which reaches all VMs of the cluster. Only calls that take
+ * a name need a quorum.
+ */
+public final class ClusterNode extends RoutingNode {
+    private final Cluster cluster;
+    private final VmOwner own;
+    private final Placement placement;
+
+    ClusterNode(Cluster cluster, VmOwner own) {
+        super(cluster.local(), new VmLocator(cluster));
+        this.cluster = cluster;
+        this.own = own;
+        placement = new Placement(cluster);
+    }
+
+    private VmOwner owner(String node) {
+        return node.equals(cluster.self()) ? own : cluster.peers().service(node, VmOwner.class);
+    }
+
+    /** Returns the error for a method that cannot throw InterruptedException. */
+    static CommandException interrupted(InterruptedException e) {
+        Thread.currentThread().interrupt();
+        return new CommandException(
+                ErrorCode.UNAVAILABLE, "interrupted while waiting for the other nodes.", e);
+    }
+
+    @Override
+    public VmInfo create(VmDefinition definition) throws IOException {
+        if (definition.autoRemove() || staysHere(definition)) {
+            return cluster.local().create(definition).on(cluster.self());
+        }
+        try {
+            return placement.place(
+                    definition,
+                    _ -> {},
+                    (node, id, vm) -> owner(node).create(id, vm, cluster.self()).on(node));
+        } catch (InterruptedException e) {
+            throw interrupted(e);
+        }
+    }
+
+    @Override
+    public String run(VmDefinition definition, Consumer<String> progress)
+            throws IOException, InterruptedException {
+        if (staysHere(definition)) {
+            return cluster.local().run(definition, progress);
+        }
+        return placement.place(
+                definition,
+                progress,
+                (node, id, vm) -> owner(node).run(id, vm, cluster.self(), progress));
+    }
+
+    @Override
+    public VmInfo update(String vm, VmUpdate change) throws IOException, InterruptedException {
+        return router().call(
+                        vm,
+                        (route, key) ->
+                                route.named(
+                                        owner(Objects.requireNonNull(route.member()))
+                                                .update(key, change)));
+    }
+
+    @Override
+    public VmInfo get(String vm) {
+        try {
+            return super.get(vm);
+        } catch (CommandException e) {
+            return VmRecords.unknown(recordIfSilent(vm, e));
+        }
+    }
+
+    @Override
+    public VmDetails inspect(String vm) {
+        try {
+            return super.inspect(vm);
+        } catch (CommandException e) {
+            VmRecord record = recordIfSilent(vm, e);
+            return new VmDetails(
+                    VmRecords.unknown(record), VmRecords.definition(record, cluster.home()), null);
+        }
+    }
+
+    private VmRecord recordIfSilent(String vm, CommandException failure) {
+        VmRecord record =
+                failure.code() == ErrorCode.UNAVAILABLE
+                        ? VmLocator.record(cluster.store().current(), vm)
+                        : null;
+        if (record == null) {
+            throw failure;
+        }
+        return record;
+    }
+
+    @Override
+    public List<VmInfo> list(boolean all) throws IOException {
+        Duration limit = cluster.scaled(Survey.SHORT);
+        Survey<List<VmInfo>> others =
+                Survey.start(Survey.others(cluster), _ -> limit, node -> owner(node).list(all));
+        try {
+            List<VmInfo> here = own.list(all);
+            Map<String, List<VmInfo>> answers = others.answers();
+            answers.put(cluster.self(), here);
+            return VmLists.merge(answers, cluster.store().current().vms().values(), all);
+        } catch (InterruptedException e) {
+            throw interrupted(e);
+        }
+    }
+
+    @Override
+    public void watch(Instant from, Consumer<VmEvent> listener, Follower follower)
+            throws IOException, InterruptedException {
+        new EventMerge(cluster, from).watch(listener, follower);
+    }
+
+    @Override
+    public SnapshotService snapshots() {
+        return new ClusterSnapshots(cluster, router(), this::owner);
+    }
+
+    @Override
+    public NetworkService networks() {
+        return new ClusterNetworks(cluster);
+    }
+}

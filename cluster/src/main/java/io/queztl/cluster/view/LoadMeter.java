@@ -1,0 +1,86 @@
+package io.queztl.cluster.view;
+
+import io.queztl.api.VmInfo;
+import io.queztl.cluster.member.Cluster;
+import io.queztl.cluster.scheduler.Demand;
+import io.queztl.cluster.scheduler.NodeLoad;
+import io.queztl.cluster.state.VmRecord;
+import io.queztl.store.vm.StoredVm;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+
+/** Measures the load of this node. */
+final class LoadMeter {
+    private static final Path KVM = Path.of("/dev/kvm");
+
+    private LoadMeter() {}
+
+    /**
+     * Returns the load.
+     *
+     * @param running the VMs that have a control socket
+     * @param starting the new VMs that the daemon is creating, by id
+     */
+    static NodeLoad measure(Cluster cluster, List<VmInfo> running, Map<String, Demand> starting)
+            throws IOException {
+        Map<String, VmRecord> records = cluster.store().current().vms();
+        // The host's free memory does not show what these VMs are about to use.
+        Map<String, Demand> expected = new HashMap<>(starting);
+        long cpus = 0;
+        long memory = 0;
+        for (StoredVm vm : cluster.local().store().unsorted()) {
+            VmRecord record = records.get(vm.id());
+            if (record != null && vm.running()) {
+                expected.put(vm.id(), demand(record));
+            } else if (record != null && !starting.containsKey(vm.id()) && vm.run() == null) {
+                // Counted, so that VMs which are created first and started later are spread.
+                cpus += record.cpus();
+                memory += record.memoryBytes();
+            }
+        }
+        for (VmRecord record : records.values()) {
+            if (record.migration() != null && record.migration().target().equals(cluster.self())) {
+                expected.put(record.id(), demand(record));
+            }
+        }
+        for (VmInfo vm : running) {
+            if (vm.cpus() != null && vm.memoryBytes() != null) {
+                expected.remove(vm.key());
+                cpus += vm.cpus();
+                memory += vm.memoryBytes();
+            }
+        }
+        List<String> meminfo = Files.readAllLines(Path.of("/proc/meminfo"));
+        NodeLoad load =
+                new NodeLoad(
+                        cluster.self(),
+                        false,
+                        Files.isReadable(KVM) && Files.isWritable(KVM),
+                        Runtime.getRuntime().availableProcessors(),
+                        bytes(meminfo, "MemTotal:"),
+                        cpus,
+                        memory,
+                        bytes(meminfo, "MemAvailable:"));
+        for (Demand vm : expected.values()) {
+            load = load.plus(vm);
+        }
+        return load;
+    }
+
+    private static Demand demand(VmRecord vm) {
+        return new Demand(vm.cpus(), vm.memoryBytes());
+    }
+
+    private static long bytes(List<String> meminfo, String key) throws IOException {
+        for (String line : meminfo) {
+            if (line.startsWith(key)) {
+                return Long.parseLong(line.replaceAll("[^0-9]", "")) << 10;
+            }
+        }
+        throw new IOException("/proc/meminfo has no " + key);
+    }
+}

@@ -1,0 +1,164 @@
+package io.queztl.cluster.view;
+
+import io.queztl.api.ForkOptions;
+import io.queztl.api.RestoreOptions;
+import io.queztl.api.SnapshotService;
+import io.queztl.api.VmDefinition;
+import io.queztl.api.VmInfo;
+import io.queztl.api.VmRef;
+import io.queztl.api.VmUpdate;
+import io.queztl.cluster.member.Cluster;
+import io.queztl.cluster.scheduler.Demand;
+import io.queztl.cluster.state.VmRecord;
+import io.queztl.node.LocalNode;
+import io.queztl.node.VmPresence;
+import io.queztl.node.VmRegistry;
+import io.queztl.store.snapshot.SnapshotStore;
+import io.queztl.store.vm.StoredVm;
+import io.queztl.store.vm.VmStore;
+import java.io.IOException;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+
+/** This member's {@link VmOwner}. */
+final class OwnVms implements VmOwner {
+    /** Less than {@link Survey#SHORT}, so that one hanging VM does not make its node silent. */
+    private static final Duration VM_ANSWER = Duration.ofMillis(600);
+
+    private final Cluster cluster;
+    private final LocalNode local;
+    private final VmAdmission admission;
+    private final RecordKeeper records;
+
+    OwnVms(Cluster cluster, Instant joined) {
+        this.cluster = cluster;
+        local = cluster.local();
+        admission = new VmAdmission(cluster);
+        records = new RecordKeeper(cluster, joined, admission::isInFlight);
+    }
+
+    @Override
+    public @Nullable VmPresence presence(String vm) {
+        return local.presence(vm);
+    }
+
+    @Override
+    public List<VmInfo> list(boolean all) throws IOException, InterruptedException {
+        return local.list(all, cluster.scaled(VM_ANSWER));
+    }
+
+    @Override
+    public List<String> names() throws IOException {
+        List<String> names = new ArrayList<>(admission.names());
+        names.addAll(local.runningNames());
+        local.store().unsorted().forEach(vm -> names.add(vm.title()));
+        return names;
+    }
+
+    @Override
+    public List<String> snapshotNames() {
+        return SnapshotStore.of(cluster.home()).names();
+    }
+
+    @Override
+    public Report report() throws IOException, InterruptedException {
+        Map<String, Demand> starting = admission.demands();
+        return new Report(
+                LoadMeter.measure(cluster, list(false), starting), List.copyOf(starting.keySet()));
+    }
+
+    @Override
+    public void reconcile() throws InterruptedException {
+        records.reconcile();
+    }
+
+    @Override
+    public String register(String vm) throws InterruptedException {
+        StoredVm stored = local.store().get(local.resolve(vm).persistentId());
+        if (!cluster.store().current().vms().containsKey(stored.id())) {
+            ClusterNames.gather(cluster); // frees the name if its holder has been deleted
+        }
+        records.register(stored);
+        return stored.id();
+    }
+
+    @Override
+    public VmInfo create(String id, VmDefinition vm, String origin)
+            throws IOException, InterruptedException {
+        admission.admit(
+                new VmAdmission.Request(id, vm, origin, false),
+                _ -> {},
+                (_, named) -> local.create(named, id, _ -> {}).title());
+        return local.get(id);
+    }
+
+    @Override
+    public String run(String id, VmDefinition vm, String origin, Consumer<String> progress)
+            throws IOException, InterruptedException {
+        return admission.admit(
+                new VmAdmission.Request(id, vm, origin, true),
+                progress,
+                (_, named) ->
+                        named.autoRemove()
+                                ? local.run(named, progress)
+                                : local.run(named, id, _ -> {}, progress));
+    }
+
+    @Override
+    public VmInfo update(String vm, VmUpdate change) throws IOException, InterruptedException {
+        String name = change.name();
+        VmRef current = local.resolve(vm);
+        if (name == null || name.equals(current.name())) {
+            return local.update(vm, change);
+        }
+        VmStore.checkName(name);
+        ClusterNames.gather(cluster).requireFree(name);
+        VmRecord record = cluster.store().current().vms().get(current.key());
+        return record == null
+                ? local.update(vm, change)
+                : records.rename(record, name, () -> local.update(record.id(), change));
+    }
+
+    @Override
+    public String restore(
+            String snapshot, RestoreOptions options, String origin, Consumer<String> progress)
+            throws IOException, InterruptedException {
+        return snapshots(origin).restore(snapshot, options, progress);
+    }
+
+    @Override
+    public List<String> fork(
+            String vm,
+            ForkOptions options,
+            String origin,
+            Consumer<String> progress,
+            Consumer<String> started)
+            throws IOException, InterruptedException {
+        return snapshots(origin).fork(vm, options, progress, started);
+    }
+
+    private SnapshotService snapshots(String origin) {
+        return local.snapshots(
+                new VmRegistry() {
+                    @Override
+                    public String run(VmDefinition vm, Consumer<String> progress, Creation creation)
+                            throws IOException, InterruptedException {
+                        return admission.admit(
+                                new VmAdmission.Request(VmStore.newId(), vm, origin, true),
+                                progress,
+                                creation);
+                    }
+
+                    @Override
+                    public Set<String> namesElsewhere() throws InterruptedException {
+                        return ClusterNames.gather(cluster).elsewhere();
+                    }
+                });
+    }
+}

@@ -1,0 +1,47 @@
+package io.queztl.cluster.view;
+
+import io.queztl.api.Node;
+import io.queztl.cluster.member.Cluster;
+import io.queztl.cluster.member.ClusterPart;
+import io.queztl.cluster.state.ClusterState;
+import io.queztl.store.cluster.MemberFile;
+import java.nio.file.Path;
+import java.time.Instant;
+
+/** Serves this node's VMs to the other members, and keeps their records up to date. */
+public final class ViewPart implements ClusterPart {
+    private final Cluster cluster;
+    private final OwnVms own;
+    private final ClusterNode node;
+
+    /** Adds the services of a member. */
+    public ViewPart(Cluster cluster) {
+        this.cluster = cluster;
+        own = new OwnVms(cluster, joined(cluster));
+        node = new ClusterNode(cluster, own);
+        cluster.peerServer().add(Node.class, cluster.local());
+        cluster.peerServer().add(VmOwner.class, own);
+    }
+
+    /** The member file is written when the node founds or joins its cluster. */
+    private static Instant joined(Cluster cluster) {
+        Path file = MemberFile.folder(cluster.home()).resolve("member.json");
+        return Instant.ofEpochMilli(file.toFile().lastModified());
+    }
+
+    /** Returns the node that reaches all VMs of the cluster. */
+    public Node node() {
+        return node;
+    }
+
+    @Override
+    public void reconcile(ClusterState state) throws InterruptedException {
+        own.reconcile();
+    }
+
+    @Override
+    public void close() {
+        cluster.peerServer().remove(VmOwner.class);
+        cluster.peerServer().remove(Node.class);
+    }
+}
