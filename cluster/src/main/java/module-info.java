@@ -18,6 +18,7 @@ module io.queztl.cluster {
     exports io.queztl.cluster;
     exports io.queztl.cluster.content;
     exports io.queztl.cluster.member;
+    exports io.queztl.cluster.migration;
     exports io.queztl.cluster.network;
     exports io.queztl.cluster.peer;
     exports io.queztl.cluster.raft;

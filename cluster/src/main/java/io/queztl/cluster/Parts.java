@@ -4,6 +4,7 @@ import io.queztl.api.Node;
 import io.queztl.api.cluster.MigrationService;
 import io.queztl.cluster.member.Cluster;
 import io.queztl.cluster.member.ClusterPart;
+import io.queztl.cluster.migration.MigrationPart;
 import io.queztl.cluster.network.NetworkPart;
 import io.queztl.cluster.view.ViewPart;
 import io.queztl.node.LocalNode;
@@ -33,8 +34,9 @@ record Parts(Node node, @Nullable MigrationService migrations, List<ClusterPart>
         all.add(view);
         Node node = view.node();
 
-        MigrationService migrations = null;
+        MigrationPart migration = new MigrationPart(cluster);
+        all.add(migration);
 
-        return new Parts(node, migrations, all);
+        return new Parts(node, migration.service(), all);
     }
 }

@@ -129,7 +129,8 @@ final class ExampleImages {
         }
     }
 
-    private static byte[] layer(byte[] busybox) throws IOException {
+    /** Returns a layer with busybox as its programs. */
+    static byte[] layer(byte[] busybox) throws IOException {
         ByteArrayOutputStream bytes = new ByteArrayOutputStream();
         try (TarArchiveOutputStream tar = new TarArchiveOutputStream(bytes)) {
             file(tar, "bin/busybox", busybox);

@@ -11,14 +11,14 @@ import java.util.Map;
  * @param listen where it waits
  * @param paths maps files and shared folders of the source to those of the target; others keep
  *     their path
- * @param copiedShares the tags of the shares whose content the stream carries
+ * @param copiedVolumes the names of the volumes whose content the stream carries
  */
 public record ReceiveRequest(
         String migration,
         MigrationTicket ticket,
         ListenRange listen,
         Map<String, String> paths,
-        List<String> copiedShares)
+        List<String> copiedVolumes)
         implements TargetTask {
     /** Checks the id. */
     public ReceiveRequest {

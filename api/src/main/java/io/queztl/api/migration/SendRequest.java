@@ -11,7 +11,7 @@ import java.util.List;
  * @param revision from the {@link RunnerDescription} that the target was prepared for
  * @param host of the target's runner
  * @param anchor where the source may listen to relay the guest's open connections
- * @param copiedShares the tags of the shares whose content the stream carries
+ * @param copiedVolumes the names of the volumes whose content the stream carries
  */
 public record SendRequest(
         String migration,
@@ -21,7 +21,7 @@ public record SendRequest(
         int port,
         ListenRange anchor,
         MigrationOptions options,
-        List<String> copiedShares) {
+        List<String> copiedVolumes) {
     /** Checks the id. */
     public SendRequest {
         MigrationIds.checked(migration);

@@ -61,21 +61,32 @@ public final class ContentReceiver implements ContentPeer {
      * @throws CommandException if it cannot
      */
     public void requireRoom(List<Content> files, long furtherBytes) throws IOException {
-        long needed =
-                RESERVE_BYTES
-                        + furtherBytes
-                        + missing(files).stream().mapToLong(Content::allocatedBytes).sum();
         Path data = DataFolder.of(home);
-        if (Files.getFileStore(data).getUsableSpace() >= needed) {
-            return;
+        Path vms = data.resolve("vms");
+        long missing = bytes(missing(files));
+        if (Files.isDirectory(vms) && !Files.getFileStore(vms).equals(Files.getFileStore(data))) {
+            requireRoom(data, missing);
+            requireRoom(vms, bytes(files) + furtherBytes); // they cannot be linked
+        } else {
+            requireRoom(data, missing + furtherBytes);
         }
-        store.collect(Instant.now().minus(SHORTEST_LIFE));
-        long free = Files.getFileStore(data).getUsableSpace();
+    }
+
+    private static long bytes(List<Content> files) {
+        return files.stream().mapToLong(Content::allocatedBytes).sum();
+    }
+
+    private void requireRoom(Path folder, long bytes) throws IOException {
+        long needed = bytes + RESERVE_BYTES;
+        if (Files.getFileStore(folder).getUsableSpace() < needed) {
+            store.collect(Instant.now().minus(SHORTEST_LIFE));
+        }
+        long free = Files.getFileStore(folder).getUsableSpace();
         if (free < needed) {
             throw new CommandException(
                     ErrorCode.HOST_FAILURE,
                     "too little disk space in %s (%d MiB free, %d MiB needed); free some, or choose another node."
-                            .formatted(data, free >> 20, Math.ceilDiv(needed, 1 << 20)));
+                            .formatted(folder, free >> 20, Math.ceilDiv(needed, 1 << 20)));
         }
     }
 

@@ -7,8 +7,18 @@ import java.util.concurrent.TimeUnit;
 
 /** A store without replication, which the nodes of a test share. */
 public final class MemoryStore implements ClusterStore {
-    private ClusterState state = ClusterState.EMPTY;
+    private ClusterState state;
     private boolean quorum = true;
+
+    /** Creates an empty store. */
+    public MemoryStore() {
+        this(ClusterState.EMPTY);
+    }
+
+    /** Creates a store that starts with a state. */
+    public MemoryStore(ClusterState state) {
+        this.state = state;
+    }
 
     /** Takes the quorum away, or gives it back. */
     public synchronized void quorum(boolean present) {

@@ -123,6 +123,9 @@ public final class IncomingMigration implements VmSource, AutoCloseable {
             if (!request.sameNode()) {
                 accepted.extension(new RunFiles.Receiver(lock.vm()));
             }
+            if (!request.copiedVolumes().isEmpty()) {
+                accepted.extension(new VolumeCopy.Receiver(home, request.copiedVolumes()));
+            }
             offer = accepted.accept();
             if (offer.postCopy()) {
                 accepted.postCopy(listener.await(MigrationSockets.Role.PAGES, CONNECT_TIMEOUT));

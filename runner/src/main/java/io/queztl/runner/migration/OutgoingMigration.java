@@ -229,6 +229,9 @@ final class OutgoingMigration {
             configured.extension(new RunFiles.Sender(vm.lock().vm()));
         }
         configured.extension(new NetworkSender(vm.machine(), request, anchor));
+        if (!request.copiedVolumes().isEmpty()) {
+            configured.extension(new VolumeCopy.Sender(vm.home(), request.copiedVolumes()));
+        }
         configured.disks(disks.transfers(request.sameNode()));
         if (request.options().postCopy()) {
             configured.postCopy(open(MigrationSockets.Role.PAGES));

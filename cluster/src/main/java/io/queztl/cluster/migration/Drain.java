@@ -1,0 +1,113 @@
+package io.queztl.cluster.migration;
+
+import io.queztl.api.cluster.DrainResult;
+import io.queztl.api.cluster.MigrationOptions;
+import io.queztl.api.cluster.MigrationProgress;
+import io.queztl.api.cluster.MigrationResult;
+import io.queztl.base.CommandException;
+import io.queztl.cluster.scheduler.Demand;
+import io.queztl.cluster.scheduler.NodeLoad;
+import io.queztl.cluster.scheduler.Scheduler;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.function.Consumer;
+
+/** Migrates the VMs of a node, one at a time, each to the best node that passes its check. */
+final class Drain {
+    private final String node;
+    private final MigrationSource source;
+    private final Loads loads;
+    private final MigrationOptions options;
+    private final Consumer<MigrationProgress> progress;
+    private final List<MigrationResult> migrated = new ArrayList<>();
+    private final Map<String, String> failed = new TreeMap<>();
+    private boolean cancelled;
+
+    /** Measures the nodes that answer. */
+    @FunctionalInterface
+    interface Loads {
+        List<NodeLoad> gather() throws InterruptedException;
+    }
+
+    Drain(
+            String node,
+            MigrationSource source,
+            Loads loads,
+            MigrationOptions options,
+            Consumer<MigrationProgress> progress) {
+        this.node = node;
+        this.source = source;
+        this.loads = loads;
+        this.options = options;
+        this.progress = progress;
+    }
+
+    DrainResult run() throws IOException, InterruptedException {
+        Set<String> seen = new HashSet<>();
+        // Listed again until nothing is new: a VM may have been starting or arriving.
+        for (boolean found = true; found; ) {
+            found = false;
+            List<MigrationSource.Resident> residents = source.residents();
+            failed.keySet()
+                    .retainAll(residents.stream().map(MigrationSource.Resident::name).toList());
+            for (MigrationSource.Resident vm : residents) {
+                if (seen.add(Objects.requireNonNullElse(vm.id(), vm.name()))) {
+                    found = true;
+                    migrate(vm);
+                }
+            }
+        }
+        return new DrainResult(migrated, failed, source.anchoredConnections());
+    }
+
+    private void migrate(MigrationSource.Resident vm) throws IOException, InterruptedException {
+        String id = vm.id();
+        if (id == null) {
+            failed.put(vm.name(), "it is not persistent; stop it, or wait for its end.");
+        } else if (cancelled) {
+            failed.put(vm.name(), "the drain was cancelled.");
+        } else {
+            try {
+                migrated.add(source.migrate(id, target(id, vm.demand()), options, progress));
+            } catch (CommandException e) {
+                failed.put(vm.name(), String.valueOf(e.getMessage()));
+                cancelled = MigrationErrors.isCancellation(e, vm.name());
+            }
+        }
+    }
+
+    private String target(String vm, Demand demand) throws IOException, InterruptedException {
+        List<NodeLoad> candidates = new ArrayList<>(loads.gather());
+        candidates.removeIf(load -> load.node().equals(node));
+        MigrationOptions check =
+                new MigrationOptions(
+                        true,
+                        options.postCopy(),
+                        options.lingerSeconds(),
+                        options.bytesPerSecond(),
+                        options.shared(),
+                        options.accelerator());
+        CommandException refusal = null;
+        while (true) {
+            String best;
+            try {
+                best = Scheduler.place(demand, candidates);
+            } catch (CommandException e) {
+                throw refusal == null ? e : refusal;
+            }
+            try {
+                source.migrate(vm, best, check, _ -> {});
+                return best;
+            } catch (CommandException e) {
+                refusal = refusal == null ? e : refusal;
+                candidates.removeIf(load -> load.node().equals(best));
+            }
+        }
+    }
+}

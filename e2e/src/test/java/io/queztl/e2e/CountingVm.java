@@ -1,0 +1,181 @@
+package io.queztl.e2e;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.queztl.api.spec.Digest;
+import io.queztl.api.spec.ImageReference;
+import io.queztl.base.files.CacheFolder;
+import io.queztl.base.files.DataFolder;
+import io.queztl.base.files.Home;
+import io.queztl.guests.oci.ImageStore;
+import io.queztl.guests.stock.StockGuest;
+import io.queztl.node.DemoCluster;
+import io.queztl.store.vm.StoredVm;
+import io.queztl.store.vm.VmStore;
+import io.queztl.store.volume.VolumeStore;
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
+import java.util.regex.Pattern;
+
+/**
+ * A VM of a cluster that counts: it appends each number to a file on its root disk and to one in
+ * its volume, syncs, and then prints the number. Its image exists only on the first node.
+ *
+ * @param name of the VM and of its volume
+ */
+record CountingVm(TestCluster cluster, String name) {
+    private static final String IMAGE = "counter:1";
+
+    private static final String SCRIPT =
+            """
+            busybox touch /numbers; busybox cp /numbers /data/numbers
+            n=$(busybox wc -l </numbers)
+            exec 3>>/data/numbers
+            while :; do
+              n=$((n + 1)); echo $n >>/numbers; echo $n >&3; busybox sync
+              echo number $n; busybox sleep 0.2
+            done
+            """;
+
+    /** Runs it on a node, from the first one. */
+    static CountingVm run(TestCluster cluster, String name, int node) throws Exception {
+        storeImage(cluster.home(1));
+        cluster.node(1).done("volume", "create", name);
+        cluster.node(1)
+                .done(
+                        "run",
+                        "-d",
+                        "--name",
+                        name,
+                        "--node",
+                        DemoCluster.name(node),
+                        "-m",
+                        "192M",
+                        "-v",
+                        name + ":/data",
+                        IMAGE,
+                        "sh",
+                        "-c",
+                        SCRIPT);
+        CountingVm vm = new CountingVm(cluster, name);
+        vm.awaitProgress();
+        return vm;
+    }
+
+    /** Stores an image with busybox as its shell, and returns its name. */
+    static String storeImage(Home home) throws IOException {
+        CacheFolder cache = CacheFolder.of(home);
+        byte[] layer =
+                ExampleImages.layer(
+                        Files.readAllBytes(StockGuest.obtain(cache, _ -> {}).busybox()));
+        String config =
+                """
+                {"os":"linux","architecture":"amd64","config":{"Env":["PATH=/bin"]},
+                "rootfs":{"type":"layers","diff_ids":["%s"]}}
+                """
+                        .formatted(Digest.of(layer));
+        Path file = Files.write(DataFolder.of(home).resolve("layer.tar"), layer);
+        new ImageStore(cache, home, _ -> {})
+                .make(
+                        config.getBytes(StandardCharsets.UTF_8),
+                        List.of(file),
+                        ImageReference.parse(IMAGE));
+        Files.delete(file);
+        return IMAGE;
+    }
+
+    /** Returns its folders by node number, including those that are arriving or have left. */
+    Map<Integer, StoredVm> copies() {
+        Map<Integer, StoredVm> copies = new TreeMap<>();
+        for (int node = 1; node <= cluster.size(); node++) {
+            VmStore store = VmStore.of(cluster.home(node));
+            for (StoredVm folder : store.folders()) {
+                if (store.folder(folder.id()) instanceof StoredVm vm
+                        && (vm.name() == null || name.equals(vm.name()))) {
+                    copies.put(node, vm);
+                }
+            }
+        }
+        return copies;
+    }
+
+    /** Waits until one node has the VM and its volume, and no other node a trace of them. */
+    int awaitOneCopy() throws Exception {
+        cluster.await(
+                "one copy of " + name,
+                () ->
+                        copies().size() == 1
+                                && copies().values().stream().allMatch(StoredVm::isHere));
+        int owner = copies().keySet().iterator().next();
+        for (int node = 1; node <= cluster.size(); node++) {
+            assertThat(VolumeStore.of(cluster.home(node)).find(name) != null)
+                    .as("the volume on node %d; the VM is on node %d", node, owner)
+                    .isEqualTo(node == owner);
+        }
+        return owner;
+    }
+
+    StoredVm stored() {
+        return copies().values().stream().filter(StoredVm::isHere).findAny().orElseThrow();
+    }
+
+    private List<Integer> printed() throws IOException {
+        String log = Files.readString(stored().log(), StandardCharsets.ISO_8859_1);
+        return Pattern.compile("number (\\d+)\r?\n")
+                .matcher(log)
+                .results()
+                .map(each -> Integer.valueOf(each.group(1)))
+                .toList();
+    }
+
+    /** Waits until the guest has printed further numbers. */
+    void awaitProgress() throws Exception {
+        int before = printed().size();
+        cluster.await(
+                "output of " + name,
+                () -> {
+                    assertThat(stored().running()).as("%s is running", name).isTrue();
+                    return printed().size() > before + 1;
+                });
+    }
+
+    /**
+     * Checks that the guest runs, that no number was printed twice, and that both files have every
+     * number once.
+     *
+     * @param kills how often it has been killed; the last output of a killed VM may be missing
+     */
+    void verify(int kills) throws Exception {
+        awaitProgress();
+        List<Integer> printed = printed();
+        assertThat(printed).isSorted().doesNotHaveDuplicates();
+        if (kills == 0) {
+            assertThat(printed).hasSize(printed.getLast());
+        }
+        String files =
+                cluster.node(1)
+                        .done("exec", name, "sh", "-c", "cat /numbers; echo -; cat /data/numbers");
+        assertThat(files.split("-\n", -1))
+                .hasSize(2)
+                .allSatisfy(file -> {
+                    List<Integer> numbers = file.lines().map(Integer::valueOf).toList();
+                    assertThat(numbers)
+                            .isSorted()
+                            .doesNotHaveDuplicates()
+                            .hasSize(numbers.getLast());
+                    assertThat(numbers.getLast()).isGreaterThanOrEqualTo(printed.getLast());
+                });
+    }
+
+    /** Removes it and its volume. */
+    void remove() throws Exception {
+        int owner = awaitOneCopy();
+        cluster.node(owner).done("rm", "-f", name);
+        cluster.node(owner).done("volume", "rm", name);
+    }
+}
