@@ -9,7 +9,7 @@ import io.queztl.base.ErrorCode;
 import io.queztl.base.tls.Identity;
 import io.queztl.base.tls.MutualTls;
 import io.queztl.base.tls.TlsConnection;
-import io.queztl.emulator.SoftwareAccelerator;
+import io.queztl.emulator.CipherIntrinsics;
 import io.queztl.vmm.migration.MigrationConnection;
 import java.io.IOException;
 import java.net.InetAddress;
@@ -50,18 +50,13 @@ final class MigrationSockets {
         return MutualTls.shared(Identity.decode(ticket.key()));
     }
 
-    /** A young runner has only HotSpot's first compiler, whose AES-GCM is slow. */
-    private static void enableCipherIntrinsics() {
-        SoftwareAccelerator.leave();
-    }
-
     private static MigrationConnection of(TlsConnection connection) {
         return new MigrationConnection(connection.in(), connection.out(), connection);
     }
 
     /** Connects the source to its target. */
     static MigrationConnection connect(SendRequest request, Role role) throws IOException {
-        enableCipherIntrinsics();
+        CipherIntrinsics.compile();
         TlsConnection connection = null;
         try {
             connection =
@@ -121,6 +116,7 @@ final class MigrationSockets {
         }
 
         private void acceptAll() {
+            CipherIntrinsics.compile();
             try {
                 while (true) {
                     Socket tcp = server.accept();
@@ -163,7 +159,6 @@ final class MigrationSockets {
         /** Waits for a connection of the source. */
         MigrationConnection await(Role role, Duration timeout)
                 throws IOException, InterruptedException {
-            enableCipherIntrinsics();
             try {
                 return of(
                         byRole.get(role.ordinal()).get(timeout.toMillis(), TimeUnit.MILLISECONDS));

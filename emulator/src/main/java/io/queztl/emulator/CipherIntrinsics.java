@@ -1,0 +1,55 @@
+package io.queztl.emulator;
+
+import io.queztl.emulator.bytecode.HotSpot;
+import io.queztl.emulator.interpret.JvmCompilers;
+import java.lang.reflect.Method;
+import java.security.GeneralSecurityException;
+import java.util.concurrent.atomic.AtomicBoolean;
+import javax.crypto.Cipher;
+import javax.crypto.spec.GCMParameterSpec;
+import javax.crypto.spec.SecretKeySpec;
+
+/**
+ * Makes AES-GCM fast from the first TLS record on. Only code of C2 uses the CPU's AES instructions,
+ * and by its own counters C2 starts after tens of megabytes, which is most of a small guest's
+ * migration. The class is in this module because the module controls HotSpot's compilers.
+ */
+public final class CipherIntrinsics {
+    private static final AtomicBoolean REQUESTED = new AtomicBoolean();
+
+    private CipherIntrinsics() {}
+
+    /** Enables C2, and has it compile the callers of the intrinsics in the background. */
+    public static void compile() {
+        JvmCompilers.all();
+        if (!HotSpot.available() || !REQUESTED.compareAndSet(false, true)) {
+            return;
+        }
+        try {
+            // C2 compiles no calls into classes that are not initialized.
+            Cipher cipher = Cipher.getInstance("AES/GCM/NoPadding");
+            cipher.init(
+                    Cipher.ENCRYPT_MODE,
+                    new SecretKeySpec(new byte[16], "AES"),
+                    new GCMParameterSpec(128, new byte[12]));
+            byte[] _ = cipher.doFinal(new byte[(16 << 10) + 1]);
+            compile("GaloisCounterMode", "implGCMCrypt");
+            compile("CounterMode", "crypt");
+            compile("GHASH", "update");
+            compile("AESCrypt", "encryptBlock");
+        } catch (GeneralSecurityException | ClassNotFoundException e) {
+            // A JDK with other internals compiles the rest once it is hot.
+        }
+    }
+
+    private static void compile(String owner, String name) throws ClassNotFoundException {
+        for (Method method :
+                Class.forName("com.sun.crypto.provider." + owner).getDeclaredMethods()) {
+            if (method.getName().equals(name)
+                    && method.getParameterCount() >= 3
+                    && method.getParameterTypes()[0] == byte[].class) {
+                HotSpot.compile(method, HotSpot.FULL);
+            }
+        }
+    }
+}
