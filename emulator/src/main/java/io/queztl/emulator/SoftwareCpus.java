@@ -66,6 +66,11 @@ final class SoftwareCpus implements VmCpus {
     }
 
     @Override
+    public boolean readableWhileRunning() {
+        return true;
+    }
+
+    @Override
     public boolean fetchesAbsentPages() {
         return true;
     }

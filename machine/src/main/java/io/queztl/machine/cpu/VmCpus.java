@@ -47,6 +47,14 @@ public interface VmCpus extends AutoCloseable {
      */
     default void translateAhead(long[] hotCode) {}
 
+    /**
+     * Whether the state of a running vCPU or its local APIC can be read, however inconsistent it is
+     * then. If not, the reader blocks until the vCPU leaves the guest, which may be never.
+     */
+    default boolean readableWhileRunning() {
+        return false;
+    }
+
     /** Whether the vCPUs wait for pages that are {@link SecondStage#ABSENT}. */
     default boolean fetchesAbsentPages() {
         return false;
