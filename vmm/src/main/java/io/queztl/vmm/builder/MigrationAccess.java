@@ -149,7 +149,7 @@ public final class MigrationAccess {
 
     /** Warms up the code of {@link Pause#state} while the guest runs. */
     public void warmUp() {
-        board.parts.rehearse();
+        saver.rehearseState();
     }
 
     /**

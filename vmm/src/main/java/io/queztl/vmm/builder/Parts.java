@@ -42,9 +42,16 @@ final class Parts {
      * Takes and compares states while the machine runs, only to warm up the JVM, which is ten times
      * slower the first time it runs code such as a deep comparison of records. To reach the last
      * component, the compared records must be equal but not identical.
+     *
+     * @param taken states that the caller has taken, of parts that cannot be read now
      */
-    void rehearse() {
-        MachineState now = new MachineState(0, states());
+    void rehearse(Map<Snapshottable<?>, Record> taken) {
+        SequencedMap<String, Record> states = new LinkedHashMap<>();
+        all.forEach((name, part) -> {
+            Record state = taken.get(part);
+            states.put(name, state == null ? part.state() : state);
+        });
+        MachineState now = new MachineState(0, states);
         boolean _ = now.copy().equals(now);
     }
 

@@ -3,12 +3,15 @@ package io.queztl.vmm.builder;
 import io.queztl.linux.HostFile;
 import io.queztl.linux.LinuxException;
 import io.queztl.machine.memory.RamFile;
+import io.queztl.machine.state.Snapshottable;
 import io.queztl.vmm.config.VmException;
 import io.queztl.vmm.snapshot.MachineState;
 import io.queztl.vmm.snapshot.SavedMachine;
 import java.io.IOException;
 import java.nio.file.Path;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.BooleanSupplier;
@@ -53,8 +56,23 @@ final class Saver {
 
     /** Runs what {@link #save} needs once. */
     void prepare() {
-        board.parts.rehearse();
+        rehearseState();
         RamFile.rehearse();
+    }
+
+    /** Warms up the code that takes and compares the machine's state. */
+    void rehearseState() {
+        Map<Snapshottable<?>, Record> cpus = new HashMap<>();
+        if (!board.accelerated.readableWhileRunning()) {
+            try (VirtualMachine.Hold _ = machine.hold()) {
+                board.cpus.forEach(cpu -> cpus.put(cpu, cpu.state()));
+                cpus.put(board.apics, board.apics.state());
+            } catch (InterruptedException e) {
+                Thread.currentThread().interrupt();
+                return;
+            }
+        }
+        board.parts.rehearse(cpus);
     }
 
     /** Runs a task while the machine is not being paused for a save or a reset. */
