@@ -168,10 +168,16 @@ public final class Uplink implements AutoCloseable {
     public synchronized void disconnected(String node) {
         Set<Integer> addresses = new HashSet<>();
         for (Claim<Holder> claim : roster.heldBy(new Node(node)::equals)) {
-            Views before = views(claim.member().address());
-            roster.suspend(claim);
-            announce(before);
-            addresses.add(claim.member().address());
+            int address = claim.member().address();
+            Claim<Holder> other = roster.best(address, holder -> !holder.equals(claim.holder()));
+            if (claim.notice().kind() == Kind.LEAVING || other != null && other.isPresent()) {
+                withdraw(claim.holder(), address); // the VM is elsewhere
+            } else {
+                Views before = views(address);
+                roster.suspend(claim);
+                announce(before);
+                addresses.add(address);
+            }
         }
         unconfirmed.put(node, addresses);
     }
@@ -243,7 +249,7 @@ public final class Uplink implements AutoCloseable {
         try {
             return Notice.of(packet);
         } catch (IllegalArgumentException e) {
-            throw new IOException(e.getMessage(), e);
+            throw new IOException("a malformed notice", e);
         }
     }
 
