@@ -37,13 +37,17 @@ class NetworkChangeTest {
     }
 
     private NetworkInfo create(String name, String subnet) {
-        NetworkInfo network = NetworkSettings.of(new NetworkRequest(name, subnet, null, false, Map.of()), List.of(), true);
+        NetworkInfo network =
+                NetworkSettings.of(
+                        new NetworkRequest(name, subnet, null, false, Map.of()), List.of(), true);
         state = new CreateNetwork(network).apply(state);
         return network;
     }
 
     private @Nullable String reserve(String vm, @Nullable String address) {
-        state = new ReserveNetworking(vm, List.of(new Address("lab", address)), List.of()).apply(state);
+        state =
+                new ReserveNetworking(vm, List.of(new Address("lab", address)), List.of())
+                        .apply(state);
         return state.networks().reservation(vm).addresses().get("lab");
     }
 
@@ -55,9 +59,12 @@ class NetworkChangeTest {
     @Test
     void networks_haveUniqueNamesAndSubnets() {
         create("lab", "10.5.0.0/16");
-        assertThatThrownBy(() -> create("lab", "10.6.0.0/24")).hasMessageContaining("already exists");
-        assertThatThrownBy(() -> create("other", "10.5.1.0/24")).hasMessageContaining("overlaps network 'lab'");
-        assertThatThrownBy(() -> create("other", "10.91.0.0/16")).hasMessageContaining("published ports");
+        assertThatThrownBy(() -> create("lab", "10.6.0.0/24"))
+                .hasMessageContaining("already exists");
+        assertThatThrownBy(() -> create("other", "10.5.1.0/24"))
+                .hasMessageContaining("overlaps network 'lab'");
+        assertThatThrownBy(() -> create("other", "10.91.0.0/16"))
+                .hasMessageContaining("published ports");
     }
 
     @Test
@@ -66,9 +73,11 @@ class NetworkChangeTest {
         assertThat(reserve("a", null)).isEqualTo("10.5.0.2");
         assertThat(reserve("b", null)).isEqualTo("10.5.0.3");
         assertThat(reserve("a", null)).isEqualTo("10.5.0.2");
-        assertThatThrownBy(() -> reserve("c", "10.5.0.3")).hasMessageContaining("VM 'vm-b' has the address");
+        assertThatThrownBy(() -> reserve("c", "10.5.0.3"))
+                .hasMessageContaining("VM 'vm-b' has the address");
         assertThatThrownBy(() -> reserve("c", "10.5.0.1")).hasMessageContaining("not available");
-        assertThatThrownBy(() -> reserve("unknown", null)).hasMessageContaining("not in the cluster");
+        assertThatThrownBy(() -> reserve("unknown", null))
+                .hasMessageContaining("not in the cluster");
         state = state.withVm("a", null);
         assertThat(reserve("c", null)).isEqualTo("10.5.0.2");
         state = new ReleaseAddress("b", "lab").apply(state);
@@ -79,7 +88,8 @@ class NetworkChangeTest {
     void fullSubnet_isRefused() {
         create("lab", "10.5.0.0/30");
         assertThat(reserve("a", null)).isEqualTo("10.5.0.2");
-        assertThatThrownBy(() -> reserve("b", null)).hasMessageContaining("all addresses in 10.5.0.0/30 are reserved");
+        assertThatThrownBy(() -> reserve("b", null))
+                .hasMessageContaining("all addresses in 10.5.0.0/30 are reserved");
     }
 
     @Test
@@ -89,7 +99,8 @@ class NetworkChangeTest {
         state = new RemoveNetwork("lab", first.id()).apply(state);
         create("lab", "10.6.0.0/24");
         assertThat(state.networks().reservation("a")).isEqualTo(Reservation.NONE);
-        assertThatThrownBy(() -> new RemoveNetwork("lab", first.id()).apply(state)).hasMessageContaining("no network");
+        assertThatThrownBy(() -> new RemoveNetwork("lab", first.id()).apply(state))
+                .hasMessageContaining("no network");
     }
 
     @Test
@@ -98,9 +109,12 @@ class NetworkChangeTest {
         publish("a", "n1", 8080, false);
         publish("b", "n2", 8080, false);
         publish("b", null, 8080, true);
-        assertThatThrownBy(() -> publish("c", "n2", 8080, false)).hasMessageContaining("VM 'vm-b' has it");
-        assertThatThrownBy(() -> publish("c", null, 8080, false)).hasMessageContaining("VM 'vm-a' has it");
-        assertThatThrownBy(() -> publish("c", "n1", 8080, true)).hasMessageContaining("VM 'vm-b' has it");
+        assertThatThrownBy(() -> publish("c", "n2", 8080, false))
+                .hasMessageContaining("VM 'vm-b' has it");
+        assertThatThrownBy(() -> publish("c", null, 8080, false))
+                .hasMessageContaining("VM 'vm-a' has it");
+        assertThatThrownBy(() -> publish("c", "n1", 8080, true))
+                .hasMessageContaining("VM 'vm-b' has it");
         assertThat(state.networks().reservation("a").ports()).hasSize(1);
     }
 

@@ -102,7 +102,13 @@ abstract class LinkFixture {
             links.computeIfAbsent(node, any -> new Link(keys.get(node), folders(node), log::add))
                     .apply(
                             new NetworkPlan(
-                                    "test", 1, name(node), timeScale, nodes, List.of(LAB, OTHER), vms));
+                                    "test",
+                                    1,
+                                    name(node),
+                                    timeScale,
+                                    nodes,
+                                    List.of(LAB, OTHER),
+                                    vms));
         }
     }
 

@@ -39,12 +39,18 @@ class NetworkPlanTest {
     @TempDir Path temporary = Path.of("");
 
     private Home home() {
-        return new Home(Map.of("XDG_DATA_HOME", temporary + "/data", "XDG_RUNTIME_DIR", temporary.toString()));
+        return new Home(
+                Map.of(
+                        "XDG_DATA_HOME",
+                        temporary + "/data",
+                        "XDG_RUNTIME_DIR",
+                        temporary.toString()));
     }
 
     @BeforeEach
     void join() throws IOException {
-        new MemberFile(MemberFile.VERSION, "c1", "n2", new NodeAddress("127.0.0.2", 7450), "key").write(home());
+        new MemberFile(MemberFile.VERSION, "c1", "n2", new NodeAddress("127.0.0.2", 7450), "key")
+                .write(home());
         DataFolder.createPrivate(DataFolder.of(home()).resolve("networks"));
         Files.writeString(NetworkPlan.file(home()), PLAN);
     }
@@ -58,7 +64,8 @@ class NetworkPlanTest {
             assertThat(Subnet.text(reserved.self().address())).isEqualTo("10.92.0.136");
         }
         for (String address : List.of("10.92.0.2", "10.92.0.136")) {
-            assertThatThrownBy(() -> local.join("lab", address, List.of())).hasMessageContaining("a free address in 10.92.0.136/29");
+            assertThatThrownBy(() -> local.join("lab", address, List.of()))
+                    .hasMessageContaining("a free address in 10.92.0.136/29");
         }
     }
 
@@ -66,17 +73,23 @@ class NetworkPlanTest {
     void wildcardPort_isBoundOnTheOwnAddress_onlyByANodeOnLoopback() throws IOException {
         NetworkPlan plan = Objects.requireNonNull(NetworkPlan.read(home()));
         Reservation.Port port = plan.vms().getOrDefault(VM, Reservation.NONE).ports().getFirst();
-        assertThat(port.boundBy(new NodeAddress("127.0.0.2", 7450)).host()).isEqualTo(new InetSocketAddress("127.0.0.2", 8080));
-        assertThat(port.boundBy(new NodeAddress("192.0.2.7", 7450)).host()).isEqualTo(new InetSocketAddress("0.0.0.0", 8080));
+        assertThat(port.boundBy(new NodeAddress("127.0.0.2", 7450)).host())
+                .isEqualTo(new InetSocketAddress("127.0.0.2", 8080));
+        assertThat(port.boundBy(new NodeAddress("192.0.2.7", 7450)).host())
+                .isEqualTo(new InetSocketAddress("0.0.0.0", 8080));
     }
 
     @Test
     void localNetworks_doNotCollideWithTheClusters_norDeleteThem() {
         NetworkStore store = NetworkStore.of(home());
-        assertThatThrownBy(() -> store.create(NetworkRequest.named("lab"))).hasMessageContaining("already exists");
-        assertThatThrownBy(() -> store.create(new NetworkRequest("own", "10.92.0.0/16", null, false, Map.of())))
+        assertThatThrownBy(() -> store.create(NetworkRequest.named("lab")))
+                .hasMessageContaining("already exists");
+        assertThatThrownBy(() ->
+                        store.create(
+                                new NetworkRequest("own", "10.92.0.0/16", null, false, Map.of())))
                 .hasMessageContaining("overlaps network 'lab'");
-        assertThatThrownBy(() -> store.remove(store.get("aaaa"))).hasMessageContaining("belongs to the cluster");
+        assertThatThrownBy(() -> store.remove(store.get("aaaa")))
+                .hasMessageContaining("belongs to the cluster");
         store.create(NetworkRequest.named("own"));
         assertThat(store.list()).extracting(NetworkInfo::scope).containsExactly("cluster", null);
     }
