@@ -1,6 +1,7 @@
 package io.queztl.api.spec;
 
 import io.queztl.base.files.DataFolder;
+import io.queztl.base.files.DemoNode;
 import io.queztl.base.files.Home;
 import java.nio.file.Path;
 import java.util.regex.Pattern;
@@ -41,10 +42,19 @@ public final class VolumePaths {
         for (Path each = path.toAbsolutePath().normalize(); each != null; each = each.getParent()) {
             Path volume = each.getParent();
             Path store = volume == null ? null : volume.getParent();
-            if (store != null && each.endsWith(DATA) && store.endsWith("queztl/volumes")) {
+            if (store != null && each.endsWith(DATA) && isStore(store)) {
                 return volume;
             }
         }
         return null;
+    }
+
+    /** Whether a folder has the volumes of a user's own node, or of a {@link DemoNode}. */
+    private static boolean isStore(Path folder) {
+        int count = folder.getNameCount();
+        return folder.endsWith("queztl/volumes")
+                || count >= 4
+                        && folder.endsWith("volumes")
+                        && folder.subpath(0, count - 2).endsWith("queztl/" + DemoNode.FOLDER);
     }
 }
