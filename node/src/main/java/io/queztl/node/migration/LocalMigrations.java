@@ -76,8 +76,8 @@ public final class LocalMigrations implements MigrationService {
             // Its next start uses this Queztl anyway.
             return new MigrationResult(name, null, null, false, 0, 0, 0, 0, 0);
         }
-        progress.accept(new MigrationProgress(name, "checking", 0, 0, 0, 0));
         if (options.check()) {
+            progress.accept(new MigrationProgress(name, "checking", 0, 0, 0, 0));
             launcher.check(describe(stored), options);
             return new MigrationResult(name, null, null, true, millisSince(start), 0, 0, 0, 0);
         }
