@@ -4,19 +4,26 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.queztl.api.StopOptions;
+import io.queztl.api.VmDefinition;
 import io.queztl.api.VmExit;
 import io.queztl.api.VmInfo;
 import io.queztl.api.cluster.MigrationOptions;
 import io.queztl.api.control.Operation;
+import io.queztl.api.spec.Guest;
+import io.queztl.api.spec.ImageOverrides;
 import io.queztl.api.spec.Restart;
+import io.queztl.api.spec.VmSpec;
 import io.queztl.base.CommandException;
 import io.queztl.base.tls.Identity;
 import io.queztl.base.tls.MutualTls;
 import io.queztl.base.tls.TlsConnection;
 import io.queztl.node.Supervisor;
+import io.queztl.store.vm.OutputLog;
+import io.queztl.store.vm.OutputReader;
 import io.queztl.store.vm.StoredVm;
 import io.queztl.store.vm.VmRun;
 import io.queztl.testkit.LongTest;
+import java.io.ByteArrayOutputStream;
 import java.io.DataInputStream;
 import java.io.IOException;
 import java.net.InetAddress;
@@ -153,6 +160,68 @@ class RunnerMigrationTest extends TwoHostsFixture {
         a.node.stop(fork, StopOptions.FORCE);
         a.node.start(fork, line -> {});
         assertThat(a.exec(fork, read)).isEqualTo("one\nthree\n");
+    }
+
+    @Test
+    @LongTest
+    void containersOutput_hasEveryLineOnce() throws Exception {
+        Guest.Image guest =
+                Guest.Image.of(
+                        image(),
+                        List.of("sh", "-c", COUNT),
+                        ImageOverrides.NONE,
+                        new Guest.Linux(null, false, false, false));
+        a.node.run(
+                VmDefinition.of(VmSpec.of(guest, 1, 128 << 20, false, false).named("vm")),
+                OutputLog::begin,
+                line -> {});
+
+        migration(a, b).start().complete();
+        b.node.migrations().migrate("vm", null, MigrationOptions.DEFAULT, progress -> {});
+
+        b.assertCounting("vm");
+        b.node.stop("vm", StopOptions.FORCE);
+        ByteArrayOutputStream output = new ByteArrayOutputStream();
+        try (OutputReader frames = new OutputReader(OutputLog.file(b.node.store().get("vm")))) {
+            for (OutputLog.Frame frame; (frame = frames.next()) != null; ) {
+                output.write(frame.data());
+            }
+        }
+        assertThat(b.node.store().get("vm").log()).hasBinaryContent(output.toByteArray());
+    }
+
+    @Test
+    @LongTest
+    void poolsVm_migratesWithTheDiskThatItWasGiven() throws Exception {
+        String image = image();
+        a.cli.done("pool", image);
+        a.cli.done("run", "-d", "--name", "vm", image, "sh", "-c", COUNT);
+        a.cli.done("pool", "rm", image);
+        assertThat(Path.of("/proc/" + a.node.get("vm").pid(), "cmdline"))
+                .content()
+                .contains("-Dqueztl.pool=");
+        a.exec("vm", "echo kept >/file; busybox sync");
+
+        migration(a, b).start().complete();
+
+        b.assertCounting("vm");
+        b.node.stop("vm", StopOptions.FORCE);
+        b.node.start("vm", line -> {});
+        assertThat(b.exec("vm", "cat /file")).isEqualTo("kept\n");
+    }
+
+    @Test
+    @LongTest
+    void debian_migrates_andPowersOffAtTheTarget() throws Exception {
+        a.cli.done("run", "-d", "--name", "vm", "--agent", "debian");
+        String boot = a.exec("vm", "cat /proc/sys/kernel/random/boot_id | tee /root/boot");
+
+        migration(a, b).start().complete();
+
+        assertThat(b.exec("vm", "cat /root/boot /proc/sys/kernel/random/boot_id"))
+                .isEqualTo(boot + boot);
+        b.node.call("vm", new Operation.Shutdown());
+        assertThat(b.node.await("vm").outcome()).isEqualTo("powered off");
     }
 
     @Test

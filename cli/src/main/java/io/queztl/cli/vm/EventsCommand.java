@@ -16,7 +16,7 @@ import picocli.CommandLine.Option;
 @Command(
         name = "events",
         description = {
-            "Prints a line whenever a persistent VM is created, starts, ends, is renamed, migrated or deleted, or"
+            "Prints a line whenever a persistent VM is created, starts, ends, migrates, is renamed, migrated or deleted, or"
                     + " becomes healthy or unhealthy."
         },
         mixinStandardHelpOptions = true)

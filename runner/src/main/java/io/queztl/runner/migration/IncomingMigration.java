@@ -25,6 +25,7 @@ import io.queztl.vmm.builder.VirtualMachine;
 import io.queztl.vmm.migration.ExtensionOutput;
 import io.queztl.vmm.migration.ExtensionPhase;
 import io.queztl.vmm.migration.HandOver;
+import io.queztl.vmm.migration.MigrationConnection;
 import io.queztl.vmm.migration.MigrationOffer;
 import io.queztl.vmm.migration.MigrationReceiver;
 import io.queztl.vmm.migration.TargetExtension;
@@ -115,8 +116,7 @@ public final class IncomingMigration implements VmSource, AutoCloseable {
         try (listener) {
             Checkpoints.reach(home, "target-listening");
             MigrationReceiver accepted =
-                    new MigrationReceiver(
-                                    listener.await(MigrationSockets.Role.STREAM, CONNECT_TIMEOUT))
+                    new MigrationReceiver(await(MigrationSockets.Role.STREAM))
                             .extension(new RunReceiver())
                             .onStep(step -> Checkpoints.reach(home, step.label()));
             receiver = accepted;
@@ -128,7 +128,7 @@ public final class IncomingMigration implements VmSource, AutoCloseable {
             }
             offer = accepted.accept();
             if (offer.postCopy()) {
-                accepted.postCopy(listener.await(MigrationSockets.Role.PAGES, CONNECT_TIMEOUT));
+                accepted.postCopy(await(MigrationSockets.Role.PAGES));
             }
         }
         RunSetup sent = RunSetup.decode(setupBytes.toByteArray());
@@ -150,6 +150,13 @@ public final class IncomingMigration implements VmSource, AutoCloseable {
                 accelerator == spec.accelerator() ? spec : spec.restoredUnder(accelerator),
                 sent.disks(),
                 offer.disks());
+    }
+
+    /** Within one node, this process's lock would make a VM that has ended look running. */
+    private MigrationConnection await(MigrationSockets.Role role)
+            throws IOException, InterruptedException {
+        return listener.await(
+                role, CONNECT_TIMEOUT, () -> !request.sameNode() || files.hasSource());
     }
 
     /** Returns the target's path for one of the source. */

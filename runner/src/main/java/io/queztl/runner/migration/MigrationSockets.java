@@ -23,6 +23,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
+import java.util.function.BooleanSupplier;
 
 /**
  * The connections between the two runners of a migration: TLS in which both sides prove the key of
@@ -36,6 +37,8 @@ final class MigrationSockets {
      * source.
      */
     private static final int MAX_HANDSHAKES = 16;
+
+    private static final int POLL_MILLIS = 200;
 
     /** What a connection carries; the ordinal is sent. */
     enum Role {
@@ -156,17 +159,22 @@ final class MigrationSockets {
             }
         }
 
-        /** Waits for a connection of the source. */
-        MigrationConnection await(Role role, Duration timeout)
+        /**
+         * Waits for a connection of the source.
+         *
+         * @param expected false once the source is known to have ended
+         */
+        MigrationConnection await(Role role, Duration timeout, BooleanSupplier expected)
                 throws IOException, InterruptedException {
-            try {
-                return of(
-                        byRole.get(role.ordinal()).get(timeout.toMillis(), TimeUnit.MILLISECONDS));
-            } catch (TimeoutException | ExecutionException e) {
-                throw new IOException(
-                        "the source has not connected within %d s".formatted(timeout.toSeconds()),
-                        e);
+            long end = System.nanoTime() + timeout.toNanos();
+            while (expected.getAsBoolean() && System.nanoTime() - end < 0) {
+                try {
+                    return of(byRole.get(role.ordinal()).get(POLL_MILLIS, TimeUnit.MILLISECONDS));
+                } catch (TimeoutException | ExecutionException e) {
+                    // Not yet.
+                }
             }
+            throw new IOException("the source has not connected");
         }
 
         /** Stops listening; the source's connections stay open. */
