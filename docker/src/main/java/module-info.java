@@ -17,5 +17,6 @@ module io.queztl.docker {
     requires java.logging;
 
     exports io.queztl.docker;
+    exports io.queztl.docker.cluster;
     exports io.queztl.docker.request;
 }

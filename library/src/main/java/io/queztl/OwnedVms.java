@@ -15,6 +15,7 @@ import java.util.List;
 import java.util.Set;
 import java.util.UUID;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -26,14 +27,14 @@ import org.jspecify.annotations.Nullable;
  * owners/TOKEN.lock} is locked while the owner lives. Both exist only while it has VMs.
  */
 final class OwnedVms {
-    private final Node node;
+    private final Supplier<Node> node;
     private final Path root;
     private Path folder;
     private final Set<String> ids = ConcurrentHashMap.newKeySet();
     private final Thread hook = new Thread(this::removeAll, "queztl-remove-vms");
     private @Nullable LockFile lock;
 
-    OwnedVms(Node node, Home home) {
+    OwnedVms(Supplier<Node> node, Home home) {
         this.node = node;
         root = DataFolder.of(home).resolve("owners");
         folder = root;
@@ -90,9 +91,9 @@ final class OwnedVms {
 
     private void delete(String id) throws InterruptedException {
         try {
-            node.remove(id, true);
+            node.get().remove(id, true);
         } catch (CommandException e) {
-            if (node.find(id) != null) {
+            if (node.get().find(id) != null) {
                 throw e;
             }
         }
@@ -128,7 +129,7 @@ final class OwnedVms {
             String[] left = owner.toFile().list();
             for (String id : left == null ? new String[0] : left) {
                 // Node would also take the name of a VM, or a prefix of an id.
-                VmInfo vm = node.find(id);
+                VmInfo vm = node.get().find(id);
                 if (vm != null && id.equals(vm.id())) {
                     delete(id);
                 }

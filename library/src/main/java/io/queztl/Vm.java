@@ -3,11 +3,9 @@ package io.queztl;
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import io.queztl.api.Node;
 import io.queztl.api.StopOptions;
 import io.queztl.api.VmDefinition;
 import io.queztl.api.VmInfo;
-import io.queztl.api.VmRef;
 import io.queztl.api.VmUpdate;
 import io.queztl.api.control.Operation;
 import io.queztl.base.process.InputSource;
@@ -32,7 +30,6 @@ import org.jspecify.annotations.Nullable;
  */
 public final class Vm implements AutoCloseable {
     private final VmHost host;
-    private final Node node;
     private final @Nullable VmDefinition definition;
 
     /** Null until the VM exists. */
@@ -41,14 +38,12 @@ public final class Vm implements AutoCloseable {
     Vm(VmHost host, VmDefinition definition) {
         this.host = host;
         this.definition = definition;
-        node = host.node();
     }
 
-    Vm(VmHost host, VmRef running) {
+    Vm(VmHost host, VmHandle existing) {
         this.host = host;
         definition = null;
-        node = host.node();
-        handle = new VmHandle(host, running);
+        handle = existing;
     }
 
     /** Returns a builder for a VM on the {@linkplain VmHost#local local host}. */
@@ -117,7 +112,7 @@ public final class Vm implements AutoCloseable {
         long seconds =
                 Math.clamp(grace.getSeconds(), 0, Integer.MAX_VALUE - 1)
                         + (grace.getNano() > 0 ? 1 : 0);
-        Failures.run(() -> node.stop(vm().id(), StopOptions.within((int) seconds)));
+        Failures.run(() -> host.node().stop(vm().id(), StopOptions.within((int) seconds)));
     }
 
     /** Shuts the guest down, and waits for that without a time limit. */
@@ -125,10 +120,13 @@ public final class Vm implements AutoCloseable {
         // Unlike stop(), it fails if the VM is not running.
         send(new Operation.Info());
         StopOptions how = StopOptions.graceful(StopOptions.Request.SHUTDOWN, Integer.MAX_VALUE);
-        Failures.run(() -> node.stop(vm().id(), how));
+        Failures.run(() -> host.node().stop(vm().id(), how));
     }
 
-    /** Force stops the VM and deletes it. Its name, output and exit remain readable here. */
+    /**
+     * Force stops the VM and deletes it, on whichever node it is. Its name, output and exit remain
+     * readable here. Does nothing for a VM of {@link VmHost#attach}.
+     */
     @Override
     public synchronized void close() {
         VmHandle known = handle;
@@ -208,12 +206,13 @@ public final class Vm implements AutoCloseable {
             ByteArrayOutputStream errors = new ByteArrayOutputStream();
             InputSource in = InputSource.of(new ByteArrayInputStream(input.getBytes(UTF_8)));
             int status =
-                    node.exec(
-                            vm().id(),
-                            Operation.Exec.program(List.of(command)),
-                            in,
-                            output,
-                            errors);
+                    host.node()
+                            .exec(
+                                    vm().id(),
+                                    Operation.Exec.program(List.of(command)),
+                                    in,
+                                    output,
+                                    errors);
             return new ExecResult(status, output.toString(UTF_8), errors.toString(UTF_8));
         });
     }
@@ -229,7 +228,8 @@ public final class Vm implements AutoCloseable {
     }
 
     private GuestFiles files() {
-        return new GuestFiles(node, new PrintStream(OutputStream.nullOutputStream(), false, UTF_8));
+        return new GuestFiles(
+                host.node(), new PrintStream(OutputStream.nullOutputStream(), false, UTF_8));
     }
 
     /** Returns what the guest's command has printed so far, or its console if it has no command. */
@@ -286,7 +286,7 @@ public final class Vm implements AutoCloseable {
     }
 
     private void update(VmUpdate change) {
-        Failures.run(() -> node.update(vm().id(), change));
+        Failures.run(() -> host.node().update(vm().id(), change));
     }
 
     /** Connects the VM to a named network. */
@@ -296,12 +296,42 @@ public final class Vm implements AutoCloseable {
 
     /** Connects the VM to a named network, with aliases or a fixed address. */
     public void connect(Network network) {
-        Failures.run(() -> node.networks().connect(vm().id(), network.membership()));
+        Failures.run(
+                () -> host.nodeOf(vm().id()).networks().connect(vm().id(), network.membership()));
     }
 
     /** Disconnects the VM from a named network. */
     public void disconnect(String network) {
-        Failures.run(() -> node.networks().disconnect(vm().id(), network));
+        Failures.run(() -> host.nodeOf(vm().id()).networks().disconnect(vm().id(), network));
+    }
+
+    // ---- migration
+
+    /** Returns the node that the VM is on; empty if the host is in no cluster. */
+    public Optional<String> node() {
+        return Optional.ofNullable(vm().info()).map(VmInfo::node);
+    }
+
+    /**
+     * Migrates the VM, running or not, and returns when it is at the target. If this fails, the VM
+     * stays where it was, except after the switchover of a post-copy migration. An interrupt ends
+     * only the wait; see {@link #cancelMigration}.
+     */
+    public Migration.Result migrate(Migration how) {
+        return how.run(host.node().migrations(), vm().id(), false);
+    }
+
+    /** Throws what {@link #migrate} would throw before it copies anything. */
+    public void checkMigration(Migration how) {
+        how.run(host.node().migrations(), vm().id(), true);
+    }
+
+    /**
+     * Cancels the VM's migration, whose {@link #migrate} then fails. It is an error if there is
+     * none, or if the guest already runs at the target.
+     */
+    public void cancelMigration() {
+        Failures.run(() -> host.node().migrations().cancel(vm().id()));
     }
 
     // ---- snapshots
@@ -312,7 +342,7 @@ public final class Vm implements AutoCloseable {
      * @param snapshot its name
      */
     public void snapshot(String snapshot) {
-        vm().runWhileRunning(() -> node.snapshots().take(vm().id(), snapshot, false));
+        vm().runWhileRunning(() -> host.node().snapshots().take(vm().id(), snapshot, false));
     }
 
     /** Starts a copy that resumes from this VM's current state, with an identity of its own. */
@@ -321,6 +351,6 @@ public final class Vm implements AutoCloseable {
     }
 
     private <R extends Record> R send(Operation<R> operation) {
-        return vm().whileRunning(() -> node.call(vm().id(), operation));
+        return vm().whileRunning(() -> host.node().call(vm().id(), operation));
     }
 }

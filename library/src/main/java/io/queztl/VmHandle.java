@@ -1,7 +1,6 @@
 package io.queztl;
 
 import io.queztl.QueztlException.Code;
-import io.queztl.api.Node;
 import io.queztl.api.StopOptions;
 import io.queztl.api.StreamRequest;
 import io.queztl.api.VmDefinition;
@@ -30,15 +29,20 @@ final class VmHandle {
     private record Remains(@Nullable GuestExit exit, byte[] output) {}
 
     private final VmHost host;
-    private final Node node;
+    private final boolean owned;
     private final String id;
     private volatile String name;
     private volatile @Nullable Remains remains;
     private boolean removed;
 
+    /** A handle on a VM that belongs to this program. */
     VmHandle(VmHost host, VmRef vm) {
+        this(host, vm, true);
+    }
+
+    VmHandle(VmHost host, VmRef vm, boolean owned) {
         this.host = host;
-        node = host.node();
+        this.owned = owned;
         id = vm.key();
         name = vm.name();
     }
@@ -86,7 +90,8 @@ final class VmHandle {
     @Nullable VmInfo info() {
         VmInfo info =
                 remains == null
-                        ? Failures.call(() -> Optional.ofNullable(node.find(id))).orElse(null)
+                        ? Failures.call(() -> Optional.ofNullable(host.node().find(id)))
+                                .orElse(null)
                         : null;
         if (info != null) {
             name = info.name();
@@ -96,7 +101,7 @@ final class VmHandle {
 
     void start() {
         try {
-            Failures.run(() -> node.start(id, VmHost.NO_PROGRESS));
+            Failures.run(() -> host.node().start(id, VmHost.NO_PROGRESS));
         } catch (QueztlException e) {
             throw e.code() == Code.GUEST_ENDED || remains != null ? explain(e) : e;
         }
@@ -115,7 +120,7 @@ final class VmHandle {
 
     void awaitEnd() {
         try {
-            Failures.run(() -> node.await(id));
+            Failures.run(() -> host.node().await(id));
         } catch (QueztlException e) {
             if (e.code() != Code.NOT_FOUND) {
                 throw e;
@@ -127,7 +132,8 @@ final class VmHandle {
         Remains closed = remains;
         return closed == null
                 ? Failures.call(() ->
-                        new ConsoleOutput(node.open(id, new StreamRequest.Logs(null, follow))))
+                        new ConsoleOutput(
+                                host.node().open(id, new StreamRequest.Logs(null, follow))))
                 : new ByteArrayInputStream(closed.output);
     }
 
@@ -193,7 +199,7 @@ final class VmHandle {
 
     /** An interrupted thread must still be able to clean up. */
     synchronized void close() {
-        if (removed) {
+        if (removed || !owned) {
             return;
         }
         boolean interrupted = Thread.interrupted();
@@ -212,7 +218,7 @@ final class VmHandle {
 
     private Remains stopAndRemember() {
         try {
-            Failures.run(() -> node.stop(id, StopOptions.FORCE));
+            Failures.run(() -> host.node().stop(id, StopOptions.FORCE));
             return new Remains(exit(), outputBytes());
         } catch (QueztlException e) {
             if (e.code() != Code.NOT_FOUND) {

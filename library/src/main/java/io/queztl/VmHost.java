@@ -5,15 +5,20 @@ import io.queztl.api.Node;
 import io.queztl.api.RestoreOptions;
 import io.queztl.api.VmDefinition;
 import io.queztl.api.VmRef;
+import io.queztl.api.cluster.ClusterStatus;
+import io.queztl.api.cluster.NodeInfo;
 import io.queztl.api.resource.NetworkRequest;
 import io.queztl.base.files.Home;
 import io.queztl.node.Launcher;
 import io.queztl.node.LocalNode;
+import io.queztl.node.Nodes;
 import io.queztl.node.SpecResolver;
 import io.queztl.node.StartQueue;
 import io.queztl.node.Supervisor;
+import io.queztl.store.cluster.MemberFile;
 import io.queztl.store.vm.VmStore;
 import java.io.IOException;
+import java.util.List;
 import java.util.Map;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
@@ -40,7 +45,7 @@ public final class VmHost {
         this.home = home;
         Launcher launcher = new Launcher(home).withParent(ProcessHandle.current().pid());
         node = new LocalNode(home, launcher, StartQueue.unlimited(), this::supervise);
-        owned = new OwnedVms(node, home);
+        owned = new OwnedVms(this::node, home);
     }
 
     /** Returns the host that {@code queztl} commands in this program's environment use. */
@@ -74,7 +79,7 @@ public final class VmHost {
 
     /** Deletes a snapshot. VMs that were restored from it keep running. */
     public void deleteSnapshot(String snapshot) {
-        Failures.run(() -> node.snapshots().remove(snapshot));
+        Failures.run(() -> node().snapshots().remove(snapshot));
     }
 
     /** Creates a named network with a free subnet. It exists until it is deleted. */
@@ -88,8 +93,55 @@ public final class VmHost {
         Failures.run(() -> node.networks().remove(name));
     }
 
+    /** Lists the nodes of this host's cluster; none if it is in no cluster. */
+    public List<ClusterNode> nodes() {
+        if (!MemberFile.exists(home)) {
+            return List.of();
+        }
+        return Failures.call(() -> {
+            ClusterStatus status = node.cluster().status();
+            return status == null
+                    ? List.<ClusterNode>of()
+                    : status.nodes().stream().map(each -> describe(each, status)).toList();
+        });
+    }
+
+    private static ClusterNode describe(NodeInfo node, ClusterStatus status) {
+        return new ClusterNode(
+                node.name(),
+                node.address(),
+                node.name().equals(status.self()),
+                node.name().equals(status.leader()),
+                node.reachable(),
+                node.drained(),
+                node.cpus(),
+                node.usedCpus(),
+                node.memoryBytes(),
+                node.freeMemoryBytes(),
+                node.vms());
+    }
+
+    /**
+     * Returns a handle on a VM that exists, on this host or on any node of its cluster. This
+     * program does not own it: neither {@link Vm#close} nor the program's end affects it.
+     *
+     * @param vm a name, an id, or an unambiguous prefix of an id
+     */
+    public Vm attach(String vm) {
+        return Failures.call(() -> new Vm(this, new VmHandle(this, node().resolve(vm), false)));
+    }
+
+    /**
+     * Reaches a VM wherever it is, since an administrator may migrate any VM. New VMs are created
+     * on {@link #node} itself, without the cluster.
+     */
     Node node() {
-        return node;
+        return Nodes.over(node);
+    }
+
+    /** The local node for a VM of this program that is still here, which then needs no cluster. */
+    Node nodeOf(String id) {
+        return owned.contains(id) && node.store().find(id) != null ? node : node();
     }
 
     Home home() {
@@ -133,13 +185,13 @@ public final class VmHost {
 
     /** Starts a copy of a running VM. */
     Vm fork(String id) throws IOException, InterruptedException {
-        return adopt(node.snapshots().fork(id, ForkOptions.of(1), NO_PROGRESS).getFirst());
+        return adopt(nodeOf(id).snapshots().fork(id, ForkOptions.of(1), NO_PROGRESS).getFirst());
     }
 
     private Vm adopt(String name) throws IOException {
-        VmRef vm = node.resolve(name);
+        VmRef vm = node().resolve(name);
         owned.add(vm.key());
-        return new Vm(this, vm);
+        return new Vm(this, new VmHandle(this, vm));
     }
 
     void remove(String id) throws IOException, InterruptedException {

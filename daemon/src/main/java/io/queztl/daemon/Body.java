@@ -53,6 +53,15 @@ final class Body {
         return take(name, Long.class, "a whole number");
     }
 
+    /** A whole number from {@code least} to {@code most}, or {@code absent}. */
+    long number(String name, long least, long most, long absent) throws Problem {
+        Long number = number(name);
+        if (number != null && (number < least || number > most)) {
+            throw wrongType(name, "a number from %d to %d".formatted(least, most));
+        }
+        return number == null ? absent : number;
+    }
+
     /** A boolean; false if it is absent. */
     boolean flag(String name) throws Problem {
         return Boolean.TRUE.equals(take(name, Boolean.class, "true or false"));

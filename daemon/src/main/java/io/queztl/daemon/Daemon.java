@@ -1,6 +1,7 @@
 package io.queztl.daemon;
 
 import io.queztl.api.DaemonService;
+import io.queztl.api.Node;
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
 import io.queztl.base.QueztlVersion;
@@ -107,14 +108,18 @@ public final class Daemon implements DaemonService {
         Tasks tasks = new Tasks();
         StartQueue starts = new StartQueue(options.starts(), options.waiting());
         LocalNode node = new LocalNode(home, new Launcher(home), starts, Supervision.NONE);
-        ClusterHost cluster = new ClusterHost(node, _ -> List.of(), log::write);
-        Router router = router(access, node, tasks, server);
+        DaemonPart part = new DaemonPart();
+        ClusterHost cluster =
+                new ClusterHost(node, joined -> List.of(part.join(joined)), log::write);
+        Router router = router(access, cluster.node(), node, part, tasks, server);
         router.add(
                 "POST",
                 "/v1/web",
                 exchange ->
                         exchange.json(200, Map.of("url", listeners.url() + "#" + access.token())));
-        DockerService docker = DockerService.open(node, folder(socket));
+        DockerService docker =
+                DockerService.open(node, new PeerEngines(part, cluster.node()), folder(socket));
+        part.offer(docker.engine());
         router.add(
                 "POST",
                 "/v1/docker",
@@ -186,8 +191,19 @@ public final class Daemon implements DaemonService {
         return Objects.requireNonNull(socket.getParent());
     }
 
-    /** All routes, except those that need the listeners of a running daemon. */
-    static Router router(Access access, LocalNode node, Tasks tasks, Server server) {
+    /**
+     * All routes, except those that need the listeners of a running daemon.
+     *
+     * @param node reaches every VM of the cluster
+     * @param local has this host's folders and start queue
+     */
+    static Router router(
+            Access access,
+            Node node,
+            LocalNode local,
+            DaemonPart part,
+            Tasks tasks,
+            Server server) {
         Router router = new Router(access);
         router.addOpen(
                 "/openapi.json",
@@ -202,12 +218,13 @@ public final class Daemon implements DaemonService {
         router.add("GET", "/v1/tasks", exchange -> exchange.json(200, tasks.list()));
         router.add(
                 "GET", "/v1/tasks/{task}", exchange -> tasks.show(exchange, exchange.path("task")));
-        VmRoutes.addTo(router, node, tasks);
+        VmRoutes.addTo(router, node, local.home(), new VmCreator(node, local, part), tasks);
+        ClusterRoutes.addTo(router, node, part, tasks);
         StoreRoutes.addTo(router, node, tasks);
         SnapshotRoutes.addTo(router, node, tasks);
         EventStream.addTo(router, node);
         ConsoleSocket.addTo(router, node, server);
-        Metrics.addTo(router, node);
+        Metrics.addTo(router, node, part);
         return router;
     }
 

@@ -57,11 +57,11 @@ final class MetricFamilies {
                     "queztl_vm_network_seconds",
                     "Time that packets waited for a rate limit or for the guest's buffers");
 
-    private static GaugeSnapshot.Builder gauge(String name, String help) {
+    static GaugeSnapshot.Builder gauge(String name, String help) {
         return GaugeSnapshot.builder().name(name).help(help);
     }
 
-    private static CounterSnapshot.Builder counter(String name, String help) {
+    static CounterSnapshot.Builder counter(String name, String help) {
         return CounterSnapshot.builder().name(name).help(help);
     }
 
@@ -69,25 +69,25 @@ final class MetricFamilies {
         return HistogramSnapshot.builder().name(name).help(help);
     }
 
-    private static GaugeDataPointSnapshot point(Labels labels, Number value) {
+    static GaugeDataPointSnapshot point(Labels labels, Number value) {
         return GaugeDataPointSnapshot.builder().labels(labels).value(value.doubleValue()).build();
     }
 
-    private static CounterDataPointSnapshot total(Labels labels, double value) {
+    static CounterDataPointSnapshot total(Labels labels, double value) {
         return CounterDataPointSnapshot.builder().labels(labels).value(value).build();
     }
 
-    void states(Map<String, Integer> states) {
-        states.forEach((state, n) -> count.dataPoint(point(Labels.of("state", state), n)));
+    void states(Map<Labels, Integer> states) {
+        states.forEach((labels, n) -> count.dataPoint(point(labels, n)));
     }
 
-    void usage(Labels vm, HostUsage usage, long uptimeSeconds) {
+    synchronized void usage(Labels vm, HostUsage usage, long uptimeSeconds) {
         cpu.dataPoint(total(vm, usage.cpuSeconds()));
         resident.dataPoint(point(vm, usage.residentBytes()));
         uptime.dataPoint(point(vm, uptimeSeconds));
     }
 
-    void counters(Labels vm, Operation.Counters all) {
+    synchronized void counters(Labels vm, Operation.Counters all) {
         all.sections()
                 .forEach((section, values) ->
                         values.forEach((name, value) -> statistic(vm, section, name, value)));
@@ -103,7 +103,7 @@ final class MetricFamilies {
         }
     }
 
-    void traffic(Labels vm, Operation.TrafficState all) {
+    synchronized void traffic(Labels vm, Operation.TrafficState all) {
         List<Double> bounds =
                 Stream.concat(
                                 all.boundsNanos().stream().map(nanos -> nanos / NANOS),

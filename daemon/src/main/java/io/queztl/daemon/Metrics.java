@@ -3,63 +3,90 @@ package io.queztl.daemon;
 import io.prometheus.metrics.config.EscapingScheme;
 import io.prometheus.metrics.expositionformats.PrometheusTextFormatWriter;
 import io.prometheus.metrics.model.snapshots.Labels;
-import io.queztl.api.HostUsage;
+import io.prometheus.metrics.model.snapshots.MetricSnapshot;
+import io.prometheus.metrics.model.snapshots.MetricSnapshots;
 import io.queztl.api.Node;
 import io.queztl.api.VmInfo;
+import io.queztl.api.cluster.ClusterStatus;
 import io.queztl.api.control.Operation;
 import io.queztl.base.CommandException;
 import io.queztl.base.json.RecordJson;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.TreeMap;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
 
 /** {@code /metrics} for Prometheus, and the host resources that one VM uses. */
 final class Metrics {
-    private final Node node;
+    /** How many VMs are queried at a time. */
+    private static final int PARALLEL = 16;
 
-    private Metrics(Node node) {
+    private final Node node;
+    private final DaemonPart part;
+
+    private Metrics(Node node, DaemonPart part) {
         this.node = node;
+        this.part = part;
     }
 
-    static void addTo(Router router, Node node) {
-        Metrics all = new Metrics(node);
+    static void addTo(Router router, Node node, DaemonPart part) {
+        Metrics all = new Metrics(node, part);
         router.add("GET", "/metrics", all::scrape);
         router.add("GET", "/v1/vms/{vm}/usage", all::usage);
     }
 
     private void usage(Exchange exchange) throws Problem, IOException {
         VmInfo vm = node.find(exchange.path("vm"));
-        if (vm == null || vm.pid() == null) {
+        if (vm == null || !vm.active()) {
             throw new Problem(409, "VM '%s' is not running.".formatted(exchange.path("vm")));
         }
-        exchange.json(200, RecordJson.PLAIN.write(HostUsage.of(vm.pid())));
+        exchange.json(200, RecordJson.PLAIN.write(node.usage(exchange.path("vm"))));
     }
 
     private void scrape(Exchange exchange) throws IOException {
-        MetricFamilies all = new MetricFamilies();
-        Map<String, Integer> states = new TreeMap<>();
-        for (VmInfo vm : node.list(true)) {
-            states.merge(vm.state(), 1, Integer::sum);
-            if (vm.pid() != null) {
-                add(vm, vm.pid(), all);
+        MetricFamilies families = new MetricFamilies();
+        Map<Labels, Integer> states = new TreeMap<>();
+        try (ExecutorService queries =
+                Executors.newFixedThreadPool(PARALLEL, Thread.ofVirtual().factory())) {
+            for (VmInfo vm : node.list(true)) {
+                states.merge(withNode(Labels.of("state", vm.state()), vm), 1, Integer::sum);
+                if (vm.pid() != null) {
+                    queries.execute(() -> add(vm, families));
+                }
             }
         }
-        all.states(states);
+        families.states(states);
+        List<MetricSnapshot> all = new ArrayList<>(families.snapshots().stream().toList());
+        ClusterStatus cluster = node.cluster().status();
+        if (cluster != null) {
+            all.addAll(ClusterMetrics.of(cluster, part.migrations().size(), part.migrated()));
+        }
         ByteArrayOutputStream text = new ByteArrayOutputStream();
-        PrometheusTextFormatWriter.create().write(text, all.snapshots(), EscapingScheme.DEFAULT);
+        PrometheusTextFormatWriter.create()
+                .write(text, new MetricSnapshots(all), EscapingScheme.DEFAULT);
         exchange.respond(200, PrometheusTextFormatWriter.CONTENT_TYPE, text.toByteArray());
     }
 
-    private void add(VmInfo vm, long pid, MetricFamilies all) {
-        Labels labels = Labels.of("vm", vm.name(), "id", Objects.requireNonNullElse(vm.id(), ""));
+    private static Labels withNode(Labels labels, VmInfo vm) {
+        return vm.node() == null ? labels : labels.add("node", vm.node());
+    }
+
+    private void add(VmInfo vm, MetricFamilies all) {
+        Labels labels =
+                withNode(
+                        Labels.of("vm", vm.name(), "id", Objects.requireNonNullElse(vm.id(), "")),
+                        vm);
         try {
-            all.usage(
-                    labels, HostUsage.of(pid), Objects.requireNonNullElse(vm.uptimeSeconds(), 0L));
-            all.counters(labels, node.call(vm.name(), new Operation.Statistics()));
-            all.traffic(labels, node.call(vm.name(), new Operation.Traffic()));
-        } catch (IOException | CommandException e) {
+            long uptime = Objects.requireNonNullElse(vm.uptimeSeconds(), 0L);
+            all.usage(labels, node.usage(vm.key()), uptime);
+            all.counters(labels, node.call(vm.key(), new Operation.Statistics()));
+            all.traffic(labels, node.call(vm.key(), new Operation.Traffic()));
+        } catch (CommandException e) {
             // The VM has just ended, or an older Queztl started it and lacks an operation.
         }
     }

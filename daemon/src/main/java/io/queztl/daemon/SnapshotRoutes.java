@@ -43,6 +43,9 @@ final class SnapshotRoutes {
         if (snapshot.damaged() != null) {
             members.put("damaged", snapshot.damaged());
         }
+        if (snapshot.node() != null) {
+            members.put("node", snapshot.node());
+        }
         members.put("bytes", snapshot.bytes());
         return members;
     }

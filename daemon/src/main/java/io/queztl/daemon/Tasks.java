@@ -1,5 +1,7 @@
 package io.queztl.daemon;
 
+import io.queztl.api.cluster.MigrationProgress;
+import io.queztl.base.json.RecordJson;
 import java.io.IOException;
 import java.time.Instant;
 import java.util.ArrayList;
@@ -28,15 +30,18 @@ final class Tasks {
         /**
          * Runs the task.
          *
-         * @param progress receives progress lines
          * @return the result as JSON members, or null
          */
-        @Nullable Object run(Consumer<String> progress)
-                throws Problem, IOException, InterruptedException;
+        @Nullable Object run(Progress progress) throws Problem, IOException, InterruptedException;
+    }
+
+    /** Receives a task's progress, as lines or as the figures of a migration. */
+    interface Progress extends Consumer<String> {
+        void migration(MigrationProgress figures);
     }
 
     /** One task. */
-    static final class Task {
+    static final class Task implements Progress {
         private final long id;
         private final String kind;
         private final @Nullable String vm;
@@ -44,6 +49,7 @@ final class Tasks {
         private final CountDownLatch done = new CountDownLatch(1);
         // guarded by this
         private @Nullable String progress;
+        private @Nullable MigrationProgress migration;
         private @Nullable Object result;
         private @Nullable Problem problem;
 
@@ -57,7 +63,7 @@ final class Tasks {
             Object value = null;
             Problem failed = null;
             try {
-                value = work.run(this::progress);
+                value = work.run(this);
             } catch (Problem
                     | IOException
                     | InterruptedException
@@ -76,8 +82,15 @@ final class Tasks {
             done.countDown();
         }
 
-        private synchronized void progress(String line) {
+        @Override
+        public synchronized void accept(String line) {
             progress = line;
+        }
+
+        @Override
+        public synchronized void migration(MigrationProgress figures) {
+            progress = "%s: %s".formatted(figures.vm(), figures.phase());
+            migration = figures;
         }
 
         private boolean isDone() {
@@ -93,6 +106,9 @@ final class Tasks {
             members.put("begun", begun.toString());
             members.put("state", !isDone() ? "running" : problem == null ? "done" : "failed");
             members.put("progress", progress);
+            if (migration != null) {
+                members.put("migration", RecordJson.PLAIN.write(migration));
+            }
             members.put("result", result);
             members.put("problem", problem == null ? null : problem.members());
             return members;

@@ -1,5 +1,6 @@
 package io.queztl.daemon;
 
+import io.queztl.api.Node;
 import io.queztl.api.VmDefinition;
 import io.queztl.api.VmRef;
 import io.queztl.docker.request.Limit;
@@ -15,7 +16,9 @@ final class VmCreator {
     /** The label with the {@code Idempotency-Key} of the request that created a VM. */
     private static final String KEY = "queztl.idempotency-key";
 
-    private final LocalNode node;
+    private final Node node;
+    private final LocalNode local;
+    private final DaemonPart part;
     private final ReentrantLock creating = new ReentrantLock();
 
     /**
@@ -25,8 +28,10 @@ final class VmCreator {
      */
     record Created(String id, boolean isNew) {}
 
-    VmCreator(LocalNode node) {
+    VmCreator(Node node, LocalNode local, DaemonPart part) {
         this.node = node;
+        this.local = local;
+        this.part = part;
     }
 
     /**
@@ -37,37 +42,42 @@ final class VmCreator {
      */
     Created create(VmDefinition vm, @Nullable String key, boolean toStart)
             throws Problem, IOException, InterruptedException {
-        Map<String, String> labels = new HashMap<>(vm.labels());
-        if (key != null) {
-            int most = Limit.IDEMPOTENCY_KEY_CHARACTERS.value();
-            if (key.isEmpty() || key.length() > most) {
-                throw new Problem(
-                        400, "an Idempotency-Key must have 1 to %d characters.".formatted(most));
-            }
-            labels.put(KEY, key);
+        if (key == null) {
+            return createNew(vm, toStart);
         }
+        int most = Limit.IDEMPOTENCY_KEY_CHARACTERS.value();
+        if (key.isEmpty() || key.length() > most) {
+            throw new Problem(
+                    400, "an Idempotency-Key must have 1 to %d characters.".formatted(most));
+        }
+        Map<String, String> labels = new HashMap<>(vm.labels());
+        labels.put(KEY, key);
         creating.lockInterruptibly();
         try {
-            VmRef earlier = key == null ? null : node.withLabel(KEY, key);
-            if (earlier != null) {
-                return new Created(earlier.key(), false);
-            }
-            if (toStart) {
-                admitStart();
-            }
-            return new Created(node.create(vm.withLabels(labels)).key(), true);
+            VmRef here = local.withLabel(KEY, key);
+            String earlier = here == null ? part.withLabel(KEY, key) : here.key();
+            return earlier == null
+                    ? createNew(vm.withLabels(labels), toStart)
+                    : new Created(earlier, false);
         } finally {
             creating.unlock();
         }
     }
 
+    private Created createNew(VmDefinition vm, boolean toStart) throws Problem, IOException {
+        if (toStart) {
+            admitStart();
+        }
+        return new Created(node.create(vm).key(), true);
+    }
+
     /** Refuses a start with status 503 if the start queue is full. */
     void admitStart() throws Problem {
-        if (node.queue().isFull()) {
+        if (local.queue().isFull()) {
             throw new Problem(
                     503,
                     "the start queue is full: %d starts are waiting; try again later, or start the daemon with a larger --waiting."
-                            .formatted(node.queue().mostWaiting()));
+                            .formatted(local.queue().mostWaiting()));
         }
     }
 }

@@ -24,12 +24,16 @@ final class VmJson {
      */
     static VmDefinition definition(Body body, Home home) throws Problem {
         String name = body.text("name");
+        String node = body.text("node");
         Object restart = body.take("restart");
         Object health = body.take("health");
         Map<String, String> labels = body.labels();
         VmDefinition vm = machine(body, home);
         if (restart != null) {
             vm = vm.withRestart(VmDefinitionJson.readRestart(restart));
+        }
+        if (node != null) {
+            vm = vm.withNode(node);
         }
         if (health != null) {
             vm = vm.withHealth(VmDefinitionJson.readHealth(health));

@@ -12,7 +12,6 @@ import io.queztl.base.files.Home;
 import io.queztl.base.json.RecordJson;
 import io.queztl.base.process.InputSource;
 import io.queztl.docker.request.GuestOutput;
-import io.queztl.node.LocalNode;
 import java.io.ByteArrayInputStream;
 import java.io.EOFException;
 import java.io.IOException;
@@ -32,15 +31,15 @@ final class VmRoutes {
     private final Tasks tasks;
     private final VmCreator creator;
 
-    private VmRoutes(LocalNode node, Tasks tasks) {
+    private VmRoutes(Node node, Home home, VmCreator creator, Tasks tasks) {
         this.node = node;
+        this.home = home;
+        this.creator = creator;
         this.tasks = tasks;
-        home = node.home();
-        creator = new VmCreator(node);
     }
 
-    static void addTo(Router router, LocalNode node, Tasks tasks) {
-        VmRoutes all = new VmRoutes(node, tasks);
+    static void addTo(Router router, Node node, Home home, VmCreator creator, Tasks tasks) {
+        VmRoutes all = new VmRoutes(node, home, creator, tasks);
         router.add("GET", "/v1/vms", all::list);
         router.add("POST", "/v1/vms", all::create);
         router.add("GET", "/v1/vms/{vm}", all::inspect);
@@ -77,6 +76,8 @@ final class VmRoutes {
         boolean start = !Boolean.FALSE.equals(body.take("start"));
         VmDefinition definition = VmJson.definition(body, home);
         String key = exchange.request().getHeaders().get("Idempotency-Key");
+        // Another node may first have to receive the image.
+        exchange.request().addIdleTimeoutListener(e -> false);
         VmCreator.Created vm = creator.create(definition, key, start);
         exchange.header("Location", "/v1/vms/" + vm.id());
         if (!start) {

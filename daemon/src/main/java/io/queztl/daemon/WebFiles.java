@@ -24,6 +24,8 @@ final class WebFiles {
                     "icon.svg",
                     "machine.js",
                     "machines.js",
+                    "migration.js",
+                    "nodes.js",
                     "page.js",
                     "stores.js",
                     "style.css",

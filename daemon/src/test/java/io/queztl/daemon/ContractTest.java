@@ -2,10 +2,17 @@ package io.queztl.daemon;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.queztl.api.VmEvent;
+import io.queztl.api.VmInfo;
+import io.queztl.api.cluster.DrainResult;
+import io.queztl.api.cluster.MigrationProgress;
+import io.queztl.api.cluster.MigrationResult;
+import io.queztl.api.cluster.NodeInfo;
 import io.queztl.base.files.Home;
 import io.queztl.base.json.Json;
 import io.queztl.node.LocalNode;
 import java.io.InputStream;
+import java.lang.reflect.RecordComponent;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -13,21 +20,50 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.Objects;
+import java.util.stream.Stream;
 import org.eclipse.jetty.server.Server;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.Arguments;
+import org.junit.jupiter.params.provider.MethodSource;
 
 class ContractTest {
     @TempDir Path folder = Path.of("");
 
+    @ParameterizedTest
+    @MethodSource
+    void record_hasTheMembersOfItsSchema(String schema, Class<?> type) throws Exception {
+        Object found =
+                Json.parse(new String(WebFiles.resource("openapi.json"), StandardCharsets.UTF_8));
+        for (String key : List.of("components", "schemas", schema, "properties")) {
+            found = ((Map<?, ?>) Objects.requireNonNull(found)).get(key);
+        }
+        assertThat(
+                        ((Map<?, ?>) Objects.requireNonNull(found))
+                                .keySet().stream().map(String::valueOf))
+                .containsExactlyInAnyOrderElementsOf(
+                        Stream.of(type.getRecordComponents())
+                                .map(RecordComponent::getName)
+                                .toList());
+    }
+
+    static Stream<Arguments> record_hasTheMembersOfItsSchema() {
+        return Stream.of(
+                Arguments.of("Vm", VmInfo.class),
+                Arguments.of("Event", VmEvent.class),
+                Arguments.of("Node", NodeInfo.class),
+                Arguments.of("MigrationProgress", MigrationProgress.class),
+                Arguments.of("MigrationResult", MigrationResult.class),
+                Arguments.of("DrainResult", DrainResult.class));
+    }
+
     @Test
     void everyRoute_isInOpenApi() throws Exception {
+        LocalNode node = new LocalNode(new Home(Map.of("XDG_DATA_HOME", folder.toString())));
+        Access access = Access.of(folder.resolve("token"));
         Router router =
-                Daemon.router(
-                        Access.of(folder.resolve("token")),
-                        new LocalNode(new Home(Map.of("XDG_DATA_HOME", folder.toString()))),
-                        new Tasks(),
-                        new Server());
+                Daemon.router(access, node, node, new DaemonPart(), new Tasks(), new Server());
         List<String> written = new ArrayList<>();
         try (InputStream in = Daemon.class.getResourceAsStream("openapi.json")) {
             String text =

@@ -1,10 +1,15 @@
 package io.queztl.docker;
 
+import io.queztl.api.VmEvent;
 import io.queztl.base.DebugLog;
 import io.queztl.base.process.ServiceLoop;
 import io.queztl.docker.archive.ArchiveRoutes;
 import io.queztl.docker.build.BuildRoutes;
 import io.queztl.docker.build.BuildVm;
+import io.queztl.docker.cluster.ClusterEngines;
+import io.queztl.docker.cluster.Engine;
+import io.queztl.docker.cluster.Engines;
+import io.queztl.docker.cluster.Forwarder;
 import io.queztl.docker.container.ContainerRoutes;
 import io.queztl.docker.container.Containers;
 import io.queztl.docker.container.EndpointRoutes;
@@ -30,8 +35,10 @@ import java.io.IOException;
 import java.nio.channels.ClosedChannelException;
 import java.nio.channels.SocketChannel;
 import java.nio.file.Path;
+import java.time.Instant;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.Consumer;
 
 /** Docker's API on a private socket. */
 public final class DockerService implements Closeable {
@@ -41,6 +48,7 @@ public final class DockerService implements Closeable {
     private static final long KNOWN_NANOS = TimeUnit.DAYS.toNanos(1);
 
     private final PrivateListener listener;
+    private final Engine engine;
     private final Routes routes;
     private final BuiltinContainers builtins;
     private final Connections connections = new Connections();
@@ -48,43 +56,72 @@ public final class DockerService implements Closeable {
     private volatile long lastNanos;
     private volatile boolean known;
 
-    private DockerService(PrivateListener listener, Routes routes, BuiltinContainers builtins) {
+    private DockerService(PrivateListener listener, Containers containers, ClusterEngines cluster) {
         this.listener = listener;
-        this.routes = routes;
-        this.builtins = builtins;
+        engine = new LocalEngine(containers, listener.path());
+        Engines engines = new Engines(engine, cluster);
+        Forwarder forwarder = new Forwarder(engines);
+        builtins = new BuiltinContainers(containers);
+        routes = routes(containers, engines);
+        routes.first((exchange, path) ->
+                builtins.answer(exchange, path) || forwarder.answer(exchange, path));
     }
 
     /** Starts listening. */
-    public static DockerService open(LocalNode node, Path folder) throws IOException {
-        Containers containers = new Containers(node);
-        Routes routes = routes(containers);
-        BuiltinContainers builtins = new BuiltinContainers(containers);
-        routes.first(builtins::answer);
+    public static DockerService open(LocalNode node, ClusterEngines cluster, Path folder)
+            throws IOException {
+        Containers containers = new Containers(node, cluster);
         DockerService service =
-                new DockerService(PrivateListener.open(folder.resolve(SOCKET)), routes, builtins);
+                new DockerService(
+                        PrivateListener.open(folder.resolve(SOCKET)), containers, cluster);
         ArchiveFolder.clean(node.home());
         BuildVm.removeOrphans(containers);
+        Instant now = Instant.now();
         containers.resumeAutoRemoval();
         Thread.ofPlatform()
                 .daemon()
                 .name("queztl-docker")
                 .start(() -> ServiceLoop.run("accepting a Docker client", service::accept));
+        Thread.ofVirtual()
+                .name("queztl-docker-arrivals")
+                .start(() ->
+                        ServiceLoop.run(
+                                "watching for migrated containers",
+                                () -> service.watchArrivals(containers, now)));
         return service;
     }
 
+    /** Returns false once the listener is closed. */
+    private boolean watchArrivals(Containers containers, Instant from)
+            throws IOException, InterruptedException {
+        Consumer<VmEvent> arrivals =
+                event -> {
+                    if (event.event().equals("migrate")) {
+                        containers.arrived(event.id());
+                    }
+                };
+        containers.node().watch(from, arrivals, listener.channel()::isOpen);
+        return false;
+    }
+
+    /** The containers of this node, for the engines of the other nodes. */
+    public Engine engine() {
+        return engine;
+    }
+
     /** All routes of the API. */
-    public static Routes routes(Containers containers) {
+    static Routes routes(Containers containers, Engines engines) {
         Routes routes = new Routes();
-        SystemRoutes.addTo(routes, containers);
+        SystemRoutes.addTo(routes, containers, engines);
         ImageArchives.addTo(routes, containers.images());
         ImageRoutes.addTo(routes, containers.images(), containers);
         PushRoutes.addTo(routes, containers.images());
-        ContainerRoutes.addTo(routes, containers);
-        StreamRoutes.addTo(routes, containers);
+        ContainerRoutes.addTo(routes, containers, engines);
+        StreamRoutes.addTo(routes, containers, engines);
         StatisticsRoutes.addTo(routes, containers);
-        ExecRoutes.addTo(routes, containers);
+        ExecRoutes.addTo(routes, containers, engines);
         ArchiveRoutes.addTo(routes, containers);
-        EndpointRoutes.addTo(routes, containers);
+        EndpointRoutes.addTo(routes, containers, engines);
         VolumeRoutes.addTo(routes, containers.volumes());
         BuildRoutes.addTo(routes, containers);
         Refusals.addTo(routes);

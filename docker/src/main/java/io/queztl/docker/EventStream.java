@@ -3,6 +3,7 @@ package io.queztl.docker;
 import io.queztl.api.VmEvent;
 import io.queztl.base.DebugLog;
 import io.queztl.base.json.Json;
+import io.queztl.docker.cluster.Engines;
 import io.queztl.docker.container.Container;
 import io.queztl.docker.container.Containers;
 import io.queztl.docker.http.DockerException;
@@ -29,8 +30,10 @@ final class EventStream {
     private static final String HEALTH = "health_status";
 
     private final Containers containers;
+    private final Engines engines;
 
-    EventStream(Containers containers) {
+    EventStream(Containers containers, Engines engines) {
+        this.engines = engines;
         this.containers = containers;
     }
 
@@ -66,12 +69,10 @@ final class EventStream {
                         }
                     };
             // The exact comparison is above; the node compares timestamps as text.
-            containers
-                    .node()
-                    .watch(
-                            since.minusSeconds(1),
-                            listener,
-                            () -> !disconnected.get() && Instant.now().isBefore(until));
+            engines.watch(
+                    since.minusSeconds(1),
+                    listener,
+                    () -> !disconnected.get() && Instant.now().isBefore(until));
         } catch (UncheckedIOException e) {
             throw e.getCause();
         }

@@ -2,8 +2,9 @@ package io.queztl.docker;
 
 import io.queztl.api.VmInfo;
 import io.queztl.base.QueztlVersion;
+import io.queztl.docker.cluster.Engines;
 import io.queztl.docker.container.Container;
-import io.queztl.docker.container.ContainerRoutes;
+import io.queztl.docker.container.ContainerList;
 import io.queztl.docker.container.Containers;
 import io.queztl.docker.http.DockerException;
 import io.queztl.docker.http.HttpExchange;
@@ -34,12 +35,12 @@ public final class SystemRoutes {
         this.containers = containers;
     }
 
-    static void addTo(Routes routes, Containers containers) {
+    static void addTo(Routes routes, Containers containers, Engines engines) {
         SystemRoutes all = new SystemRoutes(containers);
         routes.add("GET", "/_ping", SystemRoutes::ping);
         routes.add("GET", "/version", SystemRoutes::version);
         routes.add("GET", "/info", all::info);
-        routes.add("GET", "/events", new EventStream(containers)::send);
+        routes.add("GET", "/events", new EventStream(containers, engines)::send);
         routes.add("GET", "/system/df", all::usage);
     }
 
@@ -164,7 +165,7 @@ public final class SystemRoutes {
         members.put(
                 "Containers",
                 wants(exchange, "container")
-                        ? ContainerRoutes.lines(containers, containers.list(), true)
+                        ? ContainerList.lines(containers, containers.list(), true)
                         : null);
         members.put(
                 "Volumes",

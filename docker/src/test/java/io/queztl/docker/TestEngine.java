@@ -1,6 +1,9 @@
 package io.queztl.docker;
 
 import io.queztl.base.files.Home;
+import io.queztl.docker.cluster.ClusterEngines;
+import io.queztl.docker.cluster.Engine;
+import io.queztl.docker.cluster.Engines;
 import io.queztl.docker.container.Containers;
 import io.queztl.docker.http.Routes;
 import io.queztl.node.LocalNode;
@@ -31,10 +34,14 @@ public final class TestEngine {
     }
 
     public static Containers containers() {
-        return new Containers(new LocalNode(home()));
+        LocalNode node = new LocalNode(home());
+        return new Containers(node, ClusterEngines.none(node));
     }
 
     public static Routes routes() {
-        return DockerService.routes(containers());
+        Containers containers = containers();
+        Engine local = new LocalEngine(containers, Path.of("unused"));
+        return DockerService.routes(
+                containers, new Engines(local, ClusterEngines.none(containers.node())));
     }
 }

@@ -35,6 +35,12 @@ final class Api {
         contract = JSON.readTree(client.send(request, HttpResponse.BodyHandlers.ofString()).body());
     }
 
+    /** A client of the daemon whose address and token {@code queztl web} has printed. */
+    static Api ofWebConsole(String url) throws Exception {
+        int mark = url.indexOf("/#");
+        return new Api(url.substring(0, mark), url.substring(mark + 2));
+    }
+
     /** Asks without a body, which must do well. */
     JsonNode done(String method, String path) throws Exception {
         return done(method, path, null);
@@ -99,13 +105,22 @@ final class Api {
             assertThat(answer.statusCode()).as("%s %s", method, path).isIn(404, 405);
             return;
         }
+        validate(schema, JSON.readTree(answer.body()), method + " " + path);
+    }
+
+    /** Checks a value, such as a task's result, against a named schema. */
+    void checkSchema(String name, JsonNode value) {
+        validate(contract.path("components").path("schemas").path(name), value, name);
+    }
+
+    private void validate(JsonNode schema, JsonNode value, String what) {
         ObjectNode whole = schema.deepCopy().asObject();
         whole.set("components", contract.path("components"));
         assertThat(
                         SchemaRegistry.withDefaultDialect(SpecificationVersion.DRAFT_2020_12)
                                 .getSchema(whole)
-                                .validate(JSON.readTree(answer.body())))
-                .as("%s %s: %s", method, path, answer.body())
+                                .validate(value))
+                .as("%s: %s", what, value)
                 .isEmpty();
     }
 

@@ -73,10 +73,20 @@ abstract class DockerFixture extends OwnFoldersFixture {
 
     /** The client, for whoever has other streams for it. */
     ProcessBuilder builder(String... arguments) {
+        return command(client, host(), folder, arguments);
+    }
+
+    /** The client for any engine, with its configuration in a folder. */
+    static ProcessBuilder client(String host, Path folder, String... arguments) throws Exception {
+        return command(client(), host, folder, arguments);
+    }
+
+    private static ProcessBuilder command(
+            String client, String host, Path folder, String... arguments) {
         List<String> words = new ArrayList<>(List.of(client));
         words.addAll(List.of(arguments));
         ProcessBuilder builder = new ProcessBuilder(words);
-        builder.environment().put("DOCKER_HOST", host());
+        builder.environment().put("DOCKER_HOST", host);
         builder.environment().put("DOCKER_CONFIG", folder.resolve("config").toString());
         builder.environment().put("DOCKER_BUILDKIT", "0");
         return builder;

@@ -39,6 +39,10 @@ class WebConsoleTest {
             browser.press("Delete");
             browser.await("document.querySelector('.empty') !== null");
             assertThat(own.done("ps", "-aq")).isEmpty();
+            browser.value("location.hash = '#/nodes'");
+            browser.await(
+                    "document.querySelector('.empty').textContent.includes('not in a cluster')");
+            Files.write(Path.of("target/web-no-cluster.png"), browser.picture());
         } finally {
             own.stopAll();
         }

@@ -55,12 +55,20 @@ export async function send(method, path, body) {
   return response.status === 204 ? null : response.json();
 }
 
-/** Runs a task to its end, and passes each progress line to the callback. */
-export async function task(path, body, progress) {
-  let now = await send('POST', `${path}${path.includes('?') ? '&' : '?'}wait=1`, body);
+const POLL_MILLIS = 200;
+
+/**
+ * Runs a task to its end, and passes its progress line and the task to the callback.
+ * With `seconds` 0 it does so five times a second.
+ */
+export async function task(path, body, progress, seconds = 1) {
+  let now = await send('POST', `${path}${path.includes('?') ? '&' : '?'}wait=${seconds}`, body);
   while (now.state === 'running') {
-    progress(now.progress);
-    now = await send('GET', `/v1/tasks/${now.id}?wait=2`);
+    progress(now.progress, now);
+    if (seconds === 0) {
+      await new Promise((resolve) => setTimeout(resolve, POLL_MILLIS));
+    }
+    now = await send('GET', `/v1/tasks/${now.id}?wait=${seconds}`);
   }
   if (now.state === 'failed') {
     throw new Error(now.problem.detail);

@@ -1,13 +1,15 @@
 // Routes the URL fragment to a page, and keeps the page up to date.
 import {send, findToken, follow, known} from './api.js';
-import {h, notify} from './page.js';
+import {changed, h, notify} from './page.js';
 import {images, snapshots} from './stores.js';
 import {machine} from './machine.js';
 import {machines} from './machines.js';
+import {nodes} from './nodes.js';
 
 const main = document.getElementById('main');
 const PAGES = [
   [/^#\/vm\/(.+)$/, (name, gone) => machine(decodeURIComponent(name), gone)],
+  [/^#\/nodes$/, nodes],
   [/^#\/images$/, images],
   [/^#\/snapshots$/, snapshots],
   [/^/, machines],
@@ -56,14 +58,14 @@ async function listen() {
     try {
       await follow('/v1/events', (text) => {
         if (text.includes('data:')) {
-          window.dispatchEvent(new Event('vms'));
+          changed();
         }
       });
     } catch {
       // The daemon may come back.
     }
     await new Promise((resolve) => setTimeout(resolve, 2000));
-    window.dispatchEvent(new Event('vms'));
+    changed();
   }
 }
 

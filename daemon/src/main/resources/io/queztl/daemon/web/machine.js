@@ -2,8 +2,9 @@
 import {Terminal} from './xterm/xterm.mjs';
 import {FitAddon} from './xterm/addon-fit.mjs';
 import {send, follow, socket, task} from './api.js';
-import {button, bytes, h, notify, span, confirmed} from './page.js';
+import {button, bytes, h, notify, span, stopped, confirmed} from './page.js';
 import {chart} from './chart.js';
+import {migrateDialog} from './migration.js';
 
 const EVERY = 2000;
 
@@ -54,16 +55,21 @@ function actions(vm, path, refresh) {
     await send('POST', `${path}/${what}`);
     await refresh();
   };
+  const migrate = vm.id && vm.node && button('Migrate', () => migrateDialog(vm));
+  if (!vm.pid && !stopped(vm)) {
+    return [];
+  }
   if (!vm.pid) {
     return [
       button('Start', run('start'), 'main'),
+      migrate,
       button('Delete', async () => {
         if (await confirmed(`Delete ${vm.name} with its disk?`, 'Delete')) {
           await send('DELETE', path);
           location.hash = '#/';
         }
       }, 'bad'),
-    ];
+    ].filter(Boolean);
   }
   return [
     vm.id && button('Stop', run('stop')),
@@ -77,6 +83,7 @@ function actions(vm, path, refresh) {
       const made = await task(`${path}/fork`, {copies: 1}, () => {});
       location.hash = `#/vm/${encodeURIComponent(made.vms[0])}`;
     }),
+    migrate,
   ].filter(Boolean);
 }
 
@@ -86,6 +93,7 @@ export async function machine(name, gone) {
   let vm = await send('GET', path);
   const state = h('span');
   const ports = h('span');
+  const unknown = h('p', {class: 'card warning'});
   const bar = h('div', {class: 'bar'});
   const cpu = chart('CPU');
   const memory = chart('Host memory');
@@ -112,23 +120,27 @@ export async function machine(name, gone) {
     state.className = `state ${vm.state}`;
     state.textContent = vm.pid ? `${vm.state} for ${span(vm.uptimeSeconds)}` : vm.state;
     charts.hidden = !vm.pid;
+    unknown.hidden = vm.state !== 'unknown';
+    unknown.textContent = `The node ${vm.node} does not answer. The VM may still be running there.`;
     facts.textContent = JSON.stringify(vm, null, 2);
     ports.replaceChildren(...(vm.ports ?? []).flatMap((port) => {
       const [host] = port.split('->');
       const here = host.replace(/^(0\.0\.0\.0|\[::\]):/, `${location.hostname}:`);
       return port.endsWith('/tcp') ? [h('a', {href: `http://${here}/`, target: '_blank', rel: 'noreferrer'}, port), ' '] : [`${port} `];
     }));
-    const key = `${vm.state}${vm.pid}`;
+    const key = `${vm.state} ${vm.pid} ${vm.node}`;
     if (bar.dataset.key !== key) {
       bar.dataset.key = key;
-      bar.replaceChildren(h('h1', {}, vm.name), ports, state, ...actions(vm, path, refresh));
+      bar.replaceChildren(h('h1', {}, vm.name), ports, state,
+        vm.node ? h('a', {class: 'badge', href: '#/nodes'}, `on ${vm.node}`) : '', ...actions(vm, path, refresh));
     }
   };
   const refresh = async () => {
-    const before = vm.pid;
+    const before = vm;
     vm = await send('GET', path);
     draw();
-    if (vm.pid && vm.pid !== before) {
+    // A migration changes the process, but the run and its terminal continue.
+    if (vm.pid && (vm.started !== before.started || !before.pid && before.state !== 'migrating')) {
       open('Terminal');
     }
   };
@@ -137,8 +149,8 @@ export async function machine(name, gone) {
     if (!vm.pid) {
       return;
     }
-    const now = {...await send('GET', `${path}/usage`), time: performance.now()};
-    if (last && now.cpuSeconds >= last.cpuSeconds) {
+    const now = {pid: vm.pid, ...await send('GET', `${path}/usage`), time: performance.now()};
+    if (last?.pid === now.pid && now.cpuSeconds >= last.cpuSeconds) {
       const load = (now.cpuSeconds - last.cpuSeconds) / ((now.time - last.time) / 1000);
       cpu.add(load, `${Math.round(load * 100)} %`);
     }
@@ -150,7 +162,7 @@ export async function machine(name, gone) {
   window.addEventListener('vms', quietly(refresh), {signal: gone});
   gone.addEventListener('abort', () => { timers.forEach(clearInterval); shown.abort(); });
   draw();
-  open(vm.pid ? 'Terminal' : 'Output');
+  open(vm.state === 'unknown' ? 'Details' : stopped(vm) ? 'Output' : 'Terminal');
   quietly(measure)();
-  return [bar, charts, tabs, panel];
+  return [bar, unknown, charts, tabs, panel];
 }

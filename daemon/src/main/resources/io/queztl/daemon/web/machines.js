@@ -1,6 +1,6 @@
 // The list of VMs, and the form that creates one.
 import {send, task} from './api.js';
-import {button, bytes, h, notify, span} from './page.js';
+import {button, bytes, h, keepCurrent, modal, notify, span, stopped, vmLink} from './page.js';
 
 const split = (text) => text.split(/\s+/).filter(Boolean);
 const lines = (text) => text.split('\n').map((line) => line.trim()).filter(Boolean);
@@ -8,52 +8,52 @@ const lines = (text) => text.split('\n').map((line) => line.trim()).filter(Boole
 const remark = (vm) => vm.reason
   ?? (vm.ended ? `status ${vm.status}, ${span((Date.now() - Date.parse(vm.ended)) / 1000)} ago` : '');
 
-function row(vm) {
-  const name = encodeURIComponent(vm.name);
-  const quick = vm.pid
-    ? button('Stop', () => task(`/v1/vms/${name}/stop`, undefined, () => {}))
-    : button('Start', () => task(`/v1/vms/${name}/start`, undefined, () => {}));
-  return h('tr', {},
-    h('td', {}, h('a', {href: `#/vm/${name}`}, vm.name)),
+function quickAction(vm) {
+  if (!vm.id || !vm.pid && !stopped(vm)) {
+    return '';
+  }
+  const [title, what] = vm.pid ? ['Stop', 'stop'] : ['Start', 'start'];
+  return button(title, () => task(`/v1/vms/${vm.id}/${what}`, undefined, () => {}));
+}
+
+function table(all) {
+  const clustered = all.some((vm) => vm.node);
+  const heads = [['Name', ''], ['State', ''], clustered && ['Node', ''], ['CPUs', 'number optional'],
+    ['Memory', 'number optional'], ['', 'optional'], ['', '']].filter(Boolean);
+  const row = (vm) => h('tr', {},
+    h('td', {}, vmLink(vm, all)),
     h('td', {}, h('span', {class: `state ${vm.state}`}, vm.state)),
+    clustered ? h('td', {}, vm.node ?? '') : null,
     h('td', {class: 'number optional'}, vm.cpus ?? ''),
     h('td', {class: 'number optional'}, bytes(vm.memoryBytes)),
     h('td', {class: 'optional'}, vm.pid ? `for ${span(vm.uptimeSeconds)}` : remark(vm)),
-    h('td', {class: 'number'}, vm.id ? quick : ''));
+    h('td', {class: 'number'}, quickAction(vm)));
+  return h('table', {},
+    h('thead', {}, h('tr', {}, heads.map(([text, kind]) => h('th', {class: kind, scope: 'col'}, text)))),
+    h('tbody', {}, all.map(row)));
 }
-
-const HEADS = [['Name', ''], ['State', ''], ['CPUs', 'number optional'], ['Memory', 'number optional'],
-  ['', 'optional'], ['', '']];
 
 /** The page. */
 export async function machines(gone) {
-  const body = h('tbody');
-  const table = h('table', {},
-    h('thead', {}, h('tr', {}, HEADS.map(([text, kind]) => h('th', {class: kind, scope: 'col'}, text)))), body);
   const empty = h('div', {class: 'empty'},
     h('p', {}, 'No VMs yet.'), button('Create one', create, 'main'));
   const card = h('div', {class: 'card'});
-  const refresh = async () => {
+  const load = async () => {
     const all = await send('GET', '/v1/vms?all=true');
-    // Rebuild the table only if it has changed, so that the focus is preserved.
-    const text = JSON.stringify(all.map((vm) => ({...vm, uptimeSeconds: 0})));
-    if (card.dataset.text !== text) {
-      card.dataset.text = text;
-      body.replaceChildren(...all.map(row));
-      card.replaceChildren(all.length ? table : empty);
-    }
+    return [all, all.map((vm) => ({...vm, uptimeSeconds: 0}))];
   };
-  await refresh();
-  const again = () => refresh().catch(() => {});
-  window.addEventListener('vms', again, {signal: gone});
-  const timer = setInterval(again, 5000);
-  gone.addEventListener('abort', () => clearInterval(timer));
+  await keepCurrent(load, (all) => card.replaceChildren(all.length ? table(all) : empty), 5000, gone);
   return [h('div', {class: 'bar'}, h('h1', {}, 'VMs'), button('Create VM', create, 'main')), card];
 }
 
 const field = (title, input, wide) => h('label', {class: wide ? 'wide' : ''}, title, input);
 
-function create() {
+const nodeField = (nodes) => field('Node', h('select', {name: 'node'},
+  h('option', {value: ''}, 'any, by free CPU and memory'),
+  nodes.map((node) => h('option', {value: node.name, disabled: !node.reachable || node.drained}, node.name))), true);
+
+async function create() {
+  const nodes = await send('GET', '/v1/nodes');
   const input = (name, attributes) => h('input', {name, autocomplete: 'off', ...attributes});
   const status = h('p', {class: 'wide', role: 'alert'});
   const submit = h('button', {class: 'main'}, 'Create');
@@ -63,12 +63,11 @@ function create() {
     status.scrollIntoView({block: 'nearest'});
   };
   // The form stays until the VM exists, so that a mistake loses nothing that was typed.
-  const form = h('form', {submit: async (event) => {
-    event.preventDefault();
+  const dialog = modal('Create VM', async (data) => {
     submit.disabled = true;
     try {
       showStatus('Creating the VM …', false);
-      const vm = await task('/v1/vms', request(new FormData(form)),
+      const vm = await task('/v1/vms', request(data),
         (progress) => showStatus(progress ?? 'Creating the VM …', false));
       dialog.close();
       location.hash = `#/vm/${encodeURIComponent(vm.name)}`;
@@ -77,8 +76,7 @@ function create() {
     } finally {
       submit.disabled = false;
     }
-  }},
-    h('h1', {class: 'wide'}, 'Create VM'),
+  },
     field('Image', input('image', {placeholder: 'alpine:3.20, debian; empty for the stock guest', autofocus: true}), true),
     field('Name', input('name', {placeholder: 'generated', pattern: '[A-Za-z0-9][A-Za-z0-9_.\\-]{0,62}'})),
     field('Command', input('command', {placeholder: "the image's default"})),
@@ -87,24 +85,22 @@ function create() {
     field('Published ports, such as 8080:80', input('ports', {placeholder: '8080:80 2222:22'})),
     field('Restart policy', h('select', {name: 'restart'},
       ['no', 'on-failure', 'always', 'unless-stopped'].map((each) => h('option', {}, each)))),
+    nodes.length ? nodeField(nodes) : null,
     field('Volumes, such as /home/me/site:/srv:ro, one per line', h('textarea', {name: 'volumes', rows: 2}), true),
     field('Environment variables, such as NAME=value, one per line', h('textarea', {name: 'environment', rows: 2}), true),
     status,
     h('div', {class: 'wide bar'},
       submit,
       h('button', {type: 'button', click: () => dialog.close()}, 'Cancel')));
-  const dialog = h('dialog', {'aria-label': 'Create VM', close: () => dialog.remove()}, form);
-  document.body.append(dialog);
-  dialog.showModal();
 }
 
 function request(data) {
-  const text = (name) => data.get(name).trim();
+  const text = (name) => (data.get(name) ?? '').trim();
   const body = {
     cpus: Number(text('cpus')), memory: text('memory'), restart: text('restart'), tty: true,
     ports: split(text('ports')), volumes: lines(text('volumes')),
   };
-  for (const name of ['image', 'name']) {
+  for (const name of ['image', 'name', 'node']) {
     if (text(name)) {
       body[name] = text(name);
     }

@@ -54,6 +54,53 @@ export function confirmed(question, yes) {
   });
 }
 
+/** Opens a dialog with a title and a form, and returns it. */
+export function modal(title, submit, ...children) {
+  const form = h('form', {submit: (event) => { event.preventDefault(); submit(new FormData(form)); }},
+    h('h1', {class: 'wide'}, title), ...children);
+  const dialog = h('dialog', {'aria-label': title, close: () => dialog.remove()}, form);
+  document.body.append(dialog);
+  dialog.showModal();
+  return dialog;
+}
+
+/** Makes the current page load its data again. */
+export const changed = () => window.dispatchEvent(new Event('vms'));
+
+/**
+ * Draws data now, after each change and at intervals, until the signal aborts it. `load` returns the data and a key;
+ * it is drawn only if the key is new, so that the focus is preserved.
+ */
+export async function keepCurrent(load, draw, millis, gone) {
+  let shown;
+  let requests = 0;
+  let newest = 0;
+  const refresh = async () => {
+    const request = ++requests;
+    const [data, key] = await load();
+    if (request > newest) {
+      newest = request;
+      if (JSON.stringify(key) !== shown) {
+        shown = JSON.stringify(key);
+        draw(data);
+      }
+    }
+  };
+  await refresh();
+  const again = () => refresh().catch(() => {});
+  window.addEventListener('vms', again, {signal: gone});
+  const timer = setInterval(() => (gone.aborted ? clearInterval(timer) : again()), millis);
+}
+
+/** A link to a VM's page. Local VMs of different nodes can have the same name. */
+export function vmLink(vm, all) {
+  const shared = vm.id && all.some((other) => other.name === vm.name && other.node !== vm.node);
+  return h('a', {href: `#/vm/${encodeURIComponent(shared ? vm.id : vm.name)}`}, vm.name);
+}
+
+/** Whether a VM is known to have no process. */
+export const stopped = (vm) => ['created', 'ended', 'damaged'].includes(vm.state);
+
 /** 512 MiB, 1.5 GiB. */
 export function bytes(n) {
   if (n === undefined || n === null) {

@@ -5,11 +5,16 @@ import io.queztl.base.DebugLog;
 import io.queztl.docker.http.DockerException;
 import io.queztl.docker.volume.Volumes;
 import io.queztl.node.LocalNode;
+import io.queztl.store.vm.StoredVm;
 import java.nio.file.Files;
+import java.time.Duration;
+import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Removes containers with {@code --rm}, and their anonymous volumes, when they exit. They are
@@ -18,12 +23,19 @@ import java.util.concurrent.TimeUnit;
  */
 final class AutoRemoval {
     private static final int POLL_MILLIS = 20;
+    private static final int REMEMBERED = 1000;
 
     private final LocalNode node;
     private final Volumes volumes;
 
     /** The ids of the containers that are being removed, until their volumes are gone too. */
     private final Set<String> removing = ConcurrentHashMap.newKeySet();
+
+    /** The exit statuses of the latest removed containers, by id; guarded by itself. */
+    private final LinkedHashMap<String, Integer> statuses = new LinkedHashMap<>();
+
+    /** The watched runs, as {@code ID/NUMBER}: a migration to the same node repeats a watch. */
+    private final Set<String> watched = ConcurrentHashMap.newKeySet();
 
     AutoRemoval(LocalNode node, Volumes volumes) {
         this.node = node;
@@ -32,37 +44,69 @@ final class AutoRemoval {
 
     /**
      * Removes a container at the end of its latest run, if it has {@code --rm} and has been
-     * started.
+     * started. If it migrates, the engine of its new node takes over.
+     *
+     * @param grace the least time until the removal
      */
-    void watch(Container container) throws DockerException {
+    void watch(Container container, Duration grace) throws DockerException {
         long run = container.runs();
-        if (container.autoRemove() && run > 0) {
-            List<String> anonymous = container.anonymousVolumes();
-            Thread.ofVirtual()
-                    .name("queztl-docker-rm")
-                    .start(() -> remove(container, run, anonymous));
+        if (!container.autoRemove() || run == 0) {
+            return;
         }
+        List<String> anonymous = container.anonymousVolumes();
+        Thread.ofVirtual()
+                .name("queztl-docker-rm")
+                .start(() -> remove(container, run, anonymous, grace));
     }
 
-    private void remove(Container container, long run, List<String> anonymous) {
+    private void remove(Container container, long run, List<String> anonymous, Duration grace) {
+        String key = container.id() + "/" + run;
         try {
-            node.awaitRun(container.vm(), run - 1);
-            removing.add(container.id());
-            node.remove(container.id(), false);
-            anonymous.forEach(volumes::removeIfUnused);
+            Thread.sleep(grace);
+            if (watched.add(key)) {
+                try {
+                    removeAfter(container, run, anonymous);
+                } finally {
+                    watched.remove(key);
+                }
+            }
         } catch (CommandException e) {
-            // A client has removed it, or has started it again.
+            // It has migrated, or a client has removed it or started it again.
             DebugLog.ended(AutoRemoval.class, "a container with --rm", e);
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
+        }
+    }
+
+    private void removeAfter(Container container, long run, List<String> anonymous)
+            throws InterruptedException {
+        Integer status = node.awaitRun(container.vm(), run - 1).status();
+        synchronized (statuses) {
+            statuses.putLast(container.id(), Objects.requireNonNullElse(status, 0));
+            if (statuses.size() > REMEMBERED) {
+                statuses.pollFirstEntry();
+            }
+        }
+        removing.add(container.id());
+        try {
+            node.remove(container.id(), false);
+            anonymous.forEach(volumes::removeIfUnused);
         } finally {
             removing.remove(container.id());
         }
     }
 
-    /** Waits until a container is gone, whichever client removes it. */
-    void await(Container container) throws InterruptedException {
-        while (!awaitIfRemoved(container)) {
+    /** The exit status of a container that has just been removed; null for other ids. */
+    @Nullable Integer exitStatus(String id) {
+        synchronized (statuses) {
+            return statuses.get(id);
+        }
+    }
+
+    /** Waits until a container has left the node, or any client has removed it. */
+    void awaitAbsence(String id) throws InterruptedException {
+        StoredVm vm = node.store().find(id);
+        while (!awaitIfRemoved(id, vm)) {
             TimeUnit.MILLISECONDS.sleep(POLL_MILLIS);
         }
     }
@@ -70,12 +114,16 @@ final class AutoRemoval {
     /**
      * Waits for an automatic removal that is in progress; returns whether the container is gone.
      */
-    boolean awaitIfRemoved(Container container) throws InterruptedException {
-        boolean gone = Files.notExists(container.vm().folder());
-        while (removing.contains(container.id())) {
+    boolean awaitIfRemoved(String id, @Nullable StoredVm vm) throws InterruptedException {
+        boolean gone = isGone(vm);
+        while (removing.contains(id)) {
             TimeUnit.MILLISECONDS.sleep(POLL_MILLIS);
-            gone = Files.notExists(container.vm().folder());
+            gone = isGone(vm);
         }
         return gone;
+    }
+
+    private static boolean isGone(@Nullable StoredVm vm) {
+        return vm == null || Files.notExists(vm.folder()) || vm.place().hidden();
     }
 }

@@ -8,10 +8,12 @@ import io.queztl.base.CommandException;
 import io.queztl.base.DebugLog;
 import io.queztl.base.files.Home;
 import io.queztl.base.json.Json;
+import io.queztl.docker.cluster.ContainerState;
 import io.queztl.docker.http.DockerException;
 import io.queztl.docker.http.Fields;
 import io.queztl.linux.DurableFiles;
 import io.queztl.node.VmDamage;
+import io.queztl.store.vm.OutputLog;
 import io.queztl.store.vm.Restarts;
 import io.queztl.store.vm.StoredVm;
 import io.queztl.store.vm.VmRun;
@@ -123,9 +125,22 @@ public record Container(StoredVm vm, Fields about, Home home) {
         return run == null ? 0 : run.number();
     }
 
-    /** How many of its runs have ended. */
-    public long endedRuns() {
-        return runs() - (vm.running() ? 1 : 0);
+    /** What the engines of all nodes can know of it. */
+    public ContainerState state() throws DockerException {
+        Fields config = config();
+        long runs = runs();
+        return new ContainerState(
+                id(),
+                vm.title(),
+                vm.metadata().created(),
+                config.text("User"),
+                terminal(),
+                config.flag("OpenStdin"),
+                config.flag("StdinOnce"),
+                Files.exists(OutputLog.file(vm)),
+                vm.running(),
+                runs,
+                exitStatus());
     }
 
     /** The exit status of its last run; 0 if there is none. */

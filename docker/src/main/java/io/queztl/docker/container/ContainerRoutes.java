@@ -2,20 +2,20 @@ package io.queztl.docker.container;
 
 import io.queztl.api.Node;
 import io.queztl.api.StopOptions;
-import io.queztl.api.VmInfo;
 import io.queztl.api.VmUpdate;
 import io.queztl.api.control.Operation;
 import io.queztl.base.CommandException;
 import io.queztl.base.DebugLog;
 import io.queztl.base.ErrorCode;
 import io.queztl.base.json.Json;
+import io.queztl.docker.cluster.ContainerQuery;
+import io.queztl.docker.cluster.Engines;
+import io.queztl.docker.cluster.MigratedContainers;
 import io.queztl.docker.http.DockerException;
 import io.queztl.docker.http.Fields;
 import io.queztl.docker.http.Filters;
 import io.queztl.docker.http.HttpExchange;
-import io.queztl.docker.http.NameFilters;
 import io.queztl.docker.http.Routes;
-import io.queztl.docker.image.StoredImages;
 import java.io.Closeable;
 import java.io.IOException;
 import java.io.OutputStream;
@@ -25,23 +25,27 @@ import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
 /** {@code /containers}: lists and inspects containers, and controls their life cycle. */
 public final class ContainerRoutes {
 
     private final Containers containers;
+    private final Engines engines;
     private final Node node;
 
-    private ContainerRoutes(Containers containers) {
+    private ContainerRoutes(Containers containers, Engines engines) {
         this.containers = containers;
+        this.engines = engines;
         node = containers.node();
     }
 
-    public static void addTo(Routes routes, Containers containers) {
-        ContainerRoutes all = new ContainerRoutes(containers);
-        routes.add("GET", "/containers/json", all::list);
+    public static void addTo(Routes routes, Containers containers, Engines engines) {
+        ContainerRoutes all = new ContainerRoutes(containers, engines);
+        routes.add(
+                "GET",
+                "/containers/json",
+                exchange -> ContainerList.send(exchange, containers, engines));
         routes.add("POST", "/containers/create", all::create);
         routes.add("POST", "/containers/prune", all::prune);
         routes.add("GET", "/containers/{id}/json", all::inspect);
@@ -55,128 +59,6 @@ public final class ContainerRoutes {
         routes.add("POST", "/containers/{id}/rename", all::rename);
         routes.add("POST", "/containers/{id}/update", all::update);
         routes.add("DELETE", "/containers/{id}", all::remove);
-    }
-
-    // ---- lists
-
-    private void list(HttpExchange exchange) throws DockerException, IOException {
-        Filters filters =
-                Filters.of(
-                        exchange,
-                        "id",
-                        "name",
-                        "label",
-                        "label!",
-                        "status",
-                        "ancestor",
-                        "exited",
-                        "before",
-                        "since",
-                        "network",
-                        "publish",
-                        "expose",
-                        "volume",
-                        "health",
-                        "is-task");
-        for (String name : List.of("publish", "expose", "is-task")) {
-            if (!filters.values(name).isEmpty()) {
-                throw new DockerException(
-                        DockerException.NOT_IMPLEMENTED,
-                        "the filter '%s' is not supported; remove it.".formatted(name));
-            }
-        }
-        boolean all = exchange.flag("all") || !filters.values("status").isEmpty();
-        long most = exchange.number("limit", 0);
-        List<Container> requested = new ArrayList<>();
-        for (Container each : containers.list()) {
-            if (matches(each, filters) && (all || most > 0 || each.active())) {
-                requested.add(each);
-            }
-        }
-        List<Map<String, @Nullable Object>> lines = new ArrayList<>();
-        for (Map<String, @Nullable Object> line :
-                lines(containers, requested, exchange.flag("size"))) {
-            if (filters.any("status", status -> status.equals(line.get("State")))
-                    && (most <= 0 || lines.size() < most)) {
-                lines.add(line);
-            }
-        }
-        exchange.json(200, lines);
-    }
-
-    private boolean matches(Container container, Filters filters)
-            throws DockerException, IOException {
-        String name = container.vm().title();
-        String image = container.image();
-        String imageId = StoredImages.idOf(container.vm().folder());
-        Instant created = container.vm().metadata().created();
-        for (String other : filters.values("before")) {
-            if (!created.isBefore(containers.get(other).vm().metadata().created())) {
-                return false;
-            }
-        }
-        for (String other : filters.values("since")) {
-            if (!created.isAfter(containers.get(other).vm().metadata().created())) {
-                return false;
-            }
-        }
-        int status = container.exitStatus();
-        boolean ended = !container.vm().running() && container.vm().run() != null;
-        List<String> networks = new ArrayList<>();
-        if (!filters.values("network").isEmpty()) {
-            container.networks().forEach(each -> networks.add(each.network()));
-            Optional.ofNullable(container.builtInNetwork()).ifPresent(networks::add);
-        }
-        List<MountPoint> mounts = container.mounts();
-        return filters.any(
-                        "volume",
-                        word ->
-                                mounts.stream()
-                                        .anyMatch(each ->
-                                                word.equals(each.source())
-                                                        || word.equals(each.target())))
-                && filters.any("id", container.id()::startsWith)
-                && filters.any("name", word -> NameFilters.container(word, name))
-                && filters.any(
-                        "ancestor",
-                        word ->
-                                word.equals(image)
-                                        || (word + ":latest").equals(image)
-                                        || word.equals(imageId)
-                                        || word.matches("[0-9a-f]{4,64}")
-                                                && imageId.startsWith("sha256:" + word))
-                && filters.any("health", HealthRequest.status(container)::equals)
-                && filters.any("exited", word -> ended && word.equals(String.valueOf(status)))
-                && filters.any(
-                        "network",
-                        word ->
-                                networks.contains(word)
-                                        || networks.stream()
-                                                .map(containers.networks()::id)
-                                                .anyMatch(word::equals))
-                && filters.labels(container.labels());
-    }
-
-    /** The entries of a list of containers, optionally with their sizes. */
-    public static List<Map<String, @Nullable Object>> lines(
-            Containers containers, List<Container> requested, boolean sizes)
-            throws DockerException, IOException {
-        Map<String, VmInfo> known = new HashMap<>();
-        for (VmInfo line : containers.node().list(true)) {
-            if (line.id() != null) {
-                known.put(line.id(), line);
-            }
-        }
-        List<Map<String, @Nullable Object>> lines = new ArrayList<>();
-        for (Container each : requested) {
-            if (known.containsKey(each.id())) {
-                lines.add(new Views(containers).line(each, known.get(each.id())));
-                if (sizes) {
-                    DiskUsage.addTo(lines.getLast(), each, containers.images());
-                }
-            }
-        }
-        return lines;
     }
 
     private void inspect(HttpExchange exchange) throws DockerException, IOException {
@@ -305,10 +187,10 @@ public final class ContainerRoutes {
      */
     private void await(HttpExchange exchange)
             throws DockerException, IOException, InterruptedException {
-        Container container = containers.get(exchange);
+        Engines.Located container = engines.get(exchange.name("id"));
         String condition = exchange.query("condition");
-        long number = container.runs();
-        boolean running = container.vm().running();
+        long number = container.state().runs();
+        boolean running = container.state().running();
         long before =
                 switch (condition) {
                     case "", "not-running" -> running ? number - 1 : Math.max(number - 1, -1);
@@ -319,13 +201,13 @@ public final class ContainerRoutes {
                                     "invalid condition: \"%s\"".formatted(condition));
                 };
         boolean over = condition.matches("|not-running") && !running;
-        int status = container.exitStatus();
+        int status = container.state().exitStatus();
         try (OutputStream out = exchange.stream("application/json");
                 Closeable _ = exchange.interruptOnDisconnect()) {
             if (!over) {
-                status = containers.awaitExit(container, before);
+                status = engines.awaitExit(container, before);
                 if (condition.equals("removed")) {
-                    containers.awaitRemoval(container);
+                    engines.awaitRemoval(container);
                 }
             }
             out.write(
@@ -365,7 +247,8 @@ public final class ContainerRoutes {
         Instant until = filters.until();
         List<String> done = new ArrayList<>();
         long reclaimed = 0;
-        for (Container each : containers.list()) {
+        List<Container> here = containers.list();
+        for (Container each : here) {
             if (!each.active()
                     && each.vm().metadata().created().isBefore(until)
                     && filters.labels(each.labels())) {
@@ -380,6 +263,20 @@ public final class ContainerRoutes {
                     }
                     // It has just been started.
                 }
+            }
+        }
+        Map<String, List<String>> stopped = new HashMap<>(filters.all());
+        stopped.put("status", List.of("created", "exited", "dead"));
+        Instant before = until.equals(Instant.MAX) ? null : until;
+        for (MigratedContainers.Entry each :
+                containers.listMigrated(
+                        new ContainerQuery(stopped, before, null, true, true), here)) {
+            try {
+                containers.migrated().remove(each, false);
+                reclaimed += each.members().get("SizeRw") instanceof Long bytes ? bytes : 0;
+                done.add(each.id());
+            } catch (CommandException e) {
+                DebugLog.ended(ContainerRoutes.class, "pruning a container on another node", e);
             }
         }
         exchange.json(200, Map.of("ContainersDeleted", done, "SpaceReclaimed", reclaimed));

@@ -6,6 +6,9 @@ import io.queztl.base.CommandException;
 import io.queztl.base.DebugLog;
 import io.queztl.base.ErrorCode;
 import io.queztl.base.process.InputSource;
+import io.queztl.docker.cluster.ClusterEngines;
+import io.queztl.docker.cluster.ContainerQuery;
+import io.queztl.docker.cluster.MigratedContainers;
 import io.queztl.docker.http.DockerException;
 import io.queztl.docker.http.Fields;
 import io.queztl.docker.http.HttpExchange;
@@ -24,12 +27,14 @@ import io.queztl.store.vm.VmStore;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.function.Consumer;
+import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -37,7 +42,11 @@ import org.jspecify.annotations.Nullable;
  * created them. This class adds Docker's rules and messages; the node does the work.
  */
 public final class Containers implements ImageUse {
+    /** The time that clients of another engine get to find a container that has just arrived. */
+    private static final Duration ARRIVAL_GRACE = Duration.ofSeconds(3);
+
     private final LocalNode node;
+    private final MigratedContainers migrated;
     private final StoredImages images;
     private final Volumes volumes;
     private final Networks networks;
@@ -46,8 +55,9 @@ public final class Containers implements ImageUse {
     private volatile Consumer<Container> started = container -> {};
 
     /** The containers of a node. */
-    public Containers(LocalNode node) {
+    public Containers(LocalNode node, ClusterEngines cluster) {
         this.node = node;
+        migrated = new MigratedContainers(cluster);
         images = new StoredImages(node.home());
         volumes = new Volumes(node.volumes());
         networks = new Networks(node.networks());
@@ -91,6 +101,17 @@ public final class Containers implements ImageUse {
             }
         }
         return all;
+    }
+
+    /** The containers that were created here and are now on other nodes. */
+    public MigratedContainers migrated() {
+        return migrated;
+    }
+
+    /** Lists the migrated containers that match a query and are not among those of this node. */
+    public List<MigratedContainers.Entry> listMigrated(ContainerQuery query, List<Container> here)
+            throws InterruptedException {
+        return migrated.list(query, here.stream().map(Container::id).collect(Collectors.toSet()));
     }
 
     /** Finds a container by name, id or id prefix; null if there is none. */
@@ -196,6 +217,10 @@ public final class Containers implements ImageUse {
 
     /** The node refuses a name in use too, but clients match Docker's message. */
     private void requireFree(String name) throws DockerException, IOException {
+        ClusterEngines.Placement away = migrated.find(name);
+        if (away != null && away.name().equals(name)) {
+            throw nameInUse(name, away.id());
+        }
         StoredVm other = name.isEmpty() ? null : node.store().find(name);
         if (!node.runningNames().contains(name) && (other == null || !name.equals(other.name()))) {
             return;
@@ -207,12 +232,16 @@ public final class Containers implements ImageUse {
                                     + " container; 'queztl ps -a' lists it.")
                             .formatted(name));
         }
-        throw new DockerException(
+        throw nameInUse(name, other == null ? name : other.id());
+    }
+
+    private static DockerException nameInUse(String name, String id) {
+        return new DockerException(
                 DockerException.CONFLICT,
                 ("Conflict. The container name \"/%s\" is already in use by container \"%s\"."
                                 + " You have to remove (or rename) that container to be able to"
                                 + " reuse that name.")
-                        .formatted(name, other == null ? name : other.id()));
+                        .formatted(name, id));
     }
 
     // ---- life cycle
@@ -236,7 +265,7 @@ public final class Containers implements ImageUse {
             node.await(container.id());
         }
         started.accept(container);
-        autoRemoval.watch(container);
+        autoRemoval.watch(container, Duration.ZERO);
         if (failure != null) {
             throw DockerException.of(failure);
         }
@@ -255,7 +284,7 @@ public final class Containers implements ImageUse {
     public void resumeAutoRemoval() throws IOException {
         for (Container container : list()) {
             try {
-                autoRemoval.watch(container);
+                autoRemoval.watch(container, Duration.ZERO);
             } catch (DockerException e) {
                 DebugLog.ended(Containers.class, "a container with --rm", e);
             }
@@ -272,9 +301,34 @@ public final class Containers implements ImageUse {
         return Objects.requireNonNullElse(node.awaitRun(container.vm(), before).status(), 0);
     }
 
-    /** Waits until a container is gone, with its anonymous volumes if it has {@code --rm}. */
-    void awaitRemoval(Container container) throws InterruptedException {
-        autoRemoval.await(container);
+    /** Like {@link #awaitExit(Container, long)}; null if the container leaves, or has never run. */
+    public @Nullable Integer awaitExit(String id, long before) throws InterruptedException {
+        StoredVm vm = node.store().find(id);
+        try {
+            return vm == null ? autoRemoval.exitStatus(id) : node.awaitRun(vm, before).status();
+        } catch (CommandException e) {
+            if (e.code() != ErrorCode.NOT_FOUND) {
+                throw e;
+            }
+            return null;
+        }
+    }
+
+    /** Waits until a container has left, or is gone with the volumes that {@code --rm} deletes. */
+    public void awaitAbsence(String id) throws InterruptedException {
+        autoRemoval.awaitAbsence(id);
+    }
+
+    /** Takes over the removal of a container with {@code --rm} that has migrated to this node. */
+    public void arrived(String id) {
+        Container container = find(id);
+        try {
+            if (container != null) {
+                autoRemoval.watch(container, ARRIVAL_GRACE);
+            }
+        } catch (DockerException e) {
+            DebugLog.ended(Containers.class, "a container with --rm", e);
+        }
     }
 
     /** Removes a container, but not its volumes. */
@@ -293,7 +347,8 @@ public final class Containers implements ImageUse {
             node.remove(container.id(), force);
         } catch (CommandException e) {
             // The stop of a container with --rm races with its automatic removal.
-            if (!container.autoRemove() || !autoRemoval.awaitIfRemoved(container)) {
+            if (!container.autoRemove()
+                    || !autoRemoval.awaitIfRemoved(container.id(), container.vm())) {
                 throw e;
             }
         }

@@ -1,6 +1,8 @@
 package io.queztl.docker.container;
 
 import io.queztl.api.resource.NetworkInfo;
+import io.queztl.api.resource.NetworkService;
+import io.queztl.docker.cluster.Engines;
 import io.queztl.docker.http.DockerException;
 import io.queztl.docker.http.Fields;
 import io.queztl.docker.http.HttpExchange;
@@ -18,16 +20,18 @@ import java.util.Map;
  */
 public final class EndpointRoutes {
     private final Containers containers;
+    private final Engines engines;
     private final Networks networks;
 
-    private EndpointRoutes(Containers containers) {
+    private EndpointRoutes(Containers containers, Engines engines) {
+        this.engines = engines;
         this.containers = containers;
         networks = containers.networks();
     }
 
     /** Adds these routes, and those of the networks themselves. */
-    public static void addTo(Routes routes, Containers containers) {
-        EndpointRoutes all = new EndpointRoutes(containers);
+    public static void addTo(Routes routes, Containers containers, Engines engines) {
+        EndpointRoutes all = new EndpointRoutes(containers, engines);
         NetworkRoutes.addTo(routes, containers.networks(), all::describe);
         routes.add("POST", "/networks/{id}/connect", all::connect);
         routes.add("POST", "/networks/{id}/disconnect", all::disconnect);
@@ -56,22 +60,28 @@ public final class EndpointRoutes {
         return endpoints;
     }
 
-    private void connect(HttpExchange exchange) throws DockerException, IOException {
+    private NetworkService service(Engines.Located container) {
+        return container.node() == null ? networks.service() : engines.node().networks();
+    }
+
+    private void connect(HttpExchange exchange)
+            throws DockerException, IOException, InterruptedException {
         NetworkInfo network = networks.get(exchange.name("id"));
         Fields body = new Fields(exchange.json());
-        Container container = containers.get(body.text("Container"));
-        networks.service()
+        Engines.Located container = engines.get(body.text("Container"));
+        service(container)
                 .connect(
-                        container.id(),
+                        container.state().id(),
                         new Memberships(containers.node().store())
                                 .of(network, body.object("EndpointConfig"), List.of()));
         exchange.empty(200);
     }
 
-    private void disconnect(HttpExchange exchange) throws DockerException, IOException {
+    private void disconnect(HttpExchange exchange)
+            throws DockerException, IOException, InterruptedException {
         NetworkInfo network = networks.get(exchange.name("id"));
-        Container container = containers.get(new Fields(exchange.json()).text("Container"));
-        networks.service().disconnect(container.id(), network.name());
+        Engines.Located container = engines.get(new Fields(exchange.json()).text("Container"));
+        service(container).disconnect(container.state().id(), network.name());
         exchange.empty(200);
     }
 }

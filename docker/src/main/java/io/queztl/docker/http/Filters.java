@@ -50,6 +50,18 @@ public final class Filters {
         return filters;
     }
 
+    /** The filters that {@link #all} has returned. */
+    public static Filters of(Map<String, List<String>> values) {
+        Filters filters = new Filters();
+        filters.values.putAll(values);
+        return filters;
+    }
+
+    /** The values of all filters, by name. */
+    public Map<String, List<String>> all() {
+        return Map.copyOf(values);
+    }
+
     /** An array, or an object whose members are true, as older clients write it. */
     private static List<String> values(String name, Object given) throws DockerException {
         List<String> values = new ArrayList<>();

@@ -4,17 +4,21 @@ import io.queztl.base.json.Json;
 import io.queztl.docker.request.JsonBody;
 import io.queztl.docker.request.RequestException;
 import java.io.Closeable;
+import java.io.FilterOutputStream;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
+import java.net.URLEncoder;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.time.Instant;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
+import java.util.StringJoiner;
 import java.util.concurrent.atomic.AtomicBoolean;
 import org.jspecify.annotations.Nullable;
 
@@ -199,6 +203,10 @@ public final class HttpExchange {
         for (String line : lines) {
             head.append(line).append("\r\n");
         }
+        if ("close".equalsIgnoreCase(header("connection"))
+                && Arrays.stream(lines).noneMatch(line -> line.startsWith("Connection:"))) {
+            head.append("Connection: close\r\n");
+        }
         connection.write(head.append("\r\n").toString());
     }
 
@@ -299,6 +307,35 @@ public final class HttpExchange {
             head(SWITCHING, type, "Connection: Upgrade", "Upgrade: tcp");
         }
         return connection;
+    }
+
+    /**
+     * Returns the head of this request for another engine, which gets the body in chunks and closes
+     * the connection after its response.
+     *
+     * @param target the path there, which needs no encoding
+     */
+    public String forwardedHead(String target) {
+        StringJoiner parameters = new StringJoiner("&", "?", "");
+        query.forEach((name, value) ->
+                parameters.add(
+                        URLEncoder.encode(name, StandardCharsets.UTF_8)
+                                + "="
+                                + URLEncoder.encode(value, StandardCharsets.UTF_8)));
+        return "%s %s%s HTTP/1.1\r\nConnection: close\r\nTransfer-Encoding: chunked\r\n\r\n"
+                .formatted(method, target, parameters);
+    }
+
+    /** Returns a stream for the whole response of another engine, which ends the connection. */
+    public OutputStream relayedResponse() {
+        last = true;
+        return new FilterOutputStream(connection.out()) {
+            @Override
+            public void write(byte[] bytes, int start, int length) throws IOException {
+                answered = true;
+                out.write(bytes, start, length);
+            }
+        };
     }
 
     /** Runs a task when the client disconnects. All further input is discarded. */

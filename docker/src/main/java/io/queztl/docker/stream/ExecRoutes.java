@@ -6,6 +6,8 @@ import io.queztl.api.control.VmStream;
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
 import io.queztl.base.process.InputSource;
+import io.queztl.docker.cluster.ContainerState;
+import io.queztl.docker.cluster.Engines;
 import io.queztl.docker.container.Container;
 import io.queztl.docker.container.Containers;
 import io.queztl.docker.container.Views;
@@ -39,6 +41,7 @@ public final class ExecRoutes {
     private static final int CANNOT_RUN = 126;
 
     private final Containers containers;
+    private final Engines engines;
 
     private final Map<String, Exec> all =
             new LinkedHashMap<>() {
@@ -53,7 +56,7 @@ public final class ExecRoutes {
     /** An exec instance. */
     private static final class Exec {
         private final String id;
-        private final Container container;
+        private final ContainerState container;
         private final Fields request;
         // guarded by this
         private boolean begun;
@@ -62,7 +65,7 @@ public final class ExecRoutes {
         private @Nullable ExecClient client;
         private Terminal.Size size = new Terminal.Size(24, 80);
 
-        Exec(String id, Container container, Fields request) {
+        Exec(String id, ContainerState container, Fields request) {
             this.id = id;
             this.container = container;
             this.request = request;
@@ -96,12 +99,13 @@ public final class ExecRoutes {
         }
     }
 
-    private ExecRoutes(Containers containers) {
+    private ExecRoutes(Containers containers, Engines engines) {
+        this.engines = engines;
         this.containers = containers;
     }
 
-    public static void addTo(Routes routes, Containers containers) {
-        ExecRoutes all = new ExecRoutes(containers);
+    public static void addTo(Routes routes, Containers containers, Engines engines) {
+        ExecRoutes all = new ExecRoutes(containers, engines);
         routes.add("POST", "/containers/{id}/exec", all::create);
         routes.add("GET", "/containers/{id}/top", all::top);
         routes.add("POST", "/exec/{id}/start", all::start);
@@ -121,18 +125,18 @@ public final class ExecRoutes {
         }
     }
 
-    private static void requireRunning(Container container) throws DockerException {
-        if (!container.vm().running()) {
+    private static void requireRunning(String id, boolean running) throws DockerException {
+        if (!running) {
             throw new DockerException(
-                    DockerException.CONFLICT,
-                    "container %s is not running".formatted(container.id()));
+                    DockerException.CONFLICT, "container %s is not running".formatted(id));
         }
     }
 
-    private void create(HttpExchange exchange) throws DockerException, IOException {
-        Container container = containers.get(exchange);
-        requireRunning(container);
-        if (Views.state(containers.node().find(container.id())).equals("paused")) {
+    private void create(HttpExchange exchange)
+            throws DockerException, IOException, InterruptedException {
+        ContainerState container = engines.get(exchange.name("id")).state();
+        requireRunning(container.id(), container.running());
+        if (Views.state(engines.node().find(container.id())).equals("paused")) {
             throw new DockerException(
                     DockerException.CONFLICT,
                     "Container %s is paused, unpause the container before exec"
@@ -151,11 +155,13 @@ public final class ExecRoutes {
         exchange.json(201, Map.of("Id", id));
     }
 
-    private void start(HttpExchange exchange) throws DockerException, IOException {
+    private void start(HttpExchange exchange)
+            throws DockerException, IOException, InterruptedException {
         Exec exec = find(exchange);
         Fields how = new Fields(exchange.json());
         Fields request = exec.request;
-        requireRunning(exec.container);
+        Engines.Located now = engines.locate(exec.container.id());
+        requireRunning(exec.container.id(), now != null && now.state().running());
         boolean terminal = request.flag("Tty");
         boolean detached = how.flag("Detach");
         // The client expects frames unless this request asks for a terminal.
@@ -176,7 +182,7 @@ public final class ExecRoutes {
         }
         int status = ErrorCode.CONFLICT.exitStatus();
         try (VmStream stream =
-                containers.node().openExec(exec.container.id(), operation(exec, detached))) {
+                engines.node().openExec(exec.container.id(), operation(exec, detached))) {
             ExecClient program = new ExecClient(stream);
             if (detached) {
                 OutputStream nothing = OutputStream.nullOutputStream();
@@ -219,7 +225,7 @@ public final class ExecRoutes {
         Fields request = exec.request;
         boolean terminal = request.flag("Tty");
         String user = request.text("User");
-        String own = exec.container.config().text("User");
+        String own = exec.container.user();
         Terminal.Size size;
         synchronized (exec) {
             size = exec.size;
@@ -291,7 +297,7 @@ public final class ExecRoutes {
     /** Lists the container's processes, without kernel threads and Queztl's own. */
     private void top(HttpExchange exchange) throws DockerException, IOException {
         Container container = containers.get(exchange);
-        requireRunning(container);
+        requireRunning(container.id(), container.vm().running());
         GuestOutput printed = new GuestOutput();
         int status =
                 containers.runScript(

@@ -75,10 +75,9 @@ final class LogLines {
         (frame.kind() == OutputLog.Kind.OUTPUT ? output : errors).take(frame);
     }
 
-    /** Counts the lines, and restores the reader's position. */
+    /** Counts the lines up to the end of the log. */
     static long count(OutputReader reader, Instant since, boolean output, boolean errors)
             throws IOException {
-        long start = reader.position();
         long lines = 0;
         boolean[] within = new boolean[2];
         for (OutputLog.Frame frame = reader.next(); frame != null; frame = reader.next()) {
@@ -91,7 +90,6 @@ final class LogLines {
                 within[which] = b != '\n';
             }
         }
-        reader.position(start);
         return lines;
     }
 }

@@ -4,8 +4,8 @@ import io.queztl.api.StreamRequest;
 import io.queztl.api.control.ExecFrames;
 import io.queztl.api.control.Operation;
 import io.queztl.api.control.VmStream;
-import io.queztl.base.CommandException;
-import io.queztl.base.DebugLog;
+import io.queztl.docker.cluster.ContainerState;
+import io.queztl.docker.cluster.Engines;
 import io.queztl.docker.container.Container;
 import io.queztl.docker.container.Containers;
 import io.queztl.docker.http.DockerException;
@@ -15,46 +15,34 @@ import io.queztl.docker.http.HttpExchange;
 import io.queztl.docker.http.Routes;
 import io.queztl.store.vm.OutputLog;
 import io.queztl.store.vm.OutputReader;
-import io.queztl.store.vm.StoredVm;
+import java.io.Closeable;
 import java.io.IOException;
 import java.io.OutputStream;
-import java.nio.file.Files;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
-import org.jspecify.annotations.Nullable;
 
 /** The standard streams of containers: {@code logs}, {@code attach} and {@code resize}. */
 public final class StreamRoutes {
     private static final int LONGEST_PAUSE = 40;
-    private static final int CONNECT_MILLIS = 20;
 
     /** How long a client has to close its end after the last output. */
     private static final int LEAVE_SECONDS = 10;
 
     private final Containers containers;
+    private final Engines engines;
 
-    private StreamRoutes(Containers containers) {
+    private StreamRoutes(Containers containers, Engines engines) {
         this.containers = containers;
+        this.engines = engines;
     }
 
-    public static void addTo(Routes routes, Containers containers) {
-        StreamRoutes all = new StreamRoutes(containers);
+    public static void addTo(Routes routes, Containers containers, Engines engines) {
+        StreamRoutes all = new StreamRoutes(containers, engines);
         routes.add("GET", "/containers/{id}/logs", all::logs);
         routes.add("POST", "/containers/{id}/attach", all::attach);
         routes.add("POST", "/containers/{id}/resize", all::resize);
-    }
-
-    private static OutputReader reader(Container container) throws DockerException, IOException {
-        if (Files.notExists(OutputLog.file(container.vm()))) {
-            throw new DockerException(
-                    DockerException.NOT_IMPLEMENTED,
-                    ("cannot attach to '%s': a Docker client did not create it; use 'docker logs'"
-                                    + " or 'docker exec'.")
-                            .formatted(container.vm().title()));
-        }
-        return new OutputReader(OutputLog.file(container.vm()));
     }
 
     /** Receives a container's output. */
@@ -86,7 +74,8 @@ public final class StreamRoutes {
 
     private void logs(HttpExchange exchange)
             throws DockerException, IOException, InterruptedException {
-        Container container = containers.get(exchange);
+        Engines.Located located = engines.get(exchange.name("id"));
+        ContainerState container = located.state();
         boolean output = exchange.flag("stdout");
         boolean errors = exchange.flag("stderr");
         if (!output && !errors) {
@@ -94,7 +83,7 @@ public final class StreamRoutes {
                     DockerException.BAD_REQUEST,
                     "Bad parameters: you must choose at least one stream");
         }
-        if (Files.notExists(OutputLog.file(container.vm()))) {
+        if (!container.recorded()) {
             plainLog(exchange, container);
             return;
         }
@@ -102,51 +91,39 @@ public final class StreamRoutes {
         Instant since = exchange.time("since", Instant.MIN);
         Instant until = exchange.time("until", Instant.MAX);
         String tail = exchange.query("tail");
-        StoredVm vm = container.vm();
-        boolean follows = exchange.flag("follow") && vm.running();
-        try (OutputReader reader = reader(container);
-                EndWatch watch =
-                        follows
-                                ? new EndWatch(containers, container, container.runs() - 1)
-                                : null) {
-            long skipped =
-                    tail.matches("[0-9]{1,15}")
-                            ? LogLines.count(reader, since, output, errors) - Long.parseLong(tail)
-                            : 0;
-            AtomicBoolean end = watch == null ? new AtomicBoolean(true) : watch.over;
-            try (OutputStream out = exchange.stream(Frames.contentType(terminal))) {
-                exchange.onDisconnect(() -> end.set(true));
-                LogLines lines =
-                        new LogLines(
-                                exchange.flag("timestamps"),
-                                skipped,
-                                terminal ? out : Frames.stream(out, Frames.OUTPUT),
-                                terminal ? out : Frames.stream(out, Frames.ERRORS));
-                follow(
-                        reader,
-                        end,
-                        frame -> {
-                            boolean requested =
-                                    frame.kind() == OutputLog.Kind.OUTPUT ? output : errors;
-                            if (requested
-                                    && !frame.time().isBefore(since)
-                                    && frame.time().isBefore(until)) {
-                                lines.take(frame);
-                            }
-                        });
-            }
+        long skipped =
+                tail.matches("[0-9]{1,15}")
+                        ? located.engine().measure(container.id(), since, output, errors).lines()
+                                - Long.parseLong(tail)
+                        : 0;
+        Long before = exchange.flag("follow") && container.running() ? container.runs() - 1 : null;
+        try (ContainerOutput recorded = new ContainerOutput(engines, located, 0, before);
+                OutputStream out = exchange.stream(Frames.contentType(terminal));
+                Closeable _ = before == null ? null : exchange.interruptOnDisconnect()) {
+            LogLines lines =
+                    new LogLines(
+                            exchange.flag("timestamps"),
+                            skipped,
+                            terminal ? out : Frames.stream(out, Frames.OUTPUT),
+                            terminal ? out : Frames.stream(out, Frames.ERRORS));
+            recorded.copyTo(frame -> {
+                boolean requested = frame.kind() == OutputLog.Kind.OUTPUT ? output : errors;
+                if (requested && !frame.time().isBefore(since) && frame.time().isBefore(until)) {
+                    lines.take(frame);
+                }
+            });
         }
     }
 
     /** The log of a VM from another front end has no timestamps, and only one stream. */
-    private void plainLog(HttpExchange exchange, Container container)
+    private void plainLog(HttpExchange exchange, ContainerState container)
             throws DockerException, IOException {
         if (exchange.flag("timestamps") || exchange.flag("since") || exchange.flag("until")) {
             throw new DockerException(
                     DockerException.NOT_IMPLEMENTED,
                     ("the log of '%s' has no timestamps, since a Docker client did not create it;"
                                     + " leave out --timestamps, --since and --until.")
-                            .formatted(container.vm().title()));
+                            .formatted(container.name()));
         }
         String tail = exchange.query("tail");
         StreamRequest request =
@@ -155,7 +132,7 @@ public final class StreamRoutes {
                         exchange.flag("follow"));
         boolean terminal = container.terminal();
         AtomicBoolean connected = new AtomicBoolean(true);
-        try (VmStream log = containers.node().open(container.id(), request);
+        try (VmStream log = engines.node().open(container.id(), request);
                 OutputStream out = exchange.stream(Frames.contentType(terminal))) {
             exchange.onDisconnect(() -> connected.set(false));
             OutputStream output = terminal ? out : Frames.stream(out, Frames.OUTPUT);
@@ -169,90 +146,76 @@ public final class StreamRoutes {
     /** Clients also attach before the start; the stream then lasts until the end of that run. */
     private void attach(HttpExchange exchange)
             throws DockerException, IOException, InterruptedException {
-        Container container = containers.get(exchange);
+        Engines.Located located = engines.get(exchange.name("id"));
+        ContainerState container = located.state();
+        if (!container.recorded()) {
+            throw new DockerException(
+                    DockerException.NOT_IMPLEMENTED,
+                    ("cannot attach to '%s': a Docker client did not create it; use 'docker logs'"
+                                    + " or 'docker exec'.")
+                            .formatted(container.name()));
+        }
         boolean terminal = container.terminal();
-        boolean input = exchange.flag("stdin") && container.config().flag("OpenStdin");
-        boolean once = container.config().flag("StdinOnce");
-        long before = container.endedRuns();
-        try (OutputReader reader = reader(container);
-                EndWatch watch = new EndWatch(containers, container, before)) {
-            if (!exchange.flag("logs")) {
-                while (reader.next() != null) {
-                    // Skips earlier output.
-                }
-            }
-            AtomicBoolean over = watch.over;
+        long position =
+                exchange.flag("logs")
+                        ? 0
+                        : located.engine()
+                                .measure(container.id(), Instant.EPOCH, false, false)
+                                .end();
+        Long before = exchange.flag("stream") ? container.endedRuns() : null;
+        AtomicBoolean over = new AtomicBoolean();
+        try (ContainerOutput recorded = new ContainerOutput(engines, located, position, before)) {
             HttpConnection connection = exchange.hijack(terminal);
+            boolean input = exchange.flag("stdin") && container.openStdin();
             Thread forwarder =
                     Thread.ofVirtual()
                             .name("queztl-docker-input")
-                            .start(() ->
-                                    forwardInput(container.vm(), connection, input, once, over));
+                            .start(() -> forwardInput(container, connection, input, over));
             OutputStream all = connection.out();
             OutputStream out = terminal ? all : Frames.stream(all, Frames.OUTPUT);
             OutputStream err = terminal ? all : Frames.stream(all, Frames.ERRORS);
             boolean printed = exchange.flag("stdout");
             boolean failed = exchange.flag("stderr");
             if (exchange.flag("stream") || exchange.flag("logs")) {
-                follow(
-                        reader,
-                        exchange.flag("stream") ? over : new AtomicBoolean(true),
-                        frame -> {
-                            boolean ofErrors = frame.kind() == OutputLog.Kind.ERRORS;
-                            if (ofErrors ? failed : printed) {
-                                (ofErrors ? err : out).write(frame.data());
-                            }
-                        });
+                recorded.copyTo(frame -> {
+                    boolean ofErrors = frame.kind() == OutputLog.Kind.ERRORS;
+                    if (ofErrors ? failed : printed) {
+                        (ofErrors ? err : out).write(frame.data());
+                    }
+                });
+            }
+            if (before != null) {
+                over.set(true);
             }
             connection.endOutput();
             forwarder.join(Duration.ofSeconds(LEAVE_SECONDS));
+        } finally {
+            over.set(true);
         }
     }
 
     /** Forwards the client's input. Its end does not end the output. */
     private void forwardInput(
-            StoredVm vm,
+            ContainerState container,
             HttpConnection connection,
             boolean input,
-            boolean once,
             AtomicBoolean over) {
         byte[] bytes = new byte[ExecFrames.MAX];
-        try (VmStream client = input ? connect(vm, over) : null) {
+        try (ContainerInput stdin = new ContainerInput(engines, container.id(), over)) {
             int n;
             while ((n = connection.read(bytes, 0, bytes.length)) >= 0) {
-                if (client != null && !over.get()) {
-                    try {
-                        client.write(ExecFrames.INPUT, bytes, n);
-                    } catch (IOException e) {
-                        // The container is exiting, or has closed its input.
-                    }
+                if (input) {
+                    stdin.write(bytes, n);
                 }
             }
-            if (client != null && once) {
-                client.write(ExecFrames.INPUT, bytes, 0);
+            if (input && container.stdinOnce()) {
+                stdin.write(bytes, 0);
             }
         } catch (IOException e) {
             // The client or the container is gone; the output side notices.
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
         }
-    }
-
-    /** Attaches to the VM's input once it is running; null if the run ends first. */
-    private @Nullable VmStream connect(StoredVm vm, AtomicBoolean over)
-            throws IOException, InterruptedException {
-        while (!over.get()) {
-            if (vm.running()) {
-                try {
-                    return containers.node().open(vm.id(), new StreamRequest.Attach());
-                } catch (CommandException e) {
-                    DebugLog.ended(
-                            StreamRoutes.class, "attaching to a VM that is still starting", e);
-                }
-            }
-            TimeUnit.MILLISECONDS.sleep(CONNECT_MILLIS);
-        }
-        return null;
     }
 
     private void resize(HttpExchange exchange) throws DockerException, IOException {

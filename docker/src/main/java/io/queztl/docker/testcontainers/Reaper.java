@@ -3,6 +3,8 @@ package io.queztl.docker.testcontainers;
 import io.queztl.base.CommandException;
 import io.queztl.base.DebugLog;
 import io.queztl.base.process.ServiceLoop;
+import io.queztl.docker.cluster.ContainerQuery;
+import io.queztl.docker.cluster.MigratedContainers;
 import io.queztl.docker.container.Container;
 import io.queztl.docker.container.Containers;
 import io.queztl.docker.http.DockerException;
@@ -223,16 +225,32 @@ final class Reaper implements BuiltinContainer {
         }
         for (Map<String, String> labels : all) {
             try {
-                for (Container each : containers.list()) {
+                List<Container> here = containers.list();
+                for (Container each : here) {
                     if (each.labels().entrySet().containsAll(labels.entrySet())) {
                         remove(each);
                     }
                 }
+                removeMigrated(labels, here);
                 containers.networks().removeUnused(labels);
                 containers.volumes().removeUnused(labels);
                 containers.images().removeUnused(containers, labels);
             } catch (IOException | DockerException e) {
                 DebugLog.ended(Reaper.class, "removing the resources of a test session", e);
+            }
+        }
+    }
+
+    private void removeMigrated(Map<String, String> labels, List<Container> here)
+            throws InterruptedException {
+        List<String> pairs = new ArrayList<>();
+        labels.forEach((name, value) -> pairs.add(name + "=" + value));
+        ContainerQuery query = new ContainerQuery(Map.of("label", pairs), null, null, true, false);
+        for (MigratedContainers.Entry each : containers.listMigrated(query, here)) {
+            try {
+                containers.migrated().remove(each, true);
+            } catch (CommandException e) {
+                DebugLog.ended(Reaper.class, "removing a container on another node", e);
             }
         }
     }

@@ -1,0 +1,152 @@
+package io.queztl.daemon;
+
+import io.queztl.api.Node;
+import io.queztl.api.VmRef;
+import io.queztl.api.cluster.ClusterStatus;
+import io.queztl.api.cluster.MigrationOptions;
+import io.queztl.api.cluster.NodeInfo;
+import io.queztl.base.json.RecordJson;
+import java.io.IOException;
+import java.time.Duration;
+import java.time.Instant;
+import java.time.temporal.ChronoUnit;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import org.jspecify.annotations.Nullable;
+
+/** {@code /v1/cluster}, {@code /v1/nodes}, and the routes that migrate a VM. */
+final class ClusterRoutes {
+    private static final Duration TOKEN_VALIDITY = Duration.ofHours(1);
+
+    private final Node node;
+    private final DaemonPart part;
+    private final Tasks tasks;
+
+    private ClusterRoutes(Node node, DaemonPart part, Tasks tasks) {
+        this.node = node;
+        this.part = part;
+        this.tasks = tasks;
+    }
+
+    static void addTo(Router router, Node node, DaemonPart part, Tasks tasks) {
+        ClusterRoutes all = new ClusterRoutes(node, part, tasks);
+        router.add("GET", "/v1/cluster", all::status);
+        router.add("POST", "/v1/cluster/tokens", all::token);
+        router.add("GET", "/v1/nodes", exchange -> exchange.json(200, json(all.nodes())));
+        router.add("GET", "/v1/nodes/{node}", all::inspect);
+        router.add("POST", "/v1/nodes/{node}/drain", all::drain);
+        router.add("POST", "/v1/nodes/{node}/undrain", all::undrain);
+        router.add("POST", "/v1/vms/{vm}/migrate", all::migrate);
+        router.add("POST", "/v1/vms/{vm}/cancel-migration", all::cancel);
+    }
+
+    private static List<Map<String, @Nullable Object>> json(List<? extends Record> records) {
+        return records.stream().map(RecordJson.PLAIN::write).toList();
+    }
+
+    // ---- members
+
+    private void status(Exchange exchange) throws IOException {
+        ClusterStatus status = node.cluster().status();
+        Map<String, @Nullable Object> members = new LinkedHashMap<>();
+        members.put("member", status != null);
+        members.putAll(
+                status == null ? Map.of("nodes", List.of()) : RecordJson.PLAIN.write(status));
+        members.put("migrations", json(part.migrations()));
+        exchange.json(200, members);
+    }
+
+    private List<NodeInfo> nodes() {
+        ClusterStatus status = node.cluster().status();
+        return status == null ? List.of() : status.nodes();
+    }
+
+    private NodeInfo member(String name) throws Problem {
+        for (NodeInfo each : nodes()) {
+            if (each.name().equals(name)) {
+                return each;
+            }
+        }
+        throw new Problem(
+                404, "there is no node '%s'; GET /v1/nodes lists the nodes.".formatted(name));
+    }
+
+    private void inspect(Exchange exchange) throws Problem, IOException {
+        exchange.json(200, RecordJson.PLAIN.write(member(exchange.path("node"))));
+    }
+
+    private void token(Exchange exchange) throws Problem, IOException, InterruptedException {
+        Body body = exchange.body();
+        Duration validity =
+                Duration.ofSeconds(
+                        body.number(
+                                "validSeconds", 1, Integer.MAX_VALUE, TOKEN_VALIDITY.toSeconds()));
+        body.finish();
+        Instant expires = Instant.now().plus(validity).truncatedTo(ChronoUnit.SECONDS);
+        String token = node.cluster().token(validity);
+        exchange.header("Cache-Control", "no-store");
+        exchange.json(201, Map.of("token", token, "expires", expires.toString()));
+    }
+
+    // ---- migrations
+
+    /** Reads the rest of a body. */
+    private static MigrationOptions options(Body body, boolean check) throws Problem {
+        boolean postCopy = body.flag("postCopy");
+        long linger =
+                body.number(
+                        "lingerSeconds",
+                        0,
+                        Integer.MAX_VALUE,
+                        MigrationOptions.DEFAULT.lingerSeconds());
+        long bytesPerSecond = body.number("bytesPerSecond", 0, Long.MAX_VALUE, 0);
+        List<String> shared = body.texts("shared");
+        body.finish();
+        return new MigrationOptions(check, postCopy, (int) linger, bytesPerSecond, shared);
+    }
+
+    private void migrate(Exchange exchange) throws Problem, IOException, InterruptedException {
+        Body body = exchange.body();
+        String target = body.text("node");
+        MigrationOptions options = options(body, body.flag("check"));
+        VmRef vm = node.resolve(exchange.path("vm"));
+        if (target != null) {
+            member(target); // so that a wrong name fails the request itself
+        }
+        tasks.start(
+                exchange,
+                "migrate",
+                vm.key(),
+                progress ->
+                        RecordJson.PLAIN.write(
+                                node.migrations()
+                                        .migrate(vm.key(), target, options, progress::migration)));
+    }
+
+    private void cancel(Exchange exchange) throws Problem, IOException, InterruptedException {
+        if (exchange.flag("force")) {
+            node.migrations().forceCancel(exchange.path("vm"));
+        } else {
+            node.migrations().cancel(exchange.path("vm"));
+        }
+        exchange.noContent();
+    }
+
+    private void drain(Exchange exchange) throws Problem, IOException, InterruptedException {
+        MigrationOptions options = options(exchange.body(), false);
+        String name = member(exchange.path("node")).name();
+        tasks.start(
+                exchange,
+                "drain",
+                null,
+                progress ->
+                        RecordJson.PLAIN.write(
+                                node.migrations().drain(name, options, progress::migration)));
+    }
+
+    private void undrain(Exchange exchange) throws Problem, IOException, InterruptedException {
+        node.migrations().undrain(member(exchange.path("node")).name());
+        exchange.noContent();
+    }
+}

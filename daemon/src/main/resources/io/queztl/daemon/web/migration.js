@@ -1,0 +1,145 @@
+// The dialogs that migrate a VM and drain a node.
+import {send, task} from './api.js';
+import {bytes, changed, h, modal, notify} from './page.js';
+
+const PHASES = {
+  'checking': 'Checking the target',
+  'content': 'Copying the image and files',
+  'preparing': 'Preparing the target',
+  'pre-copy': 'Copying memory and disks',
+  'switching': 'Switching over',
+  'post-copy': 'Running at the target; copying the rest of its memory',
+};
+
+/** Cancels the migration of a VM, which keeps running at its source. */
+export const cancelMigration = (vm) => send('POST', `/v1/vms/${encodeURIComponent(vm)}/cancel-migration`);
+
+/** A progress bar with a line of text, which also shows the result or the error. */
+function progressView() {
+  const bar = h('progress', {class: 'wide', hidden: true, 'aria-label': 'Progress'});
+  const line = h('p', {class: 'wide', role: 'alert'});
+  const say = (text, bad = false) => {
+    bar.hidden = true;
+    line.textContent = text;
+    line.classList.toggle('bad', bad);
+  };
+  const show = (now, prefix = '') => {
+    const total = now ? now.sentBytes + now.remainingBytes : 0;
+    say(prefix + [
+      now ? PHASES[now.phase] ?? now.phase : 'Starting',
+      total > 0 && `${bytes(now.sentBytes)} of ${bytes(total)}`,
+      now?.round > 1 && `round ${now.round}`,
+      now?.throttlePercent > 0 && `guest slowed by ${now.throttlePercent} %`,
+    ].filter(Boolean).join(' · '));
+    bar.hidden = false;
+    if (total > 0) {
+      bar.value = now.sentBytes / total;
+    } else {
+      bar.removeAttribute('value');
+    }
+  };
+  return {elements: [bar, line], say, show};
+}
+
+const relayed = (count, node) => (count > 0
+  ? ` ${node} still relays ${count} open connection${count === 1 ? '' : 's'} to the outside.` : '');
+
+function summary(result) {
+  const time = `${(result.totalMillis / 1000).toFixed(1)} s`;
+  const downtime = result.live ? `, with ${Math.round(result.downtimeMicros / 1000)} ms of downtime` : '';
+  return `Migrated ${result.vm} to ${result.target} in ${time}${downtime}.${relayed(result.anchoredConnections, result.source)}`;
+}
+
+/** The other nodes with the most free memory first, and then the VM's own. */
+function targets(vm, nodes) {
+  const usable = (node) => node.reachable && !node.drained;
+  const others = nodes.filter((node) => node.name !== vm.node)
+    .sort((a, b) => usable(b) - usable(a) || b.freeMemoryBytes - a.freeMemoryBytes);
+  const note = (node) => {
+    if (!node.reachable) {
+      return 'unreachable';
+    }
+    return node.drained ? 'drained' : `${bytes(node.freeMemoryBytes)} free`;
+  };
+  return [
+    ...others.map((node) => h('option', {value: node.name, disabled: !usable(node)}, `${node.name} (${note(node)})`)),
+    vm.pid ? h('option', {value: vm.node}, `${vm.node} (the same node, in a new process)`) : null,
+  ];
+}
+
+/** Opens the dialog that migrates a VM. Closing it does not cancel the migration. */
+export async function migrateDialog(vm) {
+  const target = h('select', {name: 'node', required: true}, targets(vm, await send('GET', '/v1/nodes')));
+  const postCopy = h('input', {type: 'checkbox', name: 'postCopy'});
+  const limit = h('input', {type: 'number', name: 'bandwidth', min: 1, placeholder: 'none'});
+  const view = progressView();
+  const submit = h('button', {class: 'main'}, 'Migrate');
+  const check = h('button', {type: 'button', click: () => run(true)}, 'Check');
+  const cancel = h('button', {type: 'button', class: 'bad', hidden: true,
+    click: () => cancelMigration(vm.id).catch((error) => notify(error.message, true))}, 'Cancel migration');
+  const report = (text, bad) => (dialog.open ? view.say : notify)(text, bad);
+  const run = async (onlyCheck) => {
+    const controls = [target, limit, postCopy, submit, check];
+    controls.forEach((each) => { each.disabled = true; });
+    cancel.hidden = onlyCheck;
+    view.show(null);
+    try {
+      const body = {node: target.value, postCopy: postCopy.checked, check: onlyCheck, bytesPerSecond: Math.round(limit.value * 2 ** 20)};
+      const result = await task(`/v1/vms/${vm.id}/migrate`, body, (_, now) => view.show(now.migration), 0);
+      if (onlyCheck) {
+        report(`${vm.name} can migrate to ${target.value}.`, false);
+      } else {
+        dialog.close();
+        notify(summary(result));
+      }
+    } catch (error) {
+      report(error.message, true);
+    } finally {
+      controls.forEach((each) => { each.disabled = false; });
+      cancel.hidden = true;
+      changed();
+    }
+  };
+  const dialog = modal(`Migrate ${vm.name}`, () => run(false),
+    h('label', {}, `From ${vm.node} to`, target),
+    h('label', {}, 'Bandwidth limit in MiB/s', limit),
+    vm.pid ? h('label', {class: 'wide choice'}, postCopy,
+      'Post-copy: switch over early. Faster for a busy guest, but the VM is lost if either node fails meanwhile.') : null,
+    view.elements,
+    h('div', {class: 'wide bar'}, submit, check, cancel, h('button', {type: 'button', click: () => dialog.close()}, 'Close')));
+}
+
+/** Opens the dialog that drains a node. */
+export function drainDialog(node) {
+  const view = progressView();
+  const failures = h('ul', {class: 'wide failures'});
+  const submit = h('button', {class: 'main'}, 'Drain');
+  const run = async () => {
+    submit.disabled = true;
+    failures.replaceChildren();
+    view.show(null);
+    try {
+      const result = await task(`/v1/nodes/${encodeURIComponent(node.name)}/drain`, {},
+        (_, {migration}) => view.show(migration, migration ? `${migration.vm}: ` : ''), 0);
+      const failed = Object.entries(result.failed);
+      const text = `Drained ${node.name}: ${result.migrated.length} migrated${failed.length ? `, ${failed.length} still there` : ''}.`
+        + relayed(result.anchoredConnections, node.name);
+      if (failed.length && dialog.open) {
+        view.say(text, true);
+        failures.append(...failed.map(([vm, reason]) => h('li', {}, h('strong', {}, vm), `: ${reason}`)));
+      } else {
+        dialog.close();
+        notify(text, failed.length > 0);
+      }
+    } catch (error) {
+      (dialog.open ? view.say : notify)(error.message, true);
+    } finally {
+      submit.disabled = false;
+      changed();
+    }
+  };
+  const dialog = modal(`Drain ${node.name}`, run,
+    h('p', {class: 'wide'}, `The VMs of ${node.name} migrate to the other nodes, and it gets no new ones until you undrain it.`),
+    view.elements, failures,
+    h('div', {class: 'wide bar'}, submit, h('button', {type: 'button', click: () => dialog.close()}, 'Close')));
+}

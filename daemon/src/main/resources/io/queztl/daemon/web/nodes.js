@@ -1,0 +1,90 @@
+// The nodes of the cluster, each with its VMs.
+import {send} from './api.js';
+import {button, bytes, changed, h, keepCurrent, modal, vmLink} from './page.js';
+import {cancelMigration, drainDialog, migrateDialog} from './migration.js';
+
+const noCluster = () => h('div', {class: 'card empty'},
+  h('p', {}, 'This host is not in a cluster. In a cluster, VMs run on any node and migrate while they run.'),
+  h('pre', {class: 'commands'}, [
+    'queztl cluster init --address THIS_HOST  # here',
+    'queztl cluster token                     # here',
+    'queztl cluster join TOKEN                # on another host',
+  ].join('\n')),
+  h('p', {}, 'To try a cluster on one host, run ', h('code', {}, 'eval "$(queztl cluster demo -n 3)"'), '.'));
+
+function gauge(title, used, total, text) {
+  return h('div', {class: 'gauge'},
+    h('div', {}, h('span', {}, title), h('strong', {}, text)),
+    h('div', {class: used > total * 0.9 ? 'track full' : 'track', role: 'meter', 'aria-label': title, 'aria-valuetext': text,
+      'aria-valuenow': Math.min(used, total), 'aria-valuemax': total},
+    h('div', {style: `width: ${total > 0 ? Math.min(100, 100 * used / total) : 0}%`})));
+}
+
+function vmAction(vm, cluster) {
+  const migration = cluster.migrations.find((each) => each.id === vm.id);
+  if (migration) {
+    return [h('span', {class: 'soft'}, `to ${migration.target} `),
+      button('Cancel', () => cancelMigration(vm.id).then(changed), 'bad')];
+  }
+  return vm.id && vm.state !== 'unknown' && cluster.quorum ? button('Migrate', () => migrateDialog(vm)) : '';
+}
+
+function vmTable(node, cluster, all) {
+  const rows = all.filter((vm) => vm.node === node.name).map((vm) => h('tr', {},
+    h('td', {}, vmLink(vm, all)),
+    h('td', {}, h('span', {class: `state ${vm.state}`}, vm.state)),
+    h('td', {class: 'number'}, vmAction(vm, cluster))));
+  return h('div', {class: 'residents'}, rows.length
+    ? h('table', {'aria-label': `VMs on ${node.name}`}, h('tbody', {}, rows))
+    : h('p', {class: 'soft'}, 'No VMs.'));
+}
+
+function card(node, cluster, vms) {
+  const used = node.memoryBytes - node.freeMemoryBytes;
+  const undrain = () => send('POST', `/v1/nodes/${encodeURIComponent(node.name)}/undrain`).then(changed);
+  return h('section', {class: 'card node', 'data-node': node.name},
+    h('div', {class: 'bar'},
+      h('h2', {}, node.name),
+      h('span', {class: `badge ${node.role}`}, node.role),
+      node.drained ? h('span', {class: 'badge drained'}, 'drained') : null,
+      h('span', {class: node.reachable ? 'state running' : 'state unknown'}, node.reachable ? 'reachable' : 'unreachable')),
+    h('p', {class: 'soft'}, [node.address, node.version, node.name === cluster.self && 'serves this page'].filter(Boolean).join(' · ')),
+    node.reachable ? [
+      gauge('CPU', node.usedCpus, node.cpus, `${node.usedCpus} vCPU${node.usedCpus === 1 ? '' : 's'} on ${node.cpus} CPU${node.cpus === 1 ? '' : 's'}`),
+      gauge('Memory', used, node.memoryBytes, `${bytes(node.freeMemoryBytes)} free of ${bytes(node.memoryBytes)}`),
+    ] : h('p', {}, 'The node does not answer. Its VMs may still be running.'),
+    vmTable(node, cluster, vms),
+    cluster.quorum ? h('div', {class: 'bar'},
+      node.reachable ? button('Drain', () => drainDialog(node)) : null,
+      node.drained ? button('Undrain', undrain) : null) : null);
+}
+
+async function addNode() {
+  const {token, expires} = await send('POST', '/v1/cluster/tokens', {});
+  const dialog = modal('Add a node', () => dialog.close(),
+    h('p', {class: 'wide'}, `Run this on the new host. The token works once, until ${new Date(expires).toLocaleTimeString()}.`),
+    h('pre', {class: 'wide commands token', tabindex: 0}, `queztl cluster join ${token}`),
+    h('div', {class: 'wide bar'}, h('button', {class: 'main'}, 'Close')));
+}
+
+const noQuorum = () => h('p', {class: 'card warning', role: 'alert'},
+  'This node cannot reach a majority of the voters. VMs keep running, but the cluster accepts no changes.');
+
+/** The page. */
+export async function nodes(gone) {
+  const add = button('Add node', addNode, 'main');
+  const content = h('div');
+  const load = async () => {
+    const [cluster, vms] = await Promise.all([send('GET', '/v1/cluster'), send('GET', '/v1/vms?all=true')]);
+    // Free memory changes all the time, and a redraw takes the focus.
+    const coarse = cluster.nodes.map((node) => ({...node, freeMemoryBytes: bytes(node.freeMemoryBytes)}));
+    return [{cluster, vms}, [{...cluster, nodes: coarse}, vms.map((vm) => ({...vm, uptimeSeconds: 0}))]];
+  };
+  await keepCurrent(load, ({cluster, vms}) => {
+    add.hidden = !cluster.quorum;
+    content.replaceChildren(cluster.member
+      ? h('div', {}, cluster.quorum ? null : noQuorum(), h('div', {class: 'nodes'}, cluster.nodes.map((node) => card(node, cluster, vms))))
+      : noCluster());
+  }, 2000, gone);
+  return [h('div', {class: 'bar'}, h('h1', {}, 'Nodes'), add), content];
+}

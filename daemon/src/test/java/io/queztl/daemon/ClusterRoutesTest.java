@@ -1,0 +1,157 @@
+package io.queztl.daemon;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.queztl.api.cluster.MigrationOptions;
+import io.queztl.base.files.Home;
+import io.queztl.node.LocalNode;
+import java.net.URI;
+import java.net.http.HttpClient;
+import java.net.http.HttpRequest;
+import java.net.http.HttpResponse;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Map;
+import org.eclipse.jetty.server.Server;
+import org.eclipse.jetty.server.ServerConnector;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+
+@Timeout(300)
+class ClusterRoutesTest {
+    private static final HttpClient CLIENT = HttpClient.newHttpClient();
+
+    @TempDir Path folder = Path.of("");
+    private final FakeCluster cluster = new FakeCluster();
+    private final Server server = new Server();
+    private final ServerConnector connector = new ServerConnector(server, 1, 1);
+    private String token = "";
+
+    @BeforeEach
+    void start() throws Exception {
+        Access access = Access.of(folder.resolve("token"));
+        token = access.token();
+        LocalNode local = new LocalNode(new Home(Map.of("XDG_DATA_HOME", folder.toString())));
+        connector.setHost("127.0.0.1");
+        ConnectionGate.addTo(connector);
+        server.addConnector(connector);
+        server.setHandler(
+                Daemon.router(
+                        access, cluster.node(), local, new DaemonPart(), new Tasks(), server));
+        server.start();
+    }
+
+    @AfterEach
+    void stop() throws Exception {
+        server.stop();
+    }
+
+    /** Returns the status and the body; both bodies have ' for JSON's quotes. */
+    private String send(String method, String path, String body) throws Exception {
+        HttpRequest request =
+                HttpRequest.newBuilder(
+                                URI.create("http://127.0.0.1:" + connector.getLocalPort() + path))
+                        .header("Authorization", "Bearer " + token)
+                        .header("Content-Type", "application/json")
+                        .method(
+                                method,
+                                HttpRequest.BodyPublishers.ofString(body.replace('\'', '"')))
+                        .build();
+        HttpResponse<String> response = CLIENT.send(request, HttpResponse.BodyHandlers.ofString());
+        return (response.statusCode() + " " + response.body().replace('"', '\'')).strip();
+    }
+
+    private String get(String path) throws Exception {
+        return send("GET", path, "");
+    }
+
+    @Test
+    void withoutACluster_thereAreNoNodesAndNoClusterMetrics() throws Exception {
+        cluster.status = null;
+        assertThat(get("/v1/cluster")).isEqualTo("200 {'member':false,'nodes':[],'migrations':[]}");
+        assertThat(get("/v1/nodes")).isEqualTo("200 []");
+        assertThat(get("/metrics"))
+                .startsWith("200")
+                .doesNotContain("queztl_cluster", "queztl_node");
+    }
+
+    @Test
+    void member_showsItsNodesAndIssuesTokens() throws Exception {
+        assertThat(get("/v1/cluster")).contains("'member':true", "'leader':'a'", "'quorum':true");
+        assertThat(get("/v1/nodes/c")).contains("'name':'c'", "'reachable':false");
+        assertThat(send("POST", "/v1/cluster/tokens", "")).startsWith("201").contains("t-PT1H");
+        assertThat(send("POST", "/v1/cluster/tokens", "{'validSeconds':5}")).contains("t-PT5S");
+    }
+
+    @Test
+    void migration_isATaskWithProgressAndAResult() throws Exception {
+        String body =
+                "{'node':'a','postCopy':true,'lingerSeconds':3,'bytesPerSecond':9,'shared':['v']}";
+        assertThat(send("POST", "/v1/vms/web/migrate", body)).startsWith("202");
+        while (!get("/v1/tasks/1").contains("'phase':'pre-copy','sentBytes':10")) {
+            Thread.sleep(10);
+        }
+        cluster.outcomes.add(true);
+        assertThat(get("/v1/tasks/1?wait=200")).contains("'state':'done'", "'downtimeMicros':7000");
+        assertThat(cluster.calls)
+                .containsExactly(
+                        "migrate 1234 a " + new MigrationOptions(false, true, 3, 9, List.of("v")));
+    }
+
+    @Test
+    void cancelledMigration_failsItsTask() throws Exception {
+        assertThat(send("POST", "/v1/vms/web/migrate", "")).startsWith("202");
+        assertThat(send("POST", "/v1/vms/web/cancel-migration", "")).isEqualTo("204");
+        assertThat(get("/v1/tasks/1?wait=200")).contains("'state':'failed'", "was cancelled.");
+        assertThat(send("POST", "/v1/vms/web/cancel-migration?force=true", "")).isEqualTo("204");
+        assertThat(cluster.calls)
+                .containsExactly("migrate 1234 null " + MigrationOptions.DEFAULT, "force web");
+    }
+
+    @Test
+    void drain_namesTheVmsThatStay() throws Exception {
+        assertThat(send("POST", "/v1/nodes/b/drain?wait=200", "{'postCopy':true}"))
+                .startsWith("200")
+                .contains("'failed':{'web':'it has a TAP interface.'}");
+        assertThat(send("POST", "/v1/nodes/b/undrain", "")).isEqualTo("204");
+        assertThat(cluster.calls).containsExactly("drain b true", "undrain b");
+    }
+
+    @ParameterizedTest
+    @CsvSource(
+            delimiter = '|',
+            quoteCharacter = '`',
+            textBlock =
+                    """
+                    /v1/vms/web/migrate   | {'node':'x'}           | 404 | no node 'x'
+                    /v1/vms/other/migrate | {'node':'a'}           | 404 | no such VM
+                    /v1/vms/web/migrate   | {'target':'a'}         | 400 | unknown field 'target'
+                    /v1/vms/web/migrate   | {'lingerSeconds':-1}   | 400 | 'lingerSeconds' must be
+                    /v1/nodes/x/drain     | {}                     | 404 | no node 'x'
+                    /v1/nodes/b/drain     | {'check':true}         | 400 | unknown field 'check'
+                    /v1/cluster/tokens    | {'validSeconds':0}     | 400 | 'validSeconds' must be
+                    """)
+    void badRequest_isRefusedBeforeATaskStarts(String path, String body, String status, String text)
+            throws Exception {
+        assertThat(send("POST", path, body)).startsWith(status).contains(text);
+        assertThat(get("/v1/tasks")).isEqualTo("200 []");
+    }
+
+    @Test
+    void metrics_nameTheNodeOfEachVm() throws Exception {
+        assertThat(get("/metrics").lines())
+                .contains(
+                        "queztl_vms{node='c',state='unknown'} 1.0",
+                        "queztl_vm_cpu_seconds_total{id='',node='b',vm='web'} 1.5",
+                        "queztl_cluster_members 3.0",
+                        "queztl_cluster_migrations_total 0.0",
+                        "queztl_node_leader{node='a'} 1.0",
+                        "queztl_node_up{node='c'} 0.0")
+                .noneMatch(line -> line.startsWith("queztl_node_cpus{node='c'}"));
+    }
+}

@@ -1,0 +1,168 @@
+package io.queztl.docker.container;
+
+import io.queztl.api.VmInfo;
+import io.queztl.docker.cluster.ContainerQuery;
+import io.queztl.docker.cluster.Engines;
+import io.queztl.docker.http.DockerException;
+import io.queztl.docker.http.Filters;
+import io.queztl.docker.http.HttpExchange;
+import io.queztl.docker.http.NameFilters;
+import io.queztl.docker.image.StoredImages;
+import java.io.IOException;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.Comparator;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import org.jspecify.annotations.Nullable;
+
+/** {@code GET /containers/json}: the containers that match the filters of a request. */
+public final class ContainerList {
+    private ContainerList() {}
+
+    static void send(HttpExchange exchange, Containers containers, Engines engines)
+            throws DockerException, IOException, InterruptedException {
+        Filters filters =
+                Filters.of(
+                        exchange,
+                        "id",
+                        "name",
+                        "label",
+                        "label!",
+                        "status",
+                        "ancestor",
+                        "exited",
+                        "before",
+                        "since",
+                        "network",
+                        "publish",
+                        "expose",
+                        "volume",
+                        "health",
+                        "is-task");
+        for (String name : List.of("publish", "expose", "is-task")) {
+            if (!filters.values(name).isEmpty()) {
+                throw new DockerException(
+                        DockerException.NOT_IMPLEMENTED,
+                        "the filter '%s' is not supported; remove it.".formatted(name));
+            }
+        }
+        long most = exchange.number("limit", 0);
+        List<Instant> before = creationTimes(filters.values("before"), engines);
+        List<Instant> since = creationTimes(filters.values("since"), engines);
+        ContainerQuery query =
+                new ContainerQuery(
+                        filters.all(),
+                        before.isEmpty() ? null : Collections.min(before),
+                        since.isEmpty() ? null : Collections.max(since),
+                        exchange.flag("all") || most > 0 || !filters.values("status").isEmpty(),
+                        exchange.flag("size"));
+        List<Container> here = containers.list();
+        List<Map<String, @Nullable Object>> lines = matching(containers, here, query);
+        containers.listMigrated(query, here).forEach(each -> lines.add(each.members()));
+        // The sort is stable, which preserves the order within one second.
+        lines.sort(Comparator.comparingLong(ContainerList::created).reversed());
+        exchange.json(200, most > 0 && most < lines.size() ? lines.subList(0, (int) most) : lines);
+    }
+
+    /** When the container of an entry was created, in seconds since 1970. */
+    private static long created(Map<String, @Nullable Object> line) {
+        return line.get("Created") instanceof Long seconds ? seconds : 0;
+    }
+
+    private static List<Instant> creationTimes(List<String> names, Engines engines)
+            throws DockerException, InterruptedException {
+        List<Instant> times = new ArrayList<>();
+        for (String name : names) {
+            times.add(engines.get(name).state().created());
+        }
+        return times;
+    }
+
+    /** The entries of those containers of this node that match a query. */
+    public static List<Map<String, @Nullable Object>> matching(
+            Containers containers, List<Container> candidates, ContainerQuery query)
+            throws DockerException, IOException {
+        Filters filters = Filters.of(query.filters());
+        List<Container> requested = new ArrayList<>();
+        for (Container each : candidates) {
+            Instant created = each.vm().metadata().created();
+            if ((query.before() == null || created.isBefore(query.before()))
+                    && (query.since() == null || created.isAfter(query.since()))
+                    && matches(containers, each, filters)
+                    && (query.all() || each.active())) {
+                requested.add(each);
+            }
+        }
+        List<Map<String, @Nullable Object>> lines = lines(containers, requested, query.sizes());
+        lines.removeIf(line -> !filters.any("status", status -> status.equals(line.get("State"))));
+        return lines;
+    }
+
+    private static boolean matches(Containers containers, Container container, Filters filters)
+            throws DockerException, IOException {
+        String name = container.vm().title();
+        String image = container.image();
+        String imageId = StoredImages.idOf(container.vm().folder());
+        int status = container.exitStatus();
+        boolean ended = !container.vm().running() && container.vm().run() != null;
+        List<String> networks = new ArrayList<>();
+        if (!filters.values("network").isEmpty()) {
+            container.networks().forEach(each -> networks.add(each.network()));
+            Optional.ofNullable(container.builtInNetwork()).ifPresent(networks::add);
+        }
+        List<MountPoint> mounts = container.mounts();
+        return filters.any(
+                        "volume",
+                        word ->
+                                mounts.stream()
+                                        .anyMatch(each ->
+                                                word.equals(each.source())
+                                                        || word.equals(each.target())))
+                && filters.any("id", container.id()::startsWith)
+                && filters.any("name", word -> NameFilters.container(word, name))
+                && filters.any(
+                        "ancestor",
+                        word ->
+                                word.equals(image)
+                                        || (word + ":latest").equals(image)
+                                        || word.equals(imageId)
+                                        || word.matches("[0-9a-f]{4,64}")
+                                                && imageId.startsWith("sha256:" + word))
+                && filters.any("health", HealthRequest.status(container)::equals)
+                && filters.any("exited", word -> ended && word.equals(String.valueOf(status)))
+                && filters.any(
+                        "network",
+                        word ->
+                                networks.contains(word)
+                                        || networks.stream()
+                                                .map(containers.networks()::id)
+                                                .anyMatch(word::equals))
+                && filters.labels(container.labels());
+    }
+
+    /** The entries of a list of containers, optionally with their sizes. */
+    public static List<Map<String, @Nullable Object>> lines(
+            Containers containers, List<Container> requested, boolean sizes)
+            throws DockerException, IOException {
+        Map<String, VmInfo> known = new HashMap<>();
+        for (VmInfo line : containers.node().list(true)) {
+            if (line.id() != null) {
+                known.put(line.id(), line);
+            }
+        }
+        List<Map<String, @Nullable Object>> lines = new ArrayList<>();
+        for (Container each : requested) {
+            if (known.containsKey(each.id())) {
+                lines.add(new Views(containers).line(each, known.get(each.id())));
+                if (sizes) {
+                    DiskUsage.addTo(lines.getLast(), each, containers.images());
+                }
+            }
+        }
+        return lines;
+    }
+}
