@@ -38,6 +38,11 @@ final class Namespace implements AutoCloseable {
         return namespace;
     }
 
+    /** Its name for {@code ip}. */
+    String name() {
+        return name;
+    }
+
     /** The command line that runs a command in it. */
     List<String> inside(List<String> command) {
         List<String> line = new ArrayList<>(List.of("ip", "netns", "exec", name));
