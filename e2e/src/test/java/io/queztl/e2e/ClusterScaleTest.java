@@ -2,6 +2,7 @@ package io.queztl.e2e;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.queztl.api.HostUsage;
 import io.queztl.api.Node;
 import io.queztl.api.VmDefinition;
 import io.queztl.api.cluster.ClusterService;
@@ -10,7 +11,6 @@ import io.queztl.api.spec.Guest;
 import io.queztl.api.spec.VmSpec;
 import io.queztl.node.DaemonClient;
 import io.queztl.node.DemoCluster;
-import io.queztl.node.HostUsage;
 import io.queztl.store.cluster.MemberFile;
 import io.queztl.testkit.LongTest;
 import java.nio.file.Files;
@@ -35,7 +35,9 @@ class ClusterScaleTest {
             for (int i = 0; i < VMS; i++) {
                 int node = i % NODES + 1;
                 VmSpec spec =
-                        VmSpec.builder(new Guest.Stock("true", Guest.Linux.DEFAULT))
+                        VmSpec.builder(
+                                        new Guest.Stock(
+                                                "true", new Guest.Linux(null, false, false, false)))
                                 .name("vm" + i)
                                 .build();
                 daemon(cluster, node, Node.class)
@@ -62,7 +64,10 @@ class ClusterScaleTest {
                     "queztl ps -a",
                     5,
                     () -> assertThat(cluster.node(NODES).done("ps", "-a")).hasLineCount(VMS + 1));
-            time("queztl ps", 5, () -> assertThat(cluster.node(NODES).done("ps", "-q")).isEmpty());
+            time(
+                    "queztl ps",
+                    5,
+                    () -> assertThat(cluster.node(NODES).done("ps", "-q")).isEqualTo(""));
             printUsage(cluster, nodes);
             assertThat(MemberFile.folder(cluster.home(NODES)).resolve("state.json"))
                     .content()

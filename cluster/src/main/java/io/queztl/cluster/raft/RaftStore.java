@@ -24,7 +24,9 @@ import org.jspecify.annotations.Nullable;
 
 /** The replicated state, on a voter or a listener. Thread-safe. */
 public final class RaftStore implements ClusterStore, AutoCloseable {
-    private static final int QUORUM_MILLIS = 5000;
+    /** How long a call waits for a leader while most voters answer. */
+    private static final int QUORUM_MILLIS = 15_000;
+
     private static final int SILENCE_MILLIS = 3000;
     private static final Duration SECOND = Duration.ofSeconds(1);
     private static final Duration RETRY = Duration.ofMillis(200);

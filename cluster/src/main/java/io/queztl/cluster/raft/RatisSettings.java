@@ -31,9 +31,9 @@ final class RatisSettings {
     static final int SNAPSHOT_ENTRIES = 1024;
 
     /** A follower checks once in each timeout, so it notices a lost leader within two. */
-    private static final int MIN_ELECTION_MILLIS = 500;
+    private static final int MIN_ELECTION_MILLIS = 400;
 
-    private static final int MAX_ELECTION_MILLIS = 900;
+    private static final int MAX_ELECTION_MILLIS = 700;
 
     /** Held here, since an unreferenced logger loses its level. */
     private static final Logger RATIS = Logger.getLogger("org.apache.ratis");
@@ -96,7 +96,7 @@ final class RatisSettings {
         // By default a server closes itself after a pause of a minute, such as a suspended host's.
         RaftServerConfigKeys.setCloseThreshold(all, TimeDuration.valueOf(36_500, TimeUnit.DAYS));
         // A voter that returns must receive a heartbeat before its election timeout.
-        Log.Appender.setRetryPolicy(all, "10ms,5, 250ms,2000000000");
+        Log.Appender.setRetryPolicy(all, "10ms,5, 200ms,2000000000");
     }
 
     private static void setSizes(RaftProperties all) {
