@@ -1,5 +1,8 @@
 package io.queztl.runner.anchor;
 
+import io.queztl.store.cluster.MemberFile;
+import io.queztl.api.cluster.NodeAddress;
+import io.queztl.api.migration.ListenRange;
 import io.queztl.base.DebugLog;
 import io.queztl.base.files.Home;
 import io.queztl.base.process.ShutdownHook;
@@ -27,6 +30,19 @@ public final class AnchorProcess {
         this.home = home;
         this.vmId = vmId;
         this.vmName = vmName;
+    }
+
+    /**
+     * Returns where to listen. A member of a cluster uses its node's address even after a migration
+     * within the node, since the next one may go to another node.
+     */
+    ListenRange reachable(ListenRange requested) {
+        MemberFile member = requested.equals(ListenRange.LOOPBACK) ? MemberFile.read(home) : null;
+        if (member == null) {
+            return requested;
+        }
+        NodeAddress node = member.address();
+        return new ListenRange(node.host(), node.firstMigrationPort(), node.lastMigrationPort());
     }
 
     /** Starts to relay. The node lists the anchor when this returns. */
