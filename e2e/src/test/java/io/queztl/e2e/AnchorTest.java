@@ -99,8 +99,9 @@ class AnchorTest extends OwnFoldersFixture {
                 await(() -> anchors.list().size() == 1);
 
                 long anchor = anchors.list().getFirst().pid();
-                await(() -> !resources(anchor).contains(folder + "/queztl/vms"));
-                assertThat(resources(anchor)).doesNotContain("memfd:", ".qcow2");
+                await(() ->
+                        Stream.of(folder + "/queztl/vms", "memfd:")
+                                .noneMatch(resources(anchor)::contains));
 
                 ProcessHandle.of(anchor).orElseThrow().destroyForcibly();
                 await(() -> own.done("logs", "echo").contains("disconnected"));

@@ -45,7 +45,9 @@ class ClusterAnchorTest extends ClusterFixture {
                     outgoing.awaitProgress();
                     incoming.awaitProgress();
                 }
-                assertThat(anchors.list()).extracting(Anchors.Entry::vmName).containsExactly("echo");
+                assertThat(anchors.list())
+                        .extracting(Anchors.Entry::vmName)
+                        .containsExactly("echo");
 
                 node(1).done("stop", "--force", "echo");
                 cluster().await("the anchor's end", () -> anchors.list().isEmpty());

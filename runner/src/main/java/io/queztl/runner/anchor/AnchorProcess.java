@@ -1,6 +1,5 @@
 package io.queztl.runner.anchor;
 
-import io.queztl.store.cluster.MemberFile;
 import io.queztl.api.cluster.NodeAddress;
 import io.queztl.api.migration.ListenRange;
 import io.queztl.base.DebugLog;
@@ -8,7 +7,9 @@ import io.queztl.base.files.Home;
 import io.queztl.base.process.ShutdownHook;
 import io.queztl.devices.net.migration.NetworkSource;
 import io.queztl.linux.DescriptorSocket;
+import io.queztl.store.cluster.MemberFile;
 import io.queztl.store.vm.Anchors;
+import io.queztl.store.vm.CappedLog;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -93,14 +94,21 @@ public final class AnchorProcess {
         if (thread == null || thread.join(SHORT_LIFE)) {
             return;
         }
+        // The VM's log is deleted, or is the target's now. Its blocks are free only once it is
+        // closed.
+        CappedLog.stopWatching();
         try {
-            // The VM's log is about to be deleted, and its blocks are free only once it is closed.
             DescriptorSocket.replace(1, Path.of("/dev/null"));
             DescriptorSocket.replace(2, Path.of("/dev/null"));
         } catch (IOException e) {
             DebugLog.ended(AnchorProcess.class, "the VM's log", e);
         }
-        System.gc();
-        thread.join();
+        // Repeated, because some of the machine's threads end only when they next wake up.
+        for (Duration pause = SHORT_LIFE; ; pause = pause.multipliedBy(2)) {
+            System.gc();
+            if (thread.join(pause)) {
+                return;
+            }
+        }
     }
 }

@@ -14,9 +14,6 @@ import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
-import java.util.concurrent.ExecutionException;
-import java.util.concurrent.TimeUnit;
-import java.util.concurrent.TimeoutException;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -25,7 +22,6 @@ import org.jspecify.annotations.Nullable;
  */
 public final class Anchors {
     private static final String SUFFIX = ".json";
-    private static final long END_SECONDS = 10;
 
     /**
      * One anchor.
@@ -122,21 +118,5 @@ public final class Anchors {
             throw new IOException("process %d has ended".formatted(pid));
         }
         return Long.parseLong(fields[22 - 3]);
-    }
-
-    /** Ends all anchors, and waits for them. Both ends of their connections receive resets. */
-    public void endAll() throws IOException, InterruptedException {
-        List<ProcessHandle> processes = new ArrayList<>();
-        for (Entry entry : list()) {
-            ProcessHandle.of(entry.pid).ifPresent(processes::add);
-        }
-        processes.forEach(ProcessHandle::destroy);
-        for (ProcessHandle process : processes) {
-            try {
-                process.onExit().get(END_SECONDS, TimeUnit.SECONDS);
-            } catch (ExecutionException | TimeoutException e) {
-                process.destroyForcibly();
-            }
-        }
     }
 }

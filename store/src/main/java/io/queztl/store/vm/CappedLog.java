@@ -5,6 +5,8 @@ import io.queztl.linux.LinuxException;
 import java.io.IOException;
 import java.io.RandomAccessFile;
 import java.nio.file.Path;
+import java.util.List;
+import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.TimeUnit;
 
 /**
@@ -20,6 +22,8 @@ public final class CappedLog {
     /** Holes are punched in multiples of this, whatever the file system's block size. */
     private static final long BLOCK_BYTES = 1 << 20;
 
+    private static final List<Thread> WATCHERS = new CopyOnWriteArrayList<>();
+
     private final HostFile file;
     private final long retained;
     private long gone;
@@ -32,23 +36,30 @@ public final class CappedLog {
         this.retained = retained;
     }
 
-    /** Caps a file for as long as this process lives. */
+    /** Closes all logs that this process caps. */
+    public static void stopWatching() {
+        WATCHERS.forEach(Thread::interrupt);
+    }
+
+    /** Caps a file for as long as this process lives, or until {@link #stopWatching}. */
     public static void watch(Path log) {
-        Thread.ofPlatform()
-                .daemon()
-                .name("queztl-log")
-                .start(() -> {
-                    try (HostFile file = HostFile.open(log.toString(), false)) {
-                        CappedLog capped = new CappedLog(file, RETAINED_BYTES);
-                        do {
-                            TimeUnit.SECONDS.sleep(CHECK_SECONDS);
-                        } while (capped.shorten());
-                    } catch (LinuxException e) {
-                        // A log that cannot be capped is no reason to end a VM.
-                    } catch (InterruptedException e) {
-                        Thread.currentThread().interrupt();
-                    }
-                });
+        Thread watcher =
+                Thread.ofPlatform()
+                        .daemon()
+                        .name("queztl-log")
+                        .start(() -> {
+                            try (HostFile file = HostFile.open(log.toString(), false)) {
+                                CappedLog capped = new CappedLog(file, RETAINED_BYTES);
+                                do {
+                                    TimeUnit.SECONDS.sleep(CHECK_SECONDS);
+                                } while (capped.shorten());
+                            } catch (LinuxException e) {
+                                // A log that cannot be capped is no reason to end a VM.
+                            } catch (InterruptedException e) {
+                                Thread.currentThread().interrupt();
+                            }
+                        });
+        WATCHERS.add(watcher);
     }
 
     /**
