@@ -2,6 +2,7 @@ package io.queztl.devices.net.migration;
 
 import io.queztl.devices.net.Endpoint;
 import io.queztl.devices.net.PublishedPort;
+import io.queztl.devices.net.user.FlowReader;
 import io.queztl.devices.net.user.PortForward;
 import io.queztl.devices.net.user.StackMigration;
 import io.queztl.devices.net.user.UserConnectionState;
@@ -59,6 +60,7 @@ final class IncomingInterface {
                     "the VM has more than %d anchors and networks".formatted(MAX_ANCHORS));
         }
         stack.adopt(offer.addressing(), isHere(offer.source()));
+        network.avoidAnchoredFlows();
         advertising = offer.addressing().advertising();
         for (Attachment each : offer.networks()) {
             Endpoint endpoint = node.standby(each.endpoint());
@@ -144,6 +146,15 @@ final class IncomingInterface {
         return a.equals(b) || (a.isAnyLocalAddress() && b.isAnyLocalAddress());
     }
 
+    void rehearse(PausedInterface state) throws IOException {
+        for (AnchoredFlows flows : state.anchors()) {
+            if (!standby.containsKey(flows.anchor())) {
+                throw new IOException("the source named an anchor that it did not offer");
+            }
+        }
+        FlowReader.rehearse();
+    }
+
     void paused(PausedInterface state) throws IOException {
         if (source == null || !source.isConnected()) {
             throw new IOException("the connection that relays the VM's packets was lost");
@@ -191,7 +202,9 @@ final class IncomingInterface {
     }
 
     void closeUnused() {
-        standby.values().forEach(Tether::close);
+        for (Tether tether : standby.values()) {
+            tether.close();
+        }
         standby.clear();
     }
 }

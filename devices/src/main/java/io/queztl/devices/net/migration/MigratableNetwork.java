@@ -197,6 +197,10 @@ public final class MigratableNetwork extends DelegatingNetwork
     /** The VM runs here from now on. */
     void arrived() {
         incoming = false;
+    }
+
+    /** Keeps this process's own network from reusing the ports of an anchored flow. */
+    void avoidAnchoredFlows() {
         network.migration().avoid(flow -> tetherOf(flow) != null);
     }
 

@@ -79,6 +79,7 @@ public final class NetworkSource implements AutoCloseable {
     public synchronized byte[] rehearse() {
         List<PausedInterface> all = new ArrayList<>();
         for (MigratableNetwork each : interfaces) {
+            each.network.migration().lease();
             AnchoredFlows own = own(each.network.migration().observe(null));
             all.add(new PausedInterface(List.of(own), attachments(each)));
         }

@@ -48,9 +48,17 @@ public final class NetworkTarget {
         }
     }
 
-    /** Decodes a message of {@link NetworkSource#rehearse}, to shorten the downtime. */
+    /**
+     * Runs the code of the downtime without its effects, since the JVM takes milliseconds to link
+     * it.
+     *
+     * @param message from {@link NetworkSource#rehearse}
+     */
     public void rehearse(byte[] message) throws IOException {
-        decode(message, PausedInterface::read);
+        List<PausedInterface> all = decodePaused(message);
+        for (int i = 0; i < all.size(); i++) {
+            interfaces.get(i).rehearse(all.get(i));
+        }
     }
 
     /**
@@ -60,10 +68,14 @@ public final class NetworkTarget {
      * @throws IOException with an error message
      */
     public void paused(byte[] message) throws IOException {
-        List<PausedInterface> all = decode(message, PausedInterface::read);
+        List<PausedInterface> all = decodePaused(message);
         for (int i = 0; i < all.size(); i++) {
             interfaces.get(i).paused(all.get(i));
         }
+    }
+
+    private List<PausedInterface> decodePaused(byte[] message) throws IOException {
+        return decode(message, PausedInterface::read);
     }
 
     private <T> List<T> decode(byte[] message, Messages.Reader<T> reader) throws IOException {
@@ -78,7 +90,9 @@ public final class NetworkTarget {
 
     /** The VM is about to run here, and will never run at the source again. */
     public void takeOver() {
-        interfaces.forEach(IncomingInterface::takeOver);
+        for (IncomingInterface each : interfaces) {
+            each.takeOver();
+        }
     }
 
     /** Listens on the published ports, which the source serves until then. */

@@ -17,6 +17,14 @@ public final class FlowReader {
     private @Nullable Series series;
     private @Nullable FlowKey seriesFlow;
 
+    /** Links the code that compares flows, so that the first packet need not wait for that. */
+    public static void rehearse() {
+        FlowKey first = new FlowKey(false, new Flow(IpAddress.v4(1), 1, IpAddress.v4(2), 2));
+        FlowKey second = new FlowKey(false, new Flow(IpAddress.v4(1), 1, IpAddress.v4(2), 2));
+        boolean _ = first.hashCode() == second.hashCode() && first.equals(second);
+        new FlowReader().fromGuest(ByteBuffer.allocate(0));
+    }
+
     /**
      * Returns the flow of a packet that the guest sends; null if it has none. Only the first
      * fragment of a packet has the ports, so the others must follow it directly.
