@@ -348,8 +348,10 @@ class NetworkMigrationTest {
         MigratingGuest vm = vm("80");
         InetSocketAddress port = published(vm);
         Pair old = accept(vm, port);
+        UserNetwork first = vm.network().network();
         Anchor anchor = vm.migrate();
         old.exchange();
+        await(() -> first.published().isEmpty());
 
         assertThat(published(vm)).isEqualTo(port);
         Pair fresh = accept(vm, port);
@@ -397,9 +399,13 @@ class NetworkMigrationTest {
 
         echoThroughGuest(vm, known, port);
         assertThat(vm.network().network().statistics().udpFlows()).isZero();
-        // The closed socket leaves the port when the selector has released it.
-        Thread.sleep(100);
-        echoThroughGuest(vm, closing(new DatagramSocket(0, LOOPBACK)), port);
+        // The source's socket may still get a datagram until its selector has released it.
+        DatagramSocket fresh = closing(new DatagramSocket(0, LOOPBACK));
+        while (vm.network().network().statistics().udpFlows() == 0) {
+            fresh.send(new DatagramPacket(number(7), 4, port));
+            Thread.sleep(5);
+        }
+        echoThroughGuest(vm, fresh, port);
     }
 
     private static void echoThroughGuest(
@@ -408,6 +414,17 @@ class NetworkMigrationTest {
         TestGuest.Ip request = vm.guest().awaitIp(17);
         vm.guest().udp(ADDRESS, 53, GATEWAY, request.u16(0), number(8));
         assertThat(receive(client).getSocketAddress()).isEqualTo(port);
+    }
+
+    @Test
+    void accessPolicy_afterMigration_stillRefuses() throws Exception {
+        MigratingGuest vm = closing(new MigratingGuest(TestGuest.options("user")));
+        int port = closing(new DatagramSocket(0, LOOPBACK)).getLocalPort();
+        vm.migrate();
+
+        vm.guest().udp(ADDRESS, 5000, GATEWAY, port, number(1));
+
+        assertThat(vm.guest().awaitIp(1).u16(0)).as("unreachable: prohibited").isEqualTo(0x030d);
     }
 
     @Test
