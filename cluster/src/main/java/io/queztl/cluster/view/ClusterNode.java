@@ -8,6 +8,7 @@ import io.queztl.api.VmEvent;
 import io.queztl.api.VmInfo;
 import io.queztl.api.VmUpdate;
 import io.queztl.api.control.Follower;
+import io.queztl.api.control.Operation;
 import io.queztl.api.resource.NetworkService;
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
@@ -124,7 +125,8 @@ public final class ClusterNode extends RoutingNode {
         Survey<List<VmInfo>> others =
                 Survey.start(Survey.others(cluster), _ -> limit, node -> owner(node).list(all));
         try {
-            List<VmInfo> here = own.list(all);
+            List<VmInfo> here =
+                    cluster.local().list(all, Duration.ofSeconds(new Operation.Info().seconds()));
             Map<String, List<VmInfo>> answers = others.answers();
             answers.put(cluster.self(), here);
             return VmLists.merge(answers, cluster.store().current().vms().values(), all);

@@ -53,7 +53,9 @@ final class Placement {
             if (node.equals(cluster.self())) {
                 return creation.on(node, id, vm);
             }
-            VmDefinition supplied = new GuestSupply(cluster).supply(node, vm, progress);
+            VmDefinition supplied =
+                    new GuestSupply(cluster)
+                            .supply(node, vm, step -> progress.accept("queztl: " + step + " ..."));
             return creation.on(node, id, supplied.withFolder(null));
         } finally {
             synchronized (this) {

@@ -60,10 +60,11 @@ final class RecordKeeper {
         lock.lockInterruptibly();
         try {
             Map<String, VmRecord> records = cluster.store().current().vms();
+            // Before the files are read, so that those of a VM that is at rest are complete.
+            List<VmRecord> own = records.values().stream().filter(this::isAtRestHere).toList();
             Map<String, StoredVm> stored = new HashMap<>();
             cluster.local().store().unsorted().forEach(vm -> stored.put(vm.id(), vm));
             recordedRevisions.keySet().retainAll(stored.keySet());
-            List<VmRecord> own = records.values().stream().filter(this::isAtRestHere).toList();
             // Dropped first, since another VM may have taken the name of a deleted one.
             for (VmRecord record : own) {
                 if (!stored.containsKey(record.id())) {
@@ -124,8 +125,9 @@ final class RecordKeeper {
     }
 
     private void followName(VmRecord record, StoredVm vm) throws InterruptedException {
-        String name = vm.name();
-        if (name != null && !name.equals(record.name())) {
+        // A VM whose first start was killed has no name, and must not keep the one it was to get.
+        String name = vm.title();
+        if (!name.equals(record.name()) && (vm.name() != null || !vm.running())) {
             VmRecord other = VmChange.named(cluster.store().current(), name);
             if (other != null && !other.id().equals(vm.id())) {
                 throw VmChange.taken(name, other.node()); // spares the log an entry each second

@@ -142,7 +142,6 @@ final class VmAdmission {
         }
     }
 
-    /** Also runs when the client has left, which interrupts this thread. */
     private void rollBack(
             @Nullable VmRecord record,
             ClusterNames.@Nullable Displaced displaced,
