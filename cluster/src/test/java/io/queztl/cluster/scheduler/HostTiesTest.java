@@ -43,7 +43,9 @@ class HostTiesTest {
 
     @Test
     void switchOfThisHost_isATieButNoFile() {
-        VmSpec spec = image().device(requireNonNull(NetConfig.parse("switch", () -> Path.of("/run/s")))).build();
+        VmSpec spec =
+                image().device(requireNonNull(NetConfig.parse("switch", () -> Path.of("/run/s"))))
+                        .build();
 
         assertThat(HostTies.first(spec)).startsWith("the switch");
         assertThat(HostTies.firstFile(spec)).isNull();

@@ -196,7 +196,8 @@ class ClusterNodeTest extends ViewFixture {
                 .hasSize(1000)
                 .allMatch(vm -> vm.state().equals(VmInfo.UNKNOWN) && "b".equals(vm.node()));
         assertThat(c.command().inspect("web").info().state()).isEqualTo(VmInfo.UNKNOWN);
-        assertThat(requireNonNull(c.command().inspect("web").definition()).spec()).isEqualTo(vm(null).spec());
+        assertThat(requireNonNull(c.command().inspect("web").definition()).spec())
+                .isEqualTo(vm(null).spec());
         assertFails(
                 ErrorCode.UNAVAILABLE,
                 "its node 'b' does not answer",

@@ -55,7 +55,10 @@ class RecordKeeperTest extends ViewFixture {
         assertThat(records()).containsExactly("gone@a");
         VmRecord record = requireNonNull(store.current().vms().get(id));
         assertThat(record.cpus()).isEqualTo(3);
-        assertThat(requireNonNull(VmRecords.definition(record, a.local.home())).spec().memoryBytes())
+        assertThat(
+                        requireNonNull(VmRecords.definition(record, a.local.home()))
+                                .spec()
+                                .memoryBytes())
                 .isEqualTo(64 * MIB);
         long followed = store.current().index();
         a.reconcile();

@@ -115,7 +115,10 @@ abstract class ViewFixture {
                                     store,
                                     this,
                                     peerServer,
-                                    node -> requireNonNull(members.get(node)).line == Line.UP ? alive : null,
+                                    node ->
+                                            requireNonNull(members.get(node)).line == Line.UP
+                                                    ? alive
+                                                    : null,
                                     timeScale,
                                     log::add));
             RpcServer commands = new RpcServer(local.home());
@@ -169,7 +172,9 @@ abstract class ViewFixture {
         @Override
         public <T> T service(String node, Class<T> type, Duration timeout) {
             store.current().member(node);
-            RpcClient client = new RpcClient(local.home(), node, _ -> requireNonNull(members.get(node)).accept());
+            RpcClient client =
+                    new RpcClient(
+                            local.home(), node, _ -> requireNonNull(members.get(node)).accept());
             client.close(); // no idle connections
             return client.proxy(type, timeout);
         }
@@ -195,7 +200,7 @@ abstract class ViewFixture {
     static VmDefinition vm(@Nullable String name) {
         CloudInit none = new CloudInit(new FirstBoot(List.of(), null), null, List.of(), null);
         return VmDefinition.of(
-                VmSpec.builder(new Guest.Firmware("seabios", null, false, none))
+                VmSpec.builder(new Guest.Disk(none, LINUX))
                         .name(name)
                         .memoryBytes(32 * MIB)
                         .build());
