@@ -57,6 +57,7 @@ class ClusterViewTest extends ClusterFixture {
         node(1).refused(12, "on node 'node2'", "snapshot", "db-1", "view-saved");
         node(1).refused(12, "queztl migrate db-1 node2", "restore", "--into", "db-1", "view-saved");
         node(3).done("restore", "--into", "db", "view-saved");
+        node(3).refused(12, "is on node 'node2'", "snapshot", "check", "view-saved");
         node(3).done("snapshot", "rm", "view-saved");
 
         node(3).done("restart", "-t", "0", "db");

@@ -41,27 +41,20 @@ public final class Launcher {
 
     private final Home home;
     private final @Nullable Long parent;
-    private final boolean quiet;
 
     /** Starts runners with the folders and the environment of {@code home}. */
     public Launcher(Home home) {
-        this(home, null, false);
+        this(home, null);
     }
 
-    private Launcher(Home home, @Nullable Long parent, boolean quiet) {
+    private Launcher(Home home, @Nullable Long parent) {
         this.home = home;
         this.parent = parent;
-        this.quiet = quiet;
     }
 
     /** Returns a launcher whose VMs end when the process {@code pid} does. */
     public Launcher withParent(long pid) {
-        return new Launcher(home, pid, quiet);
-    }
-
-    /** Returns a launcher that reports warnings, but not the steps of a start. */
-    public Launcher quiet() {
-        return new Launcher(home, parent, true);
+        return new Launcher(home, pid);
     }
 
     /** Starts a stored VM under its own name. */
@@ -120,7 +113,7 @@ public final class Launcher {
             Consumer<String> progress)
             throws IOException, InterruptedException {
         RuntimeFolder.of(home); // fails if no command could reach the VM
-        LaunchRequest request = new LaunchRequest(vm, id, log, parent, quiet, null);
+        LaunchRequest request = new LaunchRequest(vm, id, log, parent, false, null);
         long logStart = log.toFile().length();
         try (RunnerConnection runner = connect(request, log, pristine)) {
             String name = follow(runner, progress);

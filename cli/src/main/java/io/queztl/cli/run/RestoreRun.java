@@ -5,10 +5,10 @@ import io.queztl.api.VmDefinition;
 import io.queztl.api.spec.VmSpec;
 import io.queztl.base.files.Home;
 import io.queztl.base.process.HostIo;
+import io.queztl.cli.common.SnapshotFolder;
 import io.queztl.node.Nodes;
 import io.queztl.runner.ExitStatus;
 import io.queztl.store.snapshot.SnapshotManifest;
-import io.queztl.store.snapshot.SnapshotStore;
 import java.io.IOException;
 import java.nio.file.Path;
 
@@ -26,7 +26,7 @@ public record RestoreRun(String snapshot, RestoreOptions options, boolean detach
 
     /** Returns the spec of the VM in the foreground, which is transient. */
     VmSpec foregroundSpec(Home home) {
-        Path folder = SnapshotStore.of(home).folder(snapshot);
+        Path folder = SnapshotFolder.of(home, snapshot);
         return SnapshotManifest.read(folder, home).with(options).restored(folder, options.name());
     }
 }

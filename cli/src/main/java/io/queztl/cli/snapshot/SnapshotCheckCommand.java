@@ -3,9 +3,9 @@ package io.queztl.cli.snapshot;
 import io.queztl.base.ErrorCode;
 import io.queztl.base.files.Home;
 import io.queztl.base.process.HostIo;
+import io.queztl.cli.common.SnapshotFolder;
 import io.queztl.runner.ExitStatus;
 import io.queztl.store.snapshot.SnapshotManifest;
-import io.queztl.store.snapshot.SnapshotStore;
 import java.nio.file.Path;
 import java.util.concurrent.Callable;
 import picocli.CommandLine.Command;
@@ -35,7 +35,7 @@ final class SnapshotCheckCommand implements Callable<Integer> {
 
     @Override
     public Integer call() {
-        Path folder = SnapshotStore.of(home).folder(name);
+        Path folder = SnapshotFolder.of(home, name);
         int status = ExitStatus.OK;
         for (String fault : SnapshotManifest.faults(folder, home)) {
             status = io.fail(ErrorCode.BAD_IMAGE, fault);

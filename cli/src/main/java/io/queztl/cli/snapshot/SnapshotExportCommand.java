@@ -4,10 +4,10 @@ import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
 import io.queztl.base.files.Home;
 import io.queztl.base.process.HostIo;
+import io.queztl.cli.common.SnapshotFolder;
 import io.queztl.cli.common.WholeFile;
 import io.queztl.runner.ExitStatus;
 import io.queztl.store.snapshot.SnapshotArchive;
-import io.queztl.store.snapshot.SnapshotStore;
 import io.queztl.vmm.config.FileFailure;
 import java.io.IOException;
 import java.nio.file.FileAlreadyExistsException;
@@ -48,7 +48,7 @@ final class SnapshotExportCommand implements Callable<Integer> {
 
     @Override
     public Integer call() {
-        Path folder = SnapshotStore.of(home).folder(name);
+        Path folder = SnapshotFolder.of(home, name);
         try {
             if (file.equals("-")) {
                 SnapshotArchive.write(folder, io.out());

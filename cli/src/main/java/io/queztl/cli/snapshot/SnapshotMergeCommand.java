@@ -5,6 +5,7 @@ import io.queztl.base.ErrorCode;
 import io.queztl.base.files.Home;
 import io.queztl.base.process.HostIo;
 import io.queztl.cli.common.EachName;
+import io.queztl.cli.common.SnapshotFolder;
 import io.queztl.store.snapshot.SnapshotManifest;
 import io.queztl.store.snapshot.SnapshotStore;
 import java.io.IOException;
@@ -41,7 +42,7 @@ final class SnapshotMergeCommand implements Callable<Integer> {
     }
 
     private void merge(SnapshotStore store, String name) throws InterruptedException {
-        Path folder = store.folder(name);
+        Path folder = SnapshotFolder.of(home, name);
         try {
             if (SnapshotManifest.isIncremental(folder)) {
                 store.replace(name, to -> SnapshotManifest.merge(folder, to, home));

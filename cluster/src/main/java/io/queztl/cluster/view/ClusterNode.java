@@ -8,7 +8,6 @@ import io.queztl.api.VmEvent;
 import io.queztl.api.VmInfo;
 import io.queztl.api.VmUpdate;
 import io.queztl.api.control.Follower;
-import io.queztl.api.control.Operation;
 import io.queztl.api.resource.NetworkService;
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
@@ -22,6 +21,8 @@ import java.time.Instant;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Consumer;
 
 /**
@@ -29,6 +30,9 @@ import java.util.function.Consumer;
  * a name need a quorum.
  */
 public final class ClusterNode extends RoutingNode {
+    /** How long a member that has accepted the request may take to list its VMs. */
+    private static final Duration LISTING = Duration.ofSeconds(20);
+
     private final Cluster cluster;
     private final VmOwner own;
     private final Placement placement;
@@ -121,12 +125,14 @@ public final class ClusterNode extends RoutingNode {
 
     @Override
     public List<VmInfo> list(boolean all) throws IOException {
-        Duration limit = cluster.scaled(Survey.SHORT);
+        Set<String> accepted = ConcurrentHashMap.newKeySet();
         Survey<List<VmInfo>> others =
-                Survey.start(Survey.others(cluster), _ -> limit, node -> owner(node).list(all));
+                Survey.start(
+                        Survey.others(cluster),
+                        node -> cluster.scaled(accepted.contains(node) ? LISTING : Survey.SHORT),
+                        node -> owner(node).list(all, accepted::add));
         try {
-            List<VmInfo> here =
-                    cluster.local().list(all, Duration.ofSeconds(new Operation.Info().seconds()));
+            List<VmInfo> here = own.list(all, _ -> {});
             Map<String, List<VmInfo>> answers = others.answers();
             answers.put(cluster.self(), here);
             return VmLists.merge(answers, cluster.store().current().vms().values(), all);

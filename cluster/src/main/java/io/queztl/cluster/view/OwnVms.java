@@ -7,6 +7,7 @@ import io.queztl.api.VmDefinition;
 import io.queztl.api.VmInfo;
 import io.queztl.api.VmRef;
 import io.queztl.api.VmUpdate;
+import io.queztl.api.control.Operation;
 import io.queztl.cluster.member.Cluster;
 import io.queztl.cluster.scheduler.Demand;
 import io.queztl.cluster.state.VmRecord;
@@ -28,7 +29,7 @@ import org.jspecify.annotations.Nullable;
 
 /** This member's {@link VmOwner}. */
 final class OwnVms implements VmOwner {
-    /** Less than {@link Survey#SHORT}, so that one hanging VM does not make its node silent. */
+    /** How long a report waits for the VMs, so that one that hangs does not delay placement. */
     private static final Duration VM_ANSWER = Duration.ofMillis(600);
 
     private final Cluster cluster;
@@ -49,8 +50,10 @@ final class OwnVms implements VmOwner {
     }
 
     @Override
-    public List<VmInfo> list(boolean all) throws IOException, InterruptedException {
-        return local.list(all, cluster.scaled(VM_ANSWER));
+    public List<VmInfo> list(boolean all, Consumer<String> accepted)
+            throws IOException, InterruptedException {
+        accepted.accept(cluster.self());
+        return local.list(all, Duration.ofSeconds(new Operation.Info().seconds()));
     }
 
     @Override
@@ -69,8 +72,9 @@ final class OwnVms implements VmOwner {
     @Override
     public Report report() throws IOException, InterruptedException {
         Map<String, Demand> starting = admission.demands();
+        List<VmInfo> running = local.list(false, cluster.scaled(VM_ANSWER));
         return new Report(
-                LoadMeter.measure(cluster, list(false), starting), List.copyOf(starting.keySet()));
+                LoadMeter.measure(cluster, running, starting), List.copyOf(starting.keySet()));
     }
 
     @Override

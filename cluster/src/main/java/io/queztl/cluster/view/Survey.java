@@ -18,15 +18,17 @@ import java.util.function.Function;
 
 /** One question to several members at once. A member that fails or is late has no answer. */
 final class Survey<T> {
-    /** How long a list waits, and how long any question waits for a member without heartbeats. */
+    /**
+     * How long a list waits for a sign of life, and any question for a member without heartbeats.
+     */
     static final Duration SHORT = Duration.ofSeconds(1);
 
     /** How long other questions wait for a member that is known to be alive. */
     private static final Duration LONG = Duration.ofSeconds(5);
 
-    private record Pending<T>(FutureTask<T> answer, long deadline) {}
-
-    private final Map<String, Pending<T>> pending = new TreeMap<>();
+    private final long begun = System.nanoTime();
+    private final Function<String, Duration> limit;
+    private final Map<String, FutureTask<T>> pending = new TreeMap<>();
 
     /** A remote call. */
     @FunctionalInterface
@@ -34,16 +36,21 @@ final class Survey<T> {
         T ask(String node) throws IOException, InterruptedException;
     }
 
-    private Survey() {}
+    private Survey(Function<String, Duration> limit) {
+        this.limit = limit;
+    }
 
-    /** Starts to ask; the caller must collect the {@link #answers}. */
+    /**
+     * Starts to ask; the caller must collect the {@link #answers}.
+     *
+     * @param limit a member's time from now on; asked again when that is over, so it may grow
+     */
     static <T> Survey<T> start(
             Collection<String> nodes, Function<String, Duration> limit, Question<T> question) {
-        Survey<T> survey = new Survey<>();
-        long now = System.nanoTime();
+        Survey<T> survey = new Survey<>(limit);
         for (String node : nodes) {
             FutureTask<T> task = new FutureTask<>(() -> question.ask(node));
-            survey.pending.put(node, new Pending<>(task, now + limit.apply(node).toNanos()));
+            survey.pending.put(node, task);
             Thread.ofVirtual().name("queztl-survey").start(task);
         }
         return survey;
@@ -73,12 +80,9 @@ final class Survey<T> {
     SortedMap<String, T> answers() throws InterruptedException {
         SortedMap<String, T> answers = new TreeMap<>();
         try {
-            for (Map.Entry<String, Pending<T>> each : pending.entrySet()) {
-                long left = each.getValue().deadline() - System.nanoTime();
+            for (Map.Entry<String, FutureTask<T>> each : pending.entrySet()) {
                 try {
-                    answers.put(
-                            each.getKey(),
-                            each.getValue().answer().get(left, TimeUnit.NANOSECONDS));
+                    answers.put(each.getKey(), await(each.getKey(), each.getValue()));
                 } catch (ExecutionException e) {
                     if (e.getCause() instanceof RuntimeException bug
                             && !(bug instanceof CommandException)) {
@@ -90,8 +94,25 @@ final class Survey<T> {
                 }
             }
         } finally {
-            pending.values().forEach(each -> each.answer().cancel(true));
+            pending.values().forEach(each -> each.cancel(true));
         }
         return answers;
+    }
+
+    private T await(String node, FutureTask<T> answer)
+            throws ExecutionException, InterruptedException, TimeoutException {
+        while (true) {
+            try {
+                return answer.get(nanosLeft(node), TimeUnit.NANOSECONDS);
+            } catch (TimeoutException e) {
+                if (nanosLeft(node) <= 0) {
+                    throw e;
+                }
+            }
+        }
+    }
+
+    private long nanosLeft(String node) {
+        return limit.apply(node).toNanos() - (System.nanoTime() - begun);
     }
 }

@@ -30,8 +30,13 @@ public interface VmOwner {
     /** Returns null unless this node has the VM. */
     @Nullable VmPresence presence(String vm);
 
-    /** Lists this node's VMs, without waiting long for any of them. */
-    List<VmInfo> list(boolean all) throws IOException, InterruptedException;
+    /**
+     * Lists this node's VMs.
+     *
+     * @param accepted receives this node's name at once, which tells a busy node from a silent one
+     */
+    List<VmInfo> list(boolean all, Consumer<String> accepted)
+            throws IOException, InterruptedException;
 
     /** Returns the names of all VMs of this node, including those without a record. */
     List<String> names() throws IOException;
