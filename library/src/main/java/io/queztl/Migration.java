@@ -4,6 +4,7 @@ import io.queztl.api.cluster.MigrationOptions;
 import io.queztl.api.cluster.MigrationProgress;
 import io.queztl.api.cluster.MigrationResult;
 import io.queztl.api.cluster.MigrationService;
+import io.queztl.api.spec.AcceleratorChoice;
 import java.time.Duration;
 import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
@@ -19,6 +20,7 @@ public final class Migration {
     private final int lingerSeconds;
     private final long bytesPerSecond;
     private final List<String> shared;
+    private final @Nullable AcceleratorChoice accelerator;
     private final Consumer<Progress> listener;
 
     /**
@@ -49,7 +51,9 @@ public final class Migration {
             int lingerSeconds,
             long bytesPerSecond,
             List<String> shared,
+            @Nullable AcceleratorChoice accelerator,
             Consumer<Progress> listener) {
+        this.accelerator = accelerator;
         this.node = node;
         this.postCopy = postCopy;
         this.lingerSeconds = lingerSeconds;
@@ -70,7 +74,7 @@ public final class Migration {
 
     private static Migration defaults(@Nullable String node) {
         return new Migration(
-                node, false, MigrationOptions.DEFAULT.lingerSeconds(), 0, List.of(), _ -> {});
+                node, false, MigrationOptions.DEFAULT.lingerSeconds(), 0, List.of(), null, _ -> {});
     }
 
     /**
@@ -78,7 +82,8 @@ public final class Migration {
      * lost if either node fails meanwhile. Only for the software CPU.
      */
     public Migration postCopy() {
-        return new Migration(node, true, lingerSeconds, bytesPerSecond, shared, listener);
+        return new Migration(
+                node, true, lingerSeconds, bytesPerSecond, shared, accelerator, listener);
     }
 
     /** Sets how long the source relays open connections to the outside; 10 minutes by default. */
@@ -87,12 +92,14 @@ public final class Migration {
             throw new IllegalArgumentException("the linger time must not be negative");
         }
         int seconds = Math.clamp(time.toSeconds(), 0, Integer.MAX_VALUE);
-        return new Migration(node, postCopy, seconds, bytesPerSecond, shared, listener);
+        return new Migration(
+                node, postCopy, seconds, bytesPerSecond, shared, accelerator, listener);
     }
 
     /** Limits how much is copied in a second while the guest runs at the source. */
     public Migration bandwidth(MiB perSecond) {
-        return new Migration(node, postCopy, lingerSeconds, perSecond.bytes(), shared, listener);
+        return new Migration(
+                node, postCopy, lingerSeconds, perSecond.bytes(), shared, accelerator, listener);
     }
 
     /**
@@ -102,20 +109,35 @@ public final class Migration {
     public Migration shared(String volumeOrFolder) {
         List<String> all = new ArrayList<>(shared);
         all.add(volumeOrFolder);
-        return new Migration(node, postCopy, lingerSeconds, bytesPerSecond, all, listener);
+        return new Migration(
+                node, postCopy, lingerSeconds, bytesPerSecond, all, accelerator, listener);
+    }
+
+    /** Continues this run on another accelerator. */
+    public Migration accelerator(Accelerator other) {
+        return new Migration(
+                node, postCopy, lingerSeconds, bytesPerSecond, shared, other.choice(), listener);
     }
 
     /** Sets a listener, which is called on the thread that calls {@link Vm#migrate}. */
     public Migration onProgress(Consumer<Progress> other) {
         Objects.requireNonNull(other, "listener");
-        return new Migration(node, postCopy, lingerSeconds, bytesPerSecond, shared, other);
+        return new Migration(
+                node, postCopy, lingerSeconds, bytesPerSecond, shared, accelerator, other);
     }
 
-    Result run(MigrationService service, String vm, boolean check) {
+    Result run(MigrationService service, VmHandle vm, boolean check) {
         MigrationOptions options =
-                new MigrationOptions(check, postCopy, lingerSeconds, bytesPerSecond, shared);
+                new MigrationOptions(
+                        check,
+                        postCopy,
+                        lingerSeconds,
+                        bytesPerSecond,
+                        shared,
+                        accelerator,
+                        vm.isOwned());
         MigrationResult result =
-                Failures.call(() -> service.migrate(vm, node, options, this::report));
+                Failures.call(() -> service.migrate(vm.id(), node, options, this::report));
         return new Result(
                 Duration.ofMillis(result.totalMillis()),
                 Duration.of(result.downtimeMicros(), ChronoUnit.MICROS),

@@ -318,12 +318,12 @@ public final class Vm implements AutoCloseable {
      * only the wait; see {@link #cancelMigration}.
      */
     public Migration.Result migrate(Migration how) {
-        return how.run(host.node().migrations(), vm().id(), false);
+        return how.run(host.node().migrations(), vm(), false);
     }
 
     /** Throws what {@link #migrate} would throw before it copies anything. */
     public void checkMigration(Migration how) {
-        how.run(host.node().migrations(), vm().id(), true);
+        how.run(host.node().migrations(), vm(), true);
     }
 
     /**

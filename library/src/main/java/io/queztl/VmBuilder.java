@@ -3,7 +3,6 @@ package io.queztl;
 import static io.queztl.base.CommandException.usage;
 
 import io.queztl.api.VmDefinition;
-import io.queztl.api.spec.AcceleratorChoice;
 import io.queztl.api.spec.ContainerSetup;
 import io.queztl.api.spec.FirstBoot;
 import io.queztl.api.spec.Guest;
@@ -154,13 +153,7 @@ public final class VmBuilder {
 
     /** Sets what runs the vCPUs; the default is that of {@code queztl run}, the software CPU. */
     public VmBuilder accelerator(Accelerator accelerator) {
-        AcceleratorChoice choice =
-                switch (accelerator) {
-                    case AUTO -> AcceleratorChoice.AUTO;
-                    case SOFTWARE -> AcceleratorChoice.SOFTWARE;
-                    case KVM -> AcceleratorChoice.KVM;
-                };
-        return with(spec -> spec.accelerator(choice));
+        return with(spec -> spec.accelerator(accelerator.choice()));
     }
 
     /** Limits the VM's use of the host, such as {@code cpu=0.5,disk=10M,iops=1000,net=5M}. */

@@ -80,6 +80,10 @@ final class VmHandle {
         return id;
     }
 
+    boolean isOwned() {
+        return owned;
+    }
+
     /** Follows a rename by any front end. */
     String name() {
         info();

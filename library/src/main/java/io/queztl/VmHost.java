@@ -132,8 +132,8 @@ public final class VmHost {
     }
 
     /**
-     * Reaches a VM wherever it is, since an administrator may migrate any VM. New VMs are created
-     * on {@link #node} itself, without the cluster.
+     * Reaches a VM wherever it is, since it may have migrated. New VMs are created on {@link #node}
+     * itself, without the cluster.
      */
     Node node() {
         return Nodes.over(node);

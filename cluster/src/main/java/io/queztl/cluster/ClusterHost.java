@@ -73,9 +73,6 @@ public final class ClusterHost implements AutoCloseable {
             return members;
         }
         if (method.getReturnType() == MigrationService.class) {
-            if (parts.migrations() == null) {
-                throw MemberFile.notAMember();
-            }
             return parts.migrations();
         }
         try {

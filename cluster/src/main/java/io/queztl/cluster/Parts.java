@@ -8,21 +8,27 @@ import io.queztl.cluster.migration.MigrationPart;
 import io.queztl.cluster.network.NetworkPart;
 import io.queztl.cluster.view.ViewPart;
 import io.queztl.node.LocalNode;
+import io.queztl.node.migration.LocalMigrations;
+import io.queztl.store.cluster.MemberFile;
 import java.util.ArrayList;
 import java.util.List;
-import org.jspecify.annotations.Nullable;
 
 /**
  * What a daemon serves, with or without a cluster.
  *
  * @param node reaches every VM that this daemon's clients can see
- * @param migrations null if the node offers none
  * @param all what runs in the background
  */
-record Parts(Node node, @Nullable MigrationService migrations, List<ClusterPart> all) {
+record Parts(Node node, MigrationService migrations, List<ClusterPart> all) {
     /** Returns those of a node that is in no cluster. */
     static Parts alone(LocalNode local) {
-        return new Parts(local, null, List.of());
+        MigrationService migrations =
+                new LocalMigrations(
+                        local.home(),
+                        () -> {
+                            throw MemberFile.notAMember();
+                        });
+        return new Parts(local, migrations, List.of());
     }
 
     /** Builds those of a member. */

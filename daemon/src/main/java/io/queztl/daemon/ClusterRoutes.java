@@ -5,6 +5,7 @@ import io.queztl.api.VmRef;
 import io.queztl.api.cluster.ClusterStatus;
 import io.queztl.api.cluster.MigrationOptions;
 import io.queztl.api.cluster.NodeInfo;
+import io.queztl.api.spec.AcceleratorChoice;
 import io.queztl.base.json.RecordJson;
 import java.io.IOException;
 import java.time.Duration;
@@ -102,8 +103,18 @@ final class ClusterRoutes {
                         MigrationOptions.DEFAULT.lingerSeconds());
         long bytesPerSecond = body.number("bytesPerSecond", 0, Long.MAX_VALUE, 0);
         List<String> shared = body.texts("shared");
+        AcceleratorChoice accelerator =
+                switch (body.text("accelerator")) {
+                    case null -> null;
+                    case "auto" -> AcceleratorChoice.AUTO;
+                    case "software" -> AcceleratorChoice.SOFTWARE;
+                    case "kvm" -> AcceleratorChoice.KVM;
+                    default ->
+                            throw new Problem(400, "'accelerator' must be auto, software or kvm.");
+                };
         body.finish();
-        return new MigrationOptions(check, postCopy, (int) linger, bytesPerSecond, shared);
+        return new MigrationOptions(
+                check, postCopy, (int) linger, bytesPerSecond, shared, accelerator);
     }
 
     private void migrate(Exchange exchange) throws Problem, IOException, InterruptedException {

@@ -132,6 +132,7 @@ class ClusterRoutesTest {
                     /v1/vms/other/migrate | {'node':'a'}           | 404 | no such VM
                     /v1/vms/web/migrate   | {'target':'a'}         | 400 | unknown field 'target'
                     /v1/vms/web/migrate   | {'lingerSeconds':-1}   | 400 | 'lingerSeconds' must be
+                    /v1/vms/web/migrate   | {'accelerator':'x'}    | 400 | 'accelerator' must be
                     /v1/nodes/x/drain     | {}                     | 404 | no node 'x'
                     /v1/nodes/b/drain     | {'check':true}         | 400 | unknown field 'check'
                     /v1/cluster/tokens    | {'validSeconds':0}     | 400 | 'validSeconds' must be

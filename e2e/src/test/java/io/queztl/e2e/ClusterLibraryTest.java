@@ -45,6 +45,8 @@ class ClusterLibraryTest extends ClusterFixture {
                             QueztlException.class,
                             e -> assertThat(e.code()).isEqualTo(QueztlException.Code.NOT_FOUND));
 
+            node(1).refused(12, "Java program", "migrate", vm.name(), "node2");
+
             AtomicBoolean cancelled = new AtomicBoolean();
             Migration slow =
                     Migration.to("node2")
@@ -104,6 +106,9 @@ class ClusterLibraryTest extends ClusterFixture {
             vm.exec("mkdir", "/before");
             assertThat(vm.migrate(Migration.toSameNode()).sentBytes()).isPositive();
             assertThat(vm.node()).isEmpty();
+            Api api = Api.ofWebConsole(new OwnFolders(folder).done("web").strip());
+            String path = "/v1/vms/%s/migrate?wait=600".formatted(vm.name());
+            assertThat(api.done("POST", path).at("/result/live").asBoolean()).isTrue();
             assertThat(vm.exec("ls", "/").output()).contains("before");
         } finally {
             OwnFolders.endProcesses(folder);

@@ -14,6 +14,7 @@ import org.jspecify.annotations.Nullable;
  * @param bytesPerSecond a limit for copying files and for pre-copy; 0 for none
  * @param shared absolute folders, and names of volumes, that are the same storage on both nodes
  * @param accelerator for the rest of this run; null for the one that the VM has requested
+ * @param byOwner the program that owns the VM asks for it; only then may the VM leave its node
  */
 public record MigrationOptions(
         boolean check,
@@ -21,7 +22,8 @@ public record MigrationOptions(
         int lingerSeconds,
         long bytesPerSecond,
         List<String> shared,
-        @Nullable AcceleratorChoice accelerator) {
+        @Nullable AcceleratorChoice accelerator,
+        boolean byOwner) {
     /** Pre-copy without a bandwidth limit. */
     public static final MigrationOptions DEFAULT = new MigrationOptions(false, false, 600, 0);
 
@@ -39,6 +41,17 @@ public record MigrationOptions(
             long bytesPerSecond,
             List<String> shared) {
         this(check, postCopy, lingerSeconds, bytesPerSecond, shared, null);
+    }
+
+    /** Creates the options of a caller that does not own the VM. */
+    public MigrationOptions(
+            boolean check,
+            boolean postCopy,
+            int lingerSeconds,
+            long bytesPerSecond,
+            List<String> shared,
+            @Nullable AcceleratorChoice accelerator) {
+        this(check, postCopy, lingerSeconds, bytesPerSecond, shared, accelerator, false);
     }
 
     /** Checks the numbers. */

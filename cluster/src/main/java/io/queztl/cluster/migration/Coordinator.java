@@ -145,7 +145,7 @@ final class Coordinator {
         }
         vm.requireHere();
         runner = vm.running() ? endpoint.describe(vm.id()) : null;
-        if (runner != null && runner.parent() != null) {
+        if (runner != null && runner.parent() != null && !options.byOwner()) {
             throw new CommandException(
                     ErrorCode.CONFLICT,
                     "it belongs to a Java program on its node, and ends with that program.");
