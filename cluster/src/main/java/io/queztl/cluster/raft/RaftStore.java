@@ -248,6 +248,13 @@ public final class RaftStore implements ClusterStore, AutoCloseable {
      * has.
      */
     public void recover() throws IOException, InterruptedException {
+        // A daemon that has just started may not have read its log yet.
+        while (!closed
+                && current().roster().seats().containsKey(node.name())
+                && duty.voter() == null
+                && !duty.report().broken()) {
+            Thread.sleep(RETRY);
+        }
         if (furthestAhead(replica.ledger()) instanceof String source) {
             replica.accept(at(source).follow(replica.ledger().position(), Duration.ZERO));
         }

@@ -49,12 +49,15 @@ public record Ledger(
 
     private static Ledger founded(int version, long position, ClusterState state, String voter) {
         Map<String, Seat> seats = Map.of(voter, new Seat(position, Seat.Phase.VOTING));
-        ClusterState seated = state.withRoster(state.roster().withSeats(seats)).at(position);
+        ClusterState seated =
+                state.withRoster(state.roster().withSeats(seats).withLeaving(List.of()))
+                        .at(position);
         return new Ledger(version, position, position, seated, List.of());
     }
 
     /**
-     * Returns the first ledger of a new generation, in which one member is the only voter.
+     * Returns the first ledger of a new generation, in which one member is the only voter, and none
+     * is leaving.
      *
      * @param micros the time since 1970; it orders recoveries that do not know of each other
      */

@@ -59,7 +59,8 @@ public record Roster(
         return new Roster(seats, ClusterState.with(versions, node, version), leaving, tokens);
     }
 
-    Roster withLeaving(List<String> other) {
+    /** Returns a copy in which other members are leaving. */
+    public Roster withLeaving(List<String> other) {
         return new Roster(seats, versions, other, tokens);
     }
 
