@@ -3,11 +3,20 @@ package io.queztl.e2e;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.queztl.api.Node;
+import io.queztl.api.VmInfo;
+import io.queztl.api.control.Operation;
+import io.queztl.node.Nodes;
 import io.queztl.testkit.LongTest;
+import java.io.OutputStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
+import java.util.concurrent.Future;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
@@ -66,6 +75,44 @@ class ClusterViewTest extends ClusterFixture {
         node(2).done("wait", "copy");
         assertThat(node(3).done("prune", "-f").lines()).containsExactlyInAnyOrder("copy", "copy-1");
         assertThat(node(3).done("events", "--no-follow")).containsPattern("remove +copy +on node1");
+    }
+
+    @Test
+    @LongTest
+    void callsOnEachNode_duringMigrations_allSucceed() throws Exception {
+        run(1, "busy", "node1", "sleep 100000");
+        AtomicBoolean over = new AtomicBoolean();
+        List<Future<Integer>> callers = new ArrayList<>();
+        try (ExecutorService threads = Executors.newCachedThreadPool()) {
+            for (int number = 1; number <= 3; number++) {
+                Node node = Nodes.of(cluster().home(number));
+                callers.add(threads.submit(() -> callUntil(over, node)));
+            }
+            try {
+                for (int i = 1; i <= Integer.getInteger("queztl.test.migrations", 3); i++) {
+                    node(3).done("migrate", "busy", "node" + (i % 3 + 1));
+                }
+            } finally {
+                over.set(true);
+            }
+        }
+        for (Future<Integer> caller : callers) {
+            assertThat(caller.get()).isPositive();
+        }
+    }
+
+    private static int callUntil(AtomicBoolean over, Node node) throws Exception {
+        int rounds = 0;
+        for (; !over.get(); rounds++) {
+            assertThat(node.get("busy").active()).isTrue();
+            assertThat(node.call("busy", new Operation.Info()).name()).isEqualTo("busy");
+            assertThat(node.list(false)).extracting(VmInfo::name).containsExactly("busy");
+            OutputStream none = OutputStream.nullOutputStream();
+            assertThat(node.exec("busy", Operation.Exec.script("exit 4"), null, none, none))
+                    .isEqualTo(4);
+            Thread.sleep(50);
+        }
+        return rounds;
     }
 
     @Test

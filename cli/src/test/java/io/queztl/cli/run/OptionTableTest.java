@@ -59,7 +59,7 @@ class OptionTableTest {
     private static final Set<String> WITHOUT_SAMPLE =
             Set.of(
                     ("--help --version --spec --print-spec --detach --rm --quiet --kernel --initrd"
-                                    + " --init --boot --firmware")
+                                    + " --init --boot --firmware --node --local")
                             .split(" "));
 
     @TempDir Path folder = Path.of("");
@@ -183,6 +183,13 @@ class OptionTableTest {
                 .contains("[\"CMD-SHELL\",\"true\"]", "\"retries\":2")
                 .doesNotContain("always");
         assertThat(print("--no-healthcheck --spec=DIR/spec").out()).contains("[\"NONE\"]");
+    }
+
+    @Test
+    void nodeThatCannotApply_isRefused() {
+        assertThat(run("run", "--node=a").err()).contains("--node needs -d");
+        assertThat(print("-d --node=a").err()).contains("a description names no node");
+        assertThat(run("run", "-d", "--node=a", "--local").err()).contains("contradict");
     }
 
     @Test
