@@ -222,7 +222,7 @@ final class Arrivals implements MigrationTarget {
                                 vm.folder().resolve(FolderFiles.PERSISTENT_DISK),
                                 persistentFile(name));
                     }
-                    vms.arrive(vm);
+                    vms.arrive(vm, migration.id());
                     return vm;
                 });
         Checkpoints.reach(cluster.home(), "daemon-target-accepted");

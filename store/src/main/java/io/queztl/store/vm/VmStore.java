@@ -561,8 +561,11 @@ public final class VmStore {
     }
 
     /** Takes over a stopped VM whose files have arrived from another node. */
-    public void arrive(StoredVm vm) throws IOException {
-        vm.place(vm.place().with(Place.State.HERE));
+    public void arrive(StoredVm vm, String migration) throws IOException, InterruptedException {
+        MigrationFiles files = MigrationFiles.of(vm);
+        if (!files.claim(migration) || !files.settle(migration)) {
+            throw new CommandException(ErrorCode.CONFLICT, "the migration has been aborted.");
+        }
         journal().note("migrate", vm, null);
     }
 
