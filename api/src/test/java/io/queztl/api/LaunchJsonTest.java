@@ -67,7 +67,8 @@ class LaunchJsonTest {
                         new LaunchEvent.Started("web"),
                         new LaunchEvent.Running(),
                         new LaunchEvent.Failed(ErrorCode.COMMAND_NOT_FOUND, "two\nlines"),
-                        new LaunchEvent.Exited(7, true));
+                        new LaunchEvent.Exited(7, true),
+                        new LaunchEvent.Listening(7453));
         List<String> lines = golden("launch-events.jsonl").lines().toList();
 
         assertThat(events).hasSameSizeAs(LaunchEvent.class.getPermittedSubclasses());

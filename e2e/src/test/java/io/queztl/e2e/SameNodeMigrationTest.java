@@ -71,7 +71,7 @@ class SameNodeMigrationTest extends TwoHostsFixture {
         ControlServer.Handler old =
                 (command, arguments, connection) -> {
                     throw new ControlException(
-                            "unknown command '%s'; expected one of info.".formatted(command));
+                            "there is no command '%s'; there are info, stats.".formatted(command));
                 };
         try (VmLock _ = VmLock.take(vm);
                 ControlServer _ = new ControlServer(sockets, sockets.listen("old"), old).start()) {

@@ -209,7 +209,9 @@ public final class MigrationEndpoint {
         try (ControlClient client = ControlClient.connect(RuntimeFolder.of(home), vm.title())) {
             return Operations.ask(client, operation);
         } catch (CommandException e) {
-            if (!String.valueOf(e.getMessage()).startsWith("unknown command")) {
+            // Earlier versions word this refusal differently, but all of them quote the command.
+            if (!String.valueOf(e.getMessage())
+                    .contains("command '" + Operations.name(operation) + "'")) {
                 throw e;
             }
             throw new CommandException(
