@@ -84,10 +84,19 @@ final class VmCatalog {
     boolean isTransient(String name) {
         try (ControlClient _ = ControlClient.connect(sockets(), name)) {
             StoredVm stored = store.find(name);
-            return stored == null || !stored.running();
+            return stored == null ? !isOfHiddenCopy(name) : !stored.running();
         } catch (CommandException e) {
             return false;
         }
+    }
+
+    /**
+     * Tests a control socket for which the store has found no VM. Around a hand-over, the runner of
+     * a copy that is arriving or has left has one; by now that copy may be deleted, with its
+     * socket.
+     */
+    private boolean isOfHiddenCopy(String name) {
+        return store.hasFolderNamed(name) || !Files.exists(sockets().socket(name));
     }
 
     /**
@@ -165,7 +174,7 @@ final class VmCatalog {
                 if (stored != null && name.equals(stored.title()) && stored.running()) {
                     seen.add(stored.id());
                     vms.add(info(summary, stored));
-                } else {
+                } else if (stored != null || !isOfHiddenCopy(name)) {
                     vms.add(info(summary, null));
                 }
             }
@@ -187,7 +196,7 @@ final class VmCatalog {
         StoredVm stored = store.find(vm);
         StoredVm running = stored != null && stored.running() ? stored : null;
         Operation.Summary summary = summary(running == null ? vm : running.title());
-        if (summary != null) {
+        if (summary != null && (stored != null || !isOfHiddenCopy(vm))) {
             return info(summary, running);
         }
         return stored == null ? null : info(summaryFromFiles(stored), stored);

@@ -13,6 +13,7 @@ import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
 import io.queztl.cluster.member.Cluster;
 import io.queztl.cluster.network.ClusterNetworks;
+import io.queztl.cluster.state.ClusterState;
 import io.queztl.cluster.state.VmRecord;
 import io.queztl.node.RoutingNode;
 import java.io.IOException;
@@ -125,6 +126,7 @@ public final class ClusterNode extends RoutingNode {
 
     @Override
     public List<VmInfo> list(boolean all) throws IOException {
+        ClusterState before = cluster.store().current();
         Set<String> accepted = ConcurrentHashMap.newKeySet();
         Survey<List<VmInfo>> others =
                 Survey.start(
@@ -135,7 +137,7 @@ public final class ClusterNode extends RoutingNode {
             List<VmInfo> here = own.list(all, _ -> {});
             Map<String, List<VmInfo>> answers = others.answers();
             answers.put(cluster.self(), here);
-            return VmLists.merge(answers, cluster.store().current().vms().values(), all);
+            return VmLists.merge(answers, before, cluster.store().current());
         } catch (InterruptedException e) {
             throw interrupted(e);
         }

@@ -1,10 +1,10 @@
 package io.queztl.cluster.view;
 
 import io.queztl.api.VmInfo;
+import io.queztl.cluster.state.ClusterState;
 import io.queztl.cluster.state.VmRecord;
 import java.time.Instant;
 import java.util.ArrayList;
-import java.util.Collection;
 import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
@@ -18,10 +18,11 @@ final class VmLists {
      * Returns each VM once: the active ones by name, then the others, newest first.
      *
      * @param answers by node; a silent node has none
-     * @param all whether the answers include stopped VMs
+     * @param before the state before the nodes were asked
+     * @param after the state after they had answered
      */
     static List<VmInfo> merge(
-            Map<String, List<VmInfo>> answers, Collection<VmRecord> records, boolean all) {
+            Map<String, List<VmInfo>> answers, ClusterState before, ClusterState after) {
         List<VmInfo> vms = new ArrayList<>();
         Map<String, VmInfo> persistent = new HashMap<>();
         answers.forEach((node, list) -> {
@@ -33,15 +34,17 @@ final class VmLists {
                 }
             }
         });
-        for (VmRecord record : records) {
-            if (!answers.containsKey(record.node())) {
-                persistent.putIfAbsent(record.id(), VmRecords.unknown(record));
-            } else if (record.migration() != null && !persistent.containsKey(record.id())) {
-                if (!answers.containsKey(record.migration().target())) {
-                    persistent.put(record.id(), VmRecords.unknown(record));
-                } else if (all) {
-                    persistent.put(record.id(), VmRecords.migrating(record));
-                }
+        for (VmRecord record : after.vms().values()) {
+            if (persistent.containsKey(record.id())) {
+                continue;
+            }
+            VmRecord.Migration migration = record.migration();
+            VmRecord earlier = before.vms().getOrDefault(record.id(), record);
+            if (!answers.containsKey(record.node())
+                    || migration != null && !answers.containsKey(migration.target())) {
+                persistent.put(record.id(), VmRecords.unknown(record));
+            } else if (migration != null || !earlier.node().equals(record.node())) {
+                persistent.put(record.id(), VmRecords.migrating(record));
             }
         }
         vms.addAll(persistent.values());

@@ -8,15 +8,21 @@ import io.queztl.api.StreamRequest;
 import io.queztl.api.VmExit;
 import io.queztl.api.VmInfo;
 import io.queztl.api.control.VmStream;
+import io.queztl.base.files.RuntimeFolder;
 import io.queztl.cluster.state.MigrationChange;
 import io.queztl.cluster.state.VmRecord;
+import io.queztl.node.VmPresence;
 import io.queztl.store.vm.Place;
 import io.queztl.store.vm.StoredDefinition;
 import io.queztl.store.vm.StoredVm;
 import io.queztl.store.vm.VmLock;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
+import java.net.StandardProtocolFamily;
+import java.net.UnixDomainSocketAddress;
+import java.nio.channels.ServerSocketChannel;
 import java.nio.file.Files;
+import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import java.util.ArrayList;
 import java.util.List;
@@ -149,6 +155,20 @@ class FollowersTest extends ViewFixture {
 
         assertThat(c.command().get("web").node()).isEqualTo("b");
         assertThat(c.command().list(true)).extracting(VmInfo::node).containsExactly("b");
+    }
+
+    @Test
+    void sourcesSocketThatOutlivesTheHandOver_isNoTransientVm() throws Exception {
+        Path socket = RuntimeFolder.of(a.local.home()).socket("web");
+        try (ServerSocketChannel control = ServerSocketChannel.open(StandardProtocolFamily.UNIX)) {
+            control.bind(UnixDomainSocketAddress.of(socket));
+            assertThat(a.local.presence("web"))
+                    .isEqualTo(new VmPresence(runner.vm().id(), true, false));
+
+            runner.vm().place(new Place(1, Place.State.LEFT, "m1"));
+
+            assertThat(a.local.presence("web")).isNull();
+        }
     }
 
     @Test

@@ -383,6 +383,11 @@ public final class VmStore {
                 : new StoredVm(id, name, root.resolve(id));
     }
 
+    /** Returns whether a folder has a name, including one that is arriving or has left. */
+    public boolean hasFolderNamed(String name) {
+        return RuntimeFolder.NAME.matcher(name).matches() && named(name) != null;
+    }
+
     /**
      * Finds a VM.
      *
