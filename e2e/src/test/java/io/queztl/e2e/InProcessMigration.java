@@ -3,6 +3,7 @@ package io.queztl.e2e;
 import io.queztl.images.disk.DiskImage;
 import io.queztl.linux.HostFile;
 import io.queztl.linux.SparseCopy;
+import io.queztl.machine.cpu.Vcpu;
 import io.queztl.machine.memory.GuestMemory;
 import io.queztl.machine.memory.RamFile;
 import io.queztl.machine.memory.SecondStage;
@@ -47,6 +48,9 @@ final class InProcessMigration {
             MigrationSettings.DEFAULT
                     .withDowntime(Duration.ofSeconds(60))
                     .withSilence(Duration.ofMinutes(5));
+
+    private static final int WALL_CLOCK_MSR = 0x4b56_4d00;
+    private static final int WALL_CLOCK_BYTES = 12;
 
     /** Prepares the target's files and builder. */
     interface Target {
@@ -222,10 +226,29 @@ final class InProcessMigration {
     }
 
     private void compare(VirtualMachine machine) throws IOException {
-        if (compare && !checksums(source).equals(checksums(machine))) {
+        if (!compare) {
+            return;
+        }
+        if (machine.migration().accelerator().name().equals("kvm")) {
+            copyWallClock(machine);
+        }
+        if (!checksums(source).equals(checksums(machine))) {
+            long first =
+                    source.migration().memory().ram().mismatch(machine.migration().memory().ram());
             throw new IOException(
-                    "the checksums differ: %s, %s"
-                            .formatted(checksums(source), checksums(machine)));
+                    first < 0 ? "the disks differ" : "the memory differs at 0x%x".formatted(first));
+        }
+    }
+
+    /** KVM writes the host's date into the guest whenever this register is restored. */
+    private void copyWallClock(VirtualMachine machine) {
+        for (Vcpu cpu : source.migration().cpus().vcpus()) {
+            long address = cpu.state().msrs().getOrDefault(WALL_CLOCK_MSR, 0L);
+            if (address != 0) {
+                byte[] date = new byte[WALL_CLOCK_BYTES];
+                source.migration().memory().read(address, date, 0, date.length);
+                machine.migration().memory().write(address, date);
+            }
         }
     }
 

@@ -227,6 +227,28 @@ class MigrationEngineFaultsTest extends CountingGuestFixture {
         assertThat(from.awaitExit()).isInstanceOf(Outcome.Stopped.class);
     }
 
+    @Test
+    void postCopy_withoutItsSource_endsAVcpuThatWaitsForAPage() throws Exception {
+        VirtualMachine from = start(config());
+        InProcessMigration migration = migration(from).postCopy();
+
+        migration.at(MigrationStep.TARGET_HERE, migration::disconnect);
+        migration.sender.onStep(step -> {
+            if (step == MigrationStep.SOURCE_CONVERGED) {
+                from.migration().memory().written(0x20_0000, 1 << 20);
+            }
+        });
+
+        migration.attempt();
+
+        assertThat(migration.sourceFailure().failure()).isEqualTo(Failure.UNDECIDED);
+        VirtualMachine target = Objects.requireNonNull(migration.started);
+        assertThat(target.awaitExit()).isInstanceOf(Outcome.MigrationFailed.class);
+        assertThat(target.vcpus().getFirst().join(60_000)).isTrue();
+        migration.sender.abandon();
+        assertThat(from.awaitExit()).isInstanceOf(Outcome.MigrationFailed.class);
+    }
+
     private void assertRefused(VirtualMachine from, InProcessMigration migration, String message)
             throws Exception {
         assertThat(migration.attempt().sourceFailure()).hasMessageContaining(message);

@@ -3,6 +3,7 @@ package io.queztl.e2e;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.queztl.images.disk.DiskImage;
+import io.queztl.images.disk.ImageFormat;
 import io.queztl.images.disk.MigratableImage;
 import io.queztl.linux.HostFile;
 import io.queztl.machine.memory.GuestMemory;
@@ -189,6 +190,24 @@ class MigrationEngineTest extends CountingGuestFixture {
         target.copyDisk(0, folder.resolve("copy.qcow2"));
         try (DiskImage copy = open(DiskConfig.parse(folder.resolve("copy.qcow2") + ",backing"))) {
             assertThat(InProcessMigration.checksum(copy)).isEqualTo(checksum);
+        }
+    }
+
+    @Test
+    void nbdExportAndReadOnlyDisk_areNotCopied() throws Exception {
+        DiskConfig readOnly = DiskConfig.parse(disk("data.raw", MIB).location() + ",ro");
+        try (NbdExport export =
+                new NbdExport(Path.of(disk("export.raw", MIB).location()), ImageFormat.RAW)) {
+            VirtualMachine source = start(config(DiskConfig.parse(export.uri()), readOnly));
+            write(source.migration().disks().getFirst(), 512, UNIT);
+            long checksum = InProcessMigration.checksum(source.migration().disks().getFirst());
+            InProcessMigration migration = migration(source).withoutComparison();
+
+            try (VirtualMachine target = migration.complete()) {
+                assertThat(migration.result().diskBytes()).isZero();
+                assertThat(InProcessMigration.checksum(target.migration().disks().getFirst()))
+                        .isEqualTo(checksum);
+            }
         }
     }
 

@@ -45,6 +45,8 @@ class MigrationStreamTest extends CountingGuestFixture {
     private static final int DISK = 1 << 20;
     private static final int PART = 23;
     private static final int PAGES = 18;
+    private static final int HOT_CODE = 27;
+    private static final int ROUND_END = 28;
 
     /** Far more than a migration of this guest allocates, and far less than a length can claim. */
     private static final long MAX_ALLOCATED = 32 << 20;
@@ -159,6 +161,7 @@ class MigrationStreamTest extends CountingGuestFixture {
         System.out.println("damaged streams: replay with -Dqueztl.seed=" + seed);
         Random random = new Random(seed);
         List<List<byte[]>> originals = List.of(frames(stored()), frames(record(true)));
+        originals.forEach(frames -> addHotCode(frames, random));
         ThreadMXBean threads = (ThreadMXBean) ManagementFactory.getThreadMXBean();
         int refused = 0;
         for (int i = 0; i < count; i++) {
@@ -180,6 +183,32 @@ class MigrationStreamTest extends CountingGuestFixture {
         }
         System.out.printf("%d of %d were refused%n", refused, count);
         assertThat(refused).isBetween(count / 4, count - 1);
+    }
+
+    /**
+     * The guest has no 64-bit code, so this lists random bytes as code before the first round ends.
+     */
+    private static void addHotCode(List<byte[]> frames, Random random) {
+        byte[] code = new byte[4096];
+        random.nextBytes(code);
+        ByteBuffer page =
+                ByteBuffer.allocate(HEADER + 4 + code.length)
+                        .put((byte) PAGES)
+                        .putInt(4 + code.length);
+        page.putInt((int) (UNUSED / code.length) + 8).put(code);
+        int blocks = 40;
+        ByteBuffer list =
+                ByteBuffer.allocate(HEADER + 16 * blocks).put((byte) HOT_CODE).putInt(16 * blocks);
+        for (int i = 0; i < blocks; i++) {
+            long offset = random.nextInt(code.length);
+            list.putLong(UNUSED + 8L * code.length + offset)
+                    .putLong(random.nextLong() << 12 | offset);
+        }
+        int end = 1;
+        while (frames.get(end)[0] != ROUND_END) {
+            end++;
+        }
+        frames.addAll(end, List.of(page.array(), list.array()));
     }
 
     /** A guest with damaged memory or registers may crash; Queztl may not. */

@@ -95,6 +95,9 @@ final class HotMachineCode {
             if (b.valid && b.host == null && !code.isFull()) {
                 translate(b, linear);
             }
+        } catch (RuntimeException e) {
+            // The list is only a hint: a vCPU that finds the block hot tries again, and logs.
+            shared.sight.failed(linear, b.physical());
         } finally {
             lock.unlock();
         }

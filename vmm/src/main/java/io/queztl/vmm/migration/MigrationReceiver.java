@@ -175,7 +175,7 @@ public final class MigrationReceiver implements AutoCloseable {
         }
         boolean paused;
         try (TargetTransfer transfer =
-                new TargetTransfer(access, offered, stream, extensions, steps, absent)) {
+                new TargetTransfer(machine, offered, stream, extensions, steps, absent)) {
             access.startThreads();
             watch.onTick(() -> checkWhileReceiving(machine));
             steps.accept(MigrationStep.TARGET_BUILT);
@@ -193,12 +193,8 @@ public final class MigrationReceiver implements AutoCloseable {
     /** Runs on the watch's thread. */
     private void checkWhileReceiving(VirtualMachine machine) {
         if (machine.ended()) {
-            watch.fail(stopped());
+            watch.fail(TargetTransfer.stopped());
         }
-    }
-
-    private static MigrationException stopped() {
-        return new MigrationException("the VM was stopped at the target");
     }
 
     private void takeOver(VirtualMachine machine, HandOver here) throws MigrationException {
@@ -212,7 +208,7 @@ public final class MigrationReceiver implements AutoCloseable {
             steps.accept(MigrationStep.TARGET_HERE);
             extensions.end(ExtensionPhase.GO);
             if (machine.ended()) {
-                throw stopped();
+                throw TargetTransfer.stopped();
             }
         } catch (IOException | RuntimeException | OutOfMemoryError e) {
             boolean undone = true;

@@ -2,6 +2,7 @@ package io.queztl.vmm.migration;
 
 import io.queztl.devices.power.GenerationId;
 import io.queztl.vmm.builder.MigrationAccess;
+import io.queztl.vmm.builder.VirtualMachine;
 import io.queztl.vmm.migration.FrameStream.Frame;
 import io.queztl.vmm.snapshot.MachineState;
 import java.io.IOException;
@@ -11,6 +12,7 @@ import org.jspecify.annotations.Nullable;
 
 /** Applies the frames from the start of pre-copy to the final state to the target's machine. */
 final class TargetTransfer implements AutoCloseable {
+    private final VirtualMachine machine;
     private final MigrationAccess access;
     private final MigrationOffer offer;
     private final FrameStream stream;
@@ -29,14 +31,15 @@ final class TargetTransfer implements AutoCloseable {
      * @param absent null without post-copy
      */
     TargetTransfer(
-            MigrationAccess access,
+            VirtualMachine machine,
             MigrationOffer offer,
             FrameStream stream,
             TargetExtensions extensions,
             Consumer<MigrationStep> steps,
             @Nullable AbsentPages absent)
             throws IOException {
-        this.access = access;
+        this.machine = machine;
+        access = machine.migration();
         this.offer = offer;
         this.stream = stream;
         this.extensions = extensions;
@@ -55,6 +58,9 @@ final class TargetTransfer implements AutoCloseable {
     boolean receive() throws IOException {
         Frame frame;
         while ((frame = stream.read()).type() != FrameType.FINAL_STATE) {
+            if (machine.ended()) {
+                throw stopped();
+            }
             apply(frame);
         }
         if (offer.restarts() && access.powerOn() == null) {
@@ -82,6 +88,10 @@ final class TargetTransfer implements AutoCloseable {
         }
         disks.flush();
         return flags == 1;
+    }
+
+    static MigrationException stopped() {
+        return new MigrationException("the VM was stopped at the target");
     }
 
     private void apply(Frame frame) throws IOException {
