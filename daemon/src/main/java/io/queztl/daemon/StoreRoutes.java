@@ -91,7 +91,8 @@ final class StoreRoutes {
                         body.text("subnet"),
                         body.text("gateway"),
                         body.flag("internal"),
-                        body.labels());
+                        body.labels(),
+                        body.text("bridge"));
         body.finish();
         NetworkInfo network = node.networks().create(request);
         exchange.header("Location", "/v1/networks/" + network.name());

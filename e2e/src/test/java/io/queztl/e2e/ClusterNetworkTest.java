@@ -192,7 +192,7 @@ class ClusterNetworkTest extends ClusterFixture {
         int port = freePort();
         node(1).done("network", "create", "lab", "--internal", "--subnet", "10.78.0.0/24");
         node(1).done(run("web", ECHO, "--local", "--network", "lab", "-p", port + ":7"));
-        node(1).done(run("client", IDLE, "--node", "node2"));
+        node(1).done(run("client", IDLE, "--node", "node2", "--net", "user"));
         assertThat(node(3).done("network", "connect", "lab", "client")).isEqualTo("10.78.0.2\n");
         awaitEchoByName("client", "web");
         node(3).refused(CONFLICT, "is in use by web, client", "network", "rm", "lab");

@@ -364,6 +364,7 @@ public final class Endpoint implements AutoCloseable {
 
     /** Delivers the queued packets: the migration has failed, and the guest runs here again. */
     public void resume() {
+        guest.expectResume();
         held.resume();
     }
 
@@ -396,7 +397,7 @@ public final class Endpoint implements AutoCloseable {
         if (presence == Notice.Kind.LEAVING
                 && !forwarding
                 && target != null
-                && target.isReachable()) {
+                && target.isPresent()) {
             lastForwarded = System.nanoTime();
             forwarding = true;
             held.forward(this::forward);
@@ -422,6 +423,7 @@ public final class Endpoint implements AutoCloseable {
 
     /** Claims the address of a {@linkplain #standby standby}, just before its guest runs. */
     public void activate(EndpointState source) {
+        guest.expectResume();
         connections.adopt(source.open(), source.lost());
         presence = Notice.Kind.PRESENT;
         announce();

@@ -14,10 +14,12 @@ import org.jspecify.annotations.Nullable;
 final class GuestPort {
     private static final int STEP_MILLIS = 5;
     private static final int MAX_STEPS = 40;
+    private static final long RESUME_NANOS = 5_000_000_000L;
 
     private final Semaphore ready = new Semaphore(0);
     private volatile @Nullable Receiver receiver;
     private volatile boolean closed;
+    private volatile long patientUntil = System.nanoTime();
 
     /** Sets who takes the packets. */
     void start(Receiver r) {
@@ -27,6 +29,11 @@ final class GuestPort {
     /** Tells that the guest has new buffers. Any thread. */
     void ready() {
         ready.release();
+    }
+
+    /** Drops nothing for some seconds: a busy host may take that long to resume the guest. */
+    void expectResume() {
+        patientUntil = System.nanoTime() + RESUME_NANOS;
     }
 
     /** Ends all waiting. Any thread. */
@@ -54,7 +61,11 @@ final class GuestPort {
             return;
         }
         try {
-            for (int i = 0; i < MAX_STEPS && !closed && !r.deliver(packet); i++) {
+            for (int i = 0;
+                    (i < MAX_STEPS || System.nanoTime() - patientUntil < 0)
+                            && !closed
+                            && !r.deliver(packet);
+                    i++) {
                 ready.tryAcquire(STEP_MILLIS, TimeUnit.MILLISECONDS);
                 int drained = ready.drainPermits();
                 meanwhile.run();

@@ -6,6 +6,7 @@ import io.queztl.base.files.Home;
 import io.queztl.base.files.LockFile;
 import io.queztl.base.tls.Identity;
 import io.queztl.linux.DurableFiles;
+import io.queztl.linux.Terminal;
 import io.queztl.node.DaemonClient;
 import io.queztl.store.cluster.MemberFile;
 import io.queztl.store.network.NetworkFolders;
@@ -48,6 +49,7 @@ public final class LinkMain {
             e.printStackTrace();
             Runtime.getRuntime().halt(ErrorCode.INTERNAL.exitStatus());
         });
+        Terminal.leaveSession();
         try {
             new LinkMain(new Home(System.getenv())).run();
             System.exit(0);

@@ -28,6 +28,10 @@ final class FakeGuest implements NetworkBackend.Receiver {
 
     final Endpoint endpoint;
     final BlockingQueue<ByteBuffer> received = new LinkedBlockingQueue<>();
+
+    /** While set, it has no buffers. */
+    volatile boolean paused;
+
     private final int address;
 
     /** Starts a guest that believes to have an address. */
@@ -106,6 +110,9 @@ final class FakeGuest implements NetworkBackend.Receiver {
 
     @Override
     public boolean deliver(ByteBuffer original) {
+        if (paused) {
+            return false;
+        }
         int bytes = original.remaining();
         ByteBuffer packet = ByteBuffer.allocate(bytes).put(0, original, original.position(), bytes);
         int client = packet.getInt(IP + 12);

@@ -124,6 +124,19 @@ class LinkMigrationTest extends LinkFixture {
     }
 
     @Test
+    void targetThatIsSlowToResume_losesNothing() throws Exception {
+        FakeGuest source = join(0, LAB, 20);
+        FakeGuest client = join(0, LAB, 2);
+        awaitRoute(client, source);
+        FakeGuest target = migrate(source, place(0, LAB), source.address(), () -> {});
+        target.paused = true;
+        client.send(target.address(), "early");
+        Thread.sleep(500);
+        target.paused = false;
+        assertThat(target.text()).isEqualTo("early");
+    }
+
+    @Test
     void cancelledMigration_deliversWhatWasHeldInOrder() throws Exception {
         apply(0, 1);
         FakeGuest source = join(0, LAB, 20, "db");
