@@ -81,7 +81,7 @@ class MigrationKillTest {
         if (shared == null) {
             TestCluster cluster = TestCluster.start(3);
             shared = new CountingVm(cluster, "count");
-            cluster.node(1).done("network", "create", "net"); // so that each node has a link
+            cluster.node(1).done("network", "create", "net");
             CountingVm.run(cluster, "count", 1);
             cluster.node(1).done("network", "connect", "net", "count");
             kills = 0;
@@ -156,9 +156,15 @@ class MigrationKillTest {
         }
         Queztl.Result result = held.release();
         for (int node = 1; node <= 3; node++) {
-            cluster.node(node).done("cluster", "status"); // starts its daemon
+            if (cluster.processes(node, "daemon").isEmpty()) {
+                cluster.node(node).done("cluster", "status"); // starts it
+            }
         }
-        cluster.await("the end of the migration", () -> isSettled(cluster, third));
+        if (party == Party.CLIENT) {
+            cluster.await(
+                    "the arrival",
+                    () -> vm.copies().get(target) instanceof StoredVm copy && copy.isHere());
+        }
         int owner = vm.awaitOneCopy();
         System.out.printf(
                 "%s/%s: on the %s, %s; %s%n",
@@ -210,11 +216,6 @@ class MigrationKillTest {
         kills++;
     }
 
-    private static boolean isSettled(TestCluster cluster, int node) throws Exception {
-        Queztl.Result cancel = cluster.node(node).run("migrate", "--check", "count", "node1");
-        return cancel.status() == 0;
-    }
-
     /** A step that holds a lock delays the cancellation, so the step is released after a while. */
     private static boolean cancel(TestCluster cluster, int node, Held held) throws Exception {
         Process cancel =
@@ -254,6 +255,7 @@ class MigrationKillTest {
     private static void killLinks(TestCluster cluster) throws Exception {
         for (int node = 1; node <= 3; node++) {
             Path file = RuntimeFolder.of(cluster.home(node)).path().resolve("link.pid");
+            cluster.await("a link", () -> Files.exists(file));
             ProcessHandle.of(Long.parseLong(Files.readString(file).strip()))
                     .ifPresent(ProcessHandle::destroyForcibly);
         }
