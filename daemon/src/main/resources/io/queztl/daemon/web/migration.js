@@ -114,13 +114,21 @@ export function drainDialog(node) {
   const view = progressView();
   const failures = h('ul', {class: 'wide failures'});
   const submit = h('button', {class: 'main'}, 'Drain');
+  let current = null;
+  // Cancelling one of its migrations ends the drain.
+  const cancel = h('button', {type: 'button', class: 'bad', hidden: true,
+    click: () => cancelMigration(current).catch((error) => notify(error.message, true))}, 'Cancel drain');
+  const show = (_, {migration}) => {
+    current = migration?.vm;
+    cancel.hidden = !current;
+    view.show(migration, current ? `${current}: ` : '');
+  };
   const run = async () => {
     submit.disabled = true;
     failures.replaceChildren();
     view.show(null);
     try {
-      const result = await task(`/v1/nodes/${encodeURIComponent(node.name)}/drain`, {},
-        (_, {migration}) => view.show(migration, migration ? `${migration.vm}: ` : ''), 0);
+      const result = await task(`/v1/nodes/${encodeURIComponent(node.name)}/drain`, {}, show, 0);
       const failed = Object.entries(result.failed);
       const text = `Drained ${node.name}: ${result.migrated.length} migrated${failed.length ? `, ${failed.length} still there` : ''}.`
         + relayed(result.anchoredConnections, node.name);
@@ -135,11 +143,12 @@ export function drainDialog(node) {
       (dialog.open ? view.say : notify)(error.message, true);
     } finally {
       submit.disabled = false;
+      cancel.hidden = true;
       changed();
     }
   };
   const dialog = modal(`Drain ${node.name}`, run,
     h('p', {class: 'wide'}, `The VMs of ${node.name} migrate to the other nodes, and it gets no new ones until you undrain it.`),
     view.elements, failures,
-    h('div', {class: 'wide bar'}, submit, h('button', {type: 'button', click: () => dialog.close()}, 'Close')));
+    h('div', {class: 'wide bar'}, submit, cancel, h('button', {type: 'button', click: () => dialog.close()}, 'Close')));
 }
