@@ -73,6 +73,7 @@ class BusyMigrationTest extends ClusterFixture {
     @AfterEach
     void cleanUp() throws Exception {
         processes.forEach(Process::destroyForcibly);
+        System.out.print(node(1).run("logs", "--tail", "20", "busy").out());
         node(1).run("rm", "-f", "busy", "peer");
         node(1).run("network", "rm", NETWORK);
     }

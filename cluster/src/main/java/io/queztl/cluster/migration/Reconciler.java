@@ -119,16 +119,16 @@ final class Reconciler {
      * @throws CommandException if only the target knows the outcome, and it does not answer
      */
     void concludeAsSource(Migration migration) throws IOException, InterruptedException {
-        if (!migration.hasSet(copies.place(migration.vm()), Place.State.LEFT)) {
-            try {
-                targets.conclude(migration);
-                return;
-            } catch (CommandException e) {
-                Place place = copies.place(migration.vm());
-                boolean undecided = place != null && place.state() == Place.State.LEAVING;
-                if (undecided && store.latest().members().containsKey(migration.target())) {
-                    throw e;
-                }
+        try {
+            // Also if the VM has left: the state should not name the target before its folder is
+            // 'here', or clients would find the VM on neither node.
+            targets.conclude(migration);
+            return;
+        } catch (CommandException e) {
+            Place place = copies.place(migration.vm());
+            boolean undecided = place != null && place.state() == Place.State.LEAVING;
+            if (undecided && store.latest().members().containsKey(migration.target())) {
+                throw e;
             }
         }
         concludeAlone(migration);

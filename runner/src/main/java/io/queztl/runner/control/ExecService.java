@@ -81,6 +81,11 @@ public final class ExecService {
     public static void resume(
             GuestAgent agent, Operation.ResumeExec position, ControlConnection connection)
             throws ControlException, IOException, InterruptedException {
+        if (agent.hasMigrated()) {
+            // The client has reached the source again. An error would end it; this makes it retry.
+            connection.close();
+            return;
+        }
         CountDownLatch answered = new CountDownLatch(1);
         AgentSession session =
                 agent.claim(
