@@ -186,8 +186,8 @@ public final class DemoCluster {
      */
     private boolean belongs(ProcessHandle process) {
         try {
-            if (strings(process, "cmdline").stream()
-                    .noneMatch(each -> each.startsWith("io.queztl.cli/"))) {
+            List<String> arguments = strings(process, "cmdline");
+            if (arguments.contains("--down") || arguments.stream().noneMatch(each -> each.startsWith("io.queztl.cli/"))) {
                 return false;
             }
             Map<String, String> environment = new HashMap<>();
