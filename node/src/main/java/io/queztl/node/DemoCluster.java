@@ -187,7 +187,8 @@ public final class DemoCluster {
     private boolean belongs(ProcessHandle process) {
         try {
             List<String> arguments = strings(process, "cmdline");
-            if (arguments.contains("--down") || arguments.stream().noneMatch(each -> each.startsWith("io.queztl.cli/"))) {
+            if (arguments.contains("--down")
+                    || arguments.stream().noneMatch(each -> each.startsWith("io.queztl.cli/"))) {
                 return false;
             }
             Map<String, String> environment = new HashMap<>();

@@ -30,6 +30,19 @@ public final class QueztlProgram {
     /** The script {@code queztl} adds this for the daemon, whose jars no other command needs. */
     private static final String DAEMON_MODULE = "--add-modules=io.queztl.daemon";
 
+    /**
+     * For the daemon and the link; the script has these too. With the options that suit guests'
+     * code, C2 took a third of a member's CPU time. So it waits longer, except for ciphers: only
+     * its code uses the CPU's AES instructions.
+     */
+    private static final List<String> SERVICE_OPTIONS =
+            List.of(
+                    "-XX:Tier4InvocationThreshold=100000",
+                    "-XX:Tier4MinInvocationThreshold=12000",
+                    "-XX:Tier4CompileThreshold=300000",
+                    "-XX:Tier4BackEdgeThreshold=800000",
+                    "-XX:CompileCommand=CompileThresholdScaling,com.sun.crypto.provider.*::*,0.01");
+
     /** Prefixes of the options that are for this process alone. */
     private static final List<String> NOT_INHERITED =
             List.of(
@@ -74,6 +87,7 @@ public final class QueztlProgram {
                             case "-Xmn64m" -> "-Xmn8m";
                             default -> option;
                         });
+        builder.command().addAll(1, SERVICE_OPTIONS);
         return builder;
     }
 
@@ -87,6 +101,7 @@ public final class QueztlProgram {
             command.set(path + 1, jars + ":" + jars + "/daemon");
             command.add(path + 2, DAEMON_MODULE);
         }
+        command.addAll(1, SERVICE_OPTIONS);
         command.addAll(List.of("daemon", "--idle"));
         return builder;
     }
@@ -119,7 +134,8 @@ public final class QueztlProgram {
     private static @Nullable List<String> ownCommand() {
         List<String> command = new ArrayList<>();
         for (String argument : ProcessText.commandLine()) {
-            if (NOT_INHERITED.stream().noneMatch(argument::startsWith)) {
+            if (NOT_INHERITED.stream().noneMatch(argument::startsWith)
+                    && !SERVICE_OPTIONS.contains(argument)) {
                 command.add(withoutDaemon(argument));
             }
             if (argument.equals(MAIN) || argument.endsWith("/" + MAIN)) {
