@@ -252,7 +252,8 @@ class ClusterNetworkTest extends ClusterFixture {
                 own.await("a new daemon", () -> !own.processes(number, "daemon").isEmpty());
             }
             own.await("a quorum", () -> own.node(2).run("rm", "-f", "web").status() == 0);
-            own.node(2).done("cluster", "leave");
+            // Refused until the new daemons have exchanged heartbeats and dropped the VM's record.
+            own.await("the leave", () -> own.node(2).run("cluster", "leave").status() == 0);
             own.await("the link's exit", () -> own.processes(2, "LinkEntry").isEmpty());
             assertThat(own.node(2).done("network", "inspect", "lab")).doesNotContain("scope");
         }

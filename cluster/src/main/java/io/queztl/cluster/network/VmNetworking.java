@@ -241,14 +241,10 @@ public final class VmNetworking {
             try {
                 // A conflict with another VM comes first, since its message names that VM.
                 boolean changes = !change.apply(state).networks().equals(state.networks());
-                if (probe) {
-                    // Each link closes the ports of removed VMs before the probe.
-                    nodes.tell(
-                            listeners,
-                            node -> {
-                                node.sync(state.index());
-                                node.checkPorts(ports);
-                            });
+                if (probe && !ports.isEmpty()) {
+                    // First each link closes the ports of removed VMs; nodes may share a host.
+                    nodes.tell(state.members().keySet(), node -> node.sync(state.index()));
+                    nodes.tell(listeners, node -> node.checkPorts(ports));
                 }
                 if (checkOnly || !changes) {
                     return false;
