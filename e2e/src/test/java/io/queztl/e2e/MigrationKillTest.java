@@ -46,12 +46,16 @@ class MigrationKillTest {
                     "target-listening",
                     "target-running",
                     "daemon-concluding",
-                    "daemon-target-concluding",
                     "daemon-concluded");
 
     /** Cases of a stopped VM have the prefix {@code stopped-} before their step. */
     private static final List<String> STOPPED_STEPS =
-            List.of("daemon-begun", "daemon-copied", "daemon-target-accepted", "daemon-concluded");
+            List.of(
+                    "daemon-begun",
+                    "daemon-copied",
+                    "daemon-target-accepted",
+                    "daemon-target-settling",
+                    "daemon-concluded");
 
     private static final String STOPPED = "stopped-";
 
@@ -144,9 +148,10 @@ class MigrationKillTest {
 
         Held held = Held.at(cluster, label.replace(STOPPED, ""), third, target, postCopy);
         boolean cancelled = false;
+        int victim = party == Party.SOURCE_RUNNER ? source : target;
+        List<ProcessHandle> killed = party.isRunner() ? runners(vm, victim) : List.of();
         switch (party) {
-            case SOURCE_RUNNER -> runners(vm, source).forEach(ProcessHandle::destroyForcibly);
-            case TARGET_RUNNER -> runners(vm, target).forEach(ProcessHandle::destroyForcibly);
+            case SOURCE_RUNNER, TARGET_RUNNER -> killed.forEach(ProcessHandle::destroyForcibly);
             case SOURCE_DAEMON -> cluster.killDaemon(source);
             case TARGET_DAEMON -> cluster.killDaemon(target);
             case LEADER -> cluster.killDaemon(leader(cluster));
@@ -184,9 +189,12 @@ class MigrationKillTest {
             assertThat(owner).isEqualTo(source);
             assertThat(result.err()).contains("was cancelled");
         }
-        boolean ownerKilled =
-                party == (owner == source ? Party.SOURCE_RUNNER : Party.TARGET_RUNNER);
+        boolean ownerKilled = owner == victim && !killed.isEmpty();
         if (stopped || ownerKilled || postCopy && party.isRunner() && !keepsRunning(vm)) {
+            if (postCopy && !ownerKilled) {
+                assertThat(result.err()).contains("post-copy failed");
+                assertThat(result.status()).isEqualTo(4);
+            }
             restart(vm, owner);
         } else {
             assertThat(Objects.requireNonNull(vm.stored().run()).number()).isEqualTo(runs);

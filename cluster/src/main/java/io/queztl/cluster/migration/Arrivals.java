@@ -266,7 +266,6 @@ final class Arrivals implements MigrationTarget {
 
     @Override
     public void conclude(Migration migration) throws IOException, InterruptedException {
-        Checkpoints.reach(cluster.home(), "daemon-target-concluding");
         reconciler.concludeAsTarget(migration);
         reconciler.follow(migration.vm());
     }

@@ -1,5 +1,7 @@
 package io.queztl.cluster.migration;
 
+import io.queztl.api.Node;
+import io.queztl.api.VmInfo;
 import io.queztl.api.cluster.MigrationOptions;
 import io.queztl.api.cluster.MigrationProgress;
 import io.queztl.api.cluster.MigrationResult;
@@ -302,6 +304,10 @@ final class Coordinator {
             throw MigrationErrors.lost(vm.title(), target, reason);
         }
         if (arrived) {
+            if (runner != null
+                    && (status == null || status.phase() != MigrationStatus.Phase.COMPLETED)) {
+                requireSurvived();
+            }
             return result();
         }
         if (status != null && status.phase() == MigrationStatus.Phase.CANCELLED) {
@@ -313,6 +319,27 @@ final class Coordinator {
                         : new IOException(
                                 Objects.requireNonNullElse(
                                         reason, "a process of the migration has ended")));
+    }
+
+    /** Asks the target about a guest whose source has not seen the migration complete. */
+    private void requireSurvived() throws InterruptedException {
+        // A target that has lost its source in post-copy takes a moment to end.
+        Duration limit = options.postCopy() ? cluster.scaled(FOLLOW_LIMIT) : Duration.ZERO;
+        long end = System.nanoTime() + limit.toNanos();
+        VmInfo info;
+        try {
+            Node node = cluster.peers().service(target, Node.class);
+            for (info = node.get(vm.id());
+                    info.active() && end - System.nanoTime() > 0;
+                    info = node.get(vm.id())) {
+                Thread.sleep(RETRY_MILLIS);
+            }
+        } catch (CommandException e) {
+            return; // the VM belongs to that node in any case
+        }
+        if (!info.active()) {
+            throw MigrationErrors.ended(vm.title(), target, info.outcome());
+        }
     }
 
     /** Returns whether the VM belongs to the target. */

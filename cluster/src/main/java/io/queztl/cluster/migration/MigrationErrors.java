@@ -52,6 +52,16 @@ final class MigrationErrors {
                                 clause(Objects.requireNonNullElse(reason, "a process has ended"))));
     }
 
+    static CommandException ended(String vm, String target, @Nullable String outcome) {
+        return new CommandException(
+                ErrorCode.HOST_FAILURE,
+                "VM '%1$s' has ended during its migration (%3$s); its disk is on node '%2$s', where 'queztl start %1$s' boots it."
+                        .formatted(
+                                vm,
+                                target,
+                                Objects.requireNonNullElse(outcome, "its process was killed")));
+    }
+
     static CommandException tooLate(String vm, String target) {
         return new CommandException(
                 ErrorCode.CONFLICT,
