@@ -83,10 +83,14 @@ public final class Uplink implements AutoCloseable {
         mesh = new PortMesh(folder, port, Endpoint.HELLO, "queztl-uplink", new Vms());
     }
 
-    /** Begins to serve the VMs, and asks the connected nodes for their claims. */
-    public void start() {
+    /**
+     * Begins to serve the VMs, and exchanges claims with the connected nodes. What they sent before
+     * was dropped, and so may have been what this one sent them.
+     */
+    public synchronized void start() {
         mesh.start();
         nodes.broadcast(new Notice(Kind.LINK, 0).encode(), true);
+        introduce(NO_NODE, packet -> nodes.broadcast(packet, true));
     }
 
     /** Declares that the VMs and nodes have had time to send their claims. */

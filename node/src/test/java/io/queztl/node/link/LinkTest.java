@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.queztl.api.cluster.NodeAddress;
 import io.queztl.devices.net.RollCall;
 import io.queztl.devices.net.Subnet;
+import io.queztl.devices.net.Uplink;
 import io.queztl.store.network.NetworkPlan;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
@@ -13,6 +14,10 @@ import java.net.ServerSocket;
 import java.net.Socket;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.ConcurrentHashMap;
 import org.junit.jupiter.api.Test;
 
 /** Packets and names between the guests of several nodes. */
@@ -148,6 +153,48 @@ class LinkTest extends LinkFixture {
         await(() -> local.endpoint.reaches(two.address()));
         local.send(two.address(), "end");
         assertThat(two.text()).isEqualTo("end");
+    }
+
+    @Test
+    void linksThatOpenANetworkAtOnce_learnEachOthersClaims() throws Exception {
+        Map<String, Uplink> started = new ConcurrentHashMap<>();
+        List<Uplink> both = new ArrayList<>();
+        for (int node = 0; node < 2; node++) {
+            both.add(new Uplink(place(node, LAB), wire(name(node), name(1 - node), started)));
+            both.getLast().addGateway(Subnet.address("10.92.0.2") + node, packet -> {});
+        }
+        try (Uplink first = both.getFirst();
+                Uplink second = both.getLast()) {
+            started.put(name(0), first);
+            first.start();
+            started.put(name(1), second);
+            second.start();
+            assertThat(first.isVacant(Subnet.address("10.92.0.3"), -1)).isFalse();
+            assertThat(second.isVacant(Subnet.address("10.92.0.2"), -1)).isFalse();
+        }
+    }
+
+    /** Like a link, it drops what arrives for a network that has not started. */
+    private static Uplink.Nodes wire(String from, String to, Map<String, Uplink> started) {
+        return new Uplink.Nodes() {
+            @Override
+            public boolean send(String node, ByteBuffer packet, boolean urgent) {
+                Uplink other = started.get(node);
+                try {
+                    if (other != null) {
+                        other.received(from, packet);
+                    }
+                } catch (IOException e) {
+                    throw new AssertionError(e);
+                }
+                return true;
+            }
+
+            @Override
+            public void broadcast(ByteBuffer packet, boolean urgent) {
+                send(to, packet, urgent);
+            }
+        };
     }
 
     @Test
