@@ -4,6 +4,8 @@ import io.queztl.emulator.bytecode.HotSpot;
 import io.queztl.emulator.interpret.JvmCompilers;
 import java.lang.reflect.Method;
 import java.security.GeneralSecurityException;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.concurrent.atomic.AtomicBoolean;
 import javax.crypto.Cipher;
 import javax.crypto.spec.GCMParameterSpec;
@@ -19,9 +21,9 @@ public final class CipherIntrinsics {
 
     private CipherIntrinsics() {}
 
-    /** Enables C2, and has it compile the callers of the intrinsics in the background. */
+    /** Has C2 compile the callers of the intrinsics in the background. */
     public static void compile() {
-        JvmCompilers.all();
+
         if (!HotSpot.available() || !REQUESTED.compareAndSet(false, true)) {
             return;
         }
@@ -33,23 +35,27 @@ public final class CipherIntrinsics {
                     new SecretKeySpec(new byte[16], "AES"),
                     new GCMParameterSpec(128, new byte[12]));
             byte[] _ = cipher.doFinal(new byte[(16 << 10) + 1]);
-            compile("GaloisCounterMode", "implGCMCrypt");
-            compile("CounterMode", "crypt");
-            compile("GHASH", "update");
-            compile("AESCrypt", "encryptBlock");
+            List<Method> callers = new ArrayList<>();
+            callers.addAll(find("GaloisCounterMode", "implGCMCrypt"));
+            callers.addAll(find("CounterMode", "crypt"));
+            callers.addAll(find("GHASH", "update"));
+            callers.addAll(find("AESCrypt", "encryptBlock"));
+            JvmCompilers.optimize(callers);
         } catch (GeneralSecurityException | ClassNotFoundException e) {
-            // A JDK with other internals compiles the rest once it is hot.
+            JvmCompilers.all(); // a JDK with other internals compiles them once they are hot
         }
     }
 
-    private static void compile(String owner, String name) throws ClassNotFoundException {
+    private static List<Method> find(String owner, String name) throws ClassNotFoundException {
+        List<Method> found = new ArrayList<>();
         for (Method method :
                 Class.forName("com.sun.crypto.provider." + owner).getDeclaredMethods()) {
             if (method.getName().equals(name)
                     && method.getParameterCount() >= 3
                     && method.getParameterTypes()[0] == byte[].class) {
-                HotSpot.compile(method, HotSpot.FULL);
+                found.add(method);
             }
         }
+        return found;
     }
 }

@@ -51,8 +51,9 @@ final class IncomingRun {
         }
         try (VmLock lock = VmLock.incoming(vm, request.migration());
                 IncomingMigration migration = new IncomingMigration(home, lock, request)) {
-            warmUp(home, launch.vm().spec());
+            // First, so that the source connects and prepares during the warm-up.
             reporter.listening(migration.port());
+            warmUp(home, launch.vm().spec());
             try {
                 return run(home, lock, migration, io, reporter);
             } catch (IOException | RuntimeException e) {

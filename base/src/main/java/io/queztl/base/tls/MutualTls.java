@@ -3,13 +3,16 @@ package io.queztl.base.tls;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.net.Socket;
+import java.nio.ByteBuffer;
 import java.security.GeneralSecurityException;
 import java.security.cert.Certificate;
 import java.time.Duration;
+import java.time.Instant;
 import java.time.InstantSource;
 import java.util.function.Predicate;
 import javax.net.ssl.KeyManager;
 import javax.net.ssl.SSLContext;
+import javax.net.ssl.SSLEngine;
 import javax.net.ssl.SSLException;
 import javax.net.ssl.SSLPeerUnverifiedException;
 import javax.net.ssl.SSLSocket;
@@ -58,6 +61,24 @@ public final class MutualTls {
      */
     public static MutualTls shared(Identity key) {
         return new MutualTls(key, key.fingerprint()::equals);
+    }
+
+    /**
+     * Loads the classes of a handshake, which takes a new JVM about a second. It uses no socket.
+     */
+    public static void warmUp() {
+        Identity key = Identity.generate();
+        key.credentials(Instant.now());
+        SSLEngine engine = shared(key).context.createSSLEngine();
+        engine.setUseClientMode(true);
+        engine.setEnabledProtocols(new String[] {PROTOCOL});
+        try {
+            engine.wrap(
+                    ByteBuffer.allocate(0),
+                    ByteBuffer.allocate(engine.getSession().getPacketBufferSize()));
+        } catch (SSLException e) {
+            // A real handshake reports it.
+        }
     }
 
     /** Returns the key manager, for libraries that make their own connections. */

@@ -3,6 +3,7 @@ package io.queztl.emulator.interpret;
 import io.queztl.emulator.bytecode.HotSpot;
 import io.queztl.emulator.cpu.Cpu;
 import java.lang.reflect.Method;
+import java.util.List;
 import java.util.concurrent.atomic.AtomicBoolean;
 
 /**
@@ -50,7 +51,7 @@ public final class JvmCompilers {
     }
 
     /** C1 is alone from now on: to be called as soon as a process is to have a VM. */
-    public static void begin() {
+    public static synchronized void begin() {
         if (!isRecorded()) {
             alone = true;
             HotSpot.limit(HotSpot.COUNTING);
@@ -58,10 +59,22 @@ public final class JvmCompilers {
     }
 
     /** C2 works, too. */
-    public static void all() {
+    public static synchronized void all() {
         if (alone) {
             alone = false;
             HotSpot.limit(HotSpot.FULL);
+        }
+    }
+
+    /**
+     * Has C2 compile these methods in the background, and leaves it off for all others if it is
+     * off.
+     */
+    public static synchronized void optimize(List<Method> methods) {
+        HotSpot.limit(HotSpot.FULL);
+        methods.forEach(method -> HotSpot.compile(method, HotSpot.FULL));
+        if (alone) {
+            HotSpot.limit(HotSpot.COUNTING);
         }
     }
 

@@ -93,7 +93,10 @@ public final class MigrationControl implements ControlServer.Handler {
             throws ControlException, IOException, InterruptedException {
         Operation<?> operation = Operations.read(name, arguments);
         switch (operation) {
-            case Operation.MigrationDescribe _ -> answer(connection, describe());
+            case Operation.MigrationDescribe _ -> {
+                answer(connection, describe());
+                MigrationSockets.prepare();
+            }
             case Operation.MigrationSend send -> answer(connection, send(send.request()));
             case Operation.MigrationQuery query -> answer(connection, status(query));
             case Operation.MigrationCancel cancel ->

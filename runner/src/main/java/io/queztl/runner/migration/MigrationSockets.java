@@ -57,6 +57,17 @@ final class MigrationSockets {
         return new MigrationConnection(connection.in(), connection.out(), connection);
     }
 
+    /** Loads and compiles TLS in the background, while the target's process starts. */
+    static void prepare() {
+        Thread.ofPlatform()
+                .daemon()
+                .name("queztl-migration-tls")
+                .start(() -> {
+                    CipherIntrinsics.compile();
+                    MutualTls.warmUp();
+                });
+    }
+
     /** Connects the source to its target. */
     static MigrationConnection connect(SendRequest request, Role role) throws IOException {
         CipherIntrinsics.compile();
