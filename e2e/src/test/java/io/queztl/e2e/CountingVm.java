@@ -2,6 +2,9 @@ package io.queztl.e2e;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.queztl.api.control.ExecClient;
+import io.queztl.api.control.Operation;
+import io.queztl.api.control.VmStream;
 import io.queztl.api.spec.Digest;
 import io.queztl.api.spec.ImageReference;
 import io.queztl.base.files.CacheFolder;
@@ -10,9 +13,11 @@ import io.queztl.base.files.Home;
 import io.queztl.guests.oci.ImageStore;
 import io.queztl.guests.stock.StockGuest;
 import io.queztl.node.DemoCluster;
+import io.queztl.node.LocalNode;
 import io.queztl.store.vm.StoredVm;
 import io.queztl.store.vm.VmStore;
 import io.queztl.store.volume.VolumeStore;
+import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -20,6 +25,8 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
+import java.util.concurrent.Callable;
+import java.util.concurrent.TimeUnit;
 import java.util.regex.Pattern;
 
 /**
@@ -38,14 +45,14 @@ record CountingVm(TestCluster cluster, String name) {
             exec 3>>/data/numbers
             while :; do
               n=$((n + 1)); echo $n >>/numbers; echo $n >&3; busybox sync
-              echo number $n; busybox sleep 0.2
+              echo number $n; busybox sleep 0.1
             done
             """;
 
     /** Runs it on a node, from the first one. */
     static CountingVm run(TestCluster cluster, String name, int node) throws Exception {
         storeImage(cluster.home(1));
-        cluster.node(1).done("volume", "create", name);
+        new LocalNode(cluster.home(1)).volumes().create(name, Map.of());
         cluster.node(1)
                 .done(
                         "run",
@@ -55,7 +62,7 @@ record CountingVm(TestCluster cluster, String name) {
                         "--node",
                         DemoCluster.name(node),
                         "-m",
-                        "192M",
+                        "160M",
                         "-v",
                         name + ":/data",
                         IMAGE,
@@ -89,6 +96,52 @@ record CountingVm(TestCluster cluster, String name) {
         return IMAGE;
     }
 
+    /**
+     * Waits for a condition, for a minute unless {@code queztl.test.patience} gives other seconds.
+     */
+    void await(String what, Callable<Boolean> condition) throws Exception {
+        long end =
+                System.nanoTime()
+                        + TimeUnit.SECONDS.toNanos(Integer.getInteger("queztl.test.patience", 60));
+        while (!condition.call()) {
+            if (System.nanoTime() - end > 0) {
+                throw new AssertionError("timed out waiting for " + what + "\n" + cluster.logs());
+            }
+            Thread.sleep(50);
+        }
+    }
+
+    /** Returns the node that has the VM. Calls for its own VMs need no other process. */
+    LocalNode node() {
+        int owner =
+                copies().entrySet().stream()
+                        .filter(each -> each.getValue().isHere())
+                        .findFirst()
+                        .orElseThrow()
+                        .getKey();
+        return new LocalNode(cluster.home(owner));
+    }
+
+    private String shell(String line) throws IOException {
+        Operation.Exec program =
+                new Operation.Exec(
+                        List.of("sh", "-c", line),
+                        null,
+                        List.of(),
+                        null,
+                        null,
+                        null,
+                        null,
+                        false,
+                        false,
+                        false);
+        ByteArrayOutputStream out = new ByteArrayOutputStream();
+        try (VmStream stream = node().openExec(name, program)) {
+            assertThat(new ExecClient(stream).run(null, out, out)).isZero();
+        }
+        return out.toString(StandardCharsets.UTF_8);
+    }
+
     /** Returns its folders by node number, including those that are arriving or have left. */
     Map<Integer, StoredVm> copies() {
         Map<Integer, StoredVm> copies = new TreeMap<>();
@@ -106,7 +159,7 @@ record CountingVm(TestCluster cluster, String name) {
 
     /** Waits until one node has the VM and its volume, and no other node a trace of them. */
     int awaitOneCopy() throws Exception {
-        cluster.await(
+        await(
                 "one copy of " + name,
                 () ->
                         copies().size() == 1
@@ -136,7 +189,7 @@ record CountingVm(TestCluster cluster, String name) {
     /** Waits until the guest has printed further numbers. */
     void awaitProgress() throws Exception {
         int before = printed().size();
-        cluster.await(
+        await(
                 "output of " + name,
                 () -> {
                     assertThat(stored().running()).as("%s is running", name).isTrue();
@@ -157,9 +210,7 @@ record CountingVm(TestCluster cluster, String name) {
         if (kills == 0) {
             assertThat(printed).hasSize(printed.getLast());
         }
-        String files =
-                cluster.node(1)
-                        .done("exec", name, "sh", "-c", "cat /numbers; echo -; cat /data/numbers");
+        String files = shell("cat /numbers; echo -; cat /data/numbers");
         assertThat(files.split("-\n", -1))
                 .hasSize(2)
                 .allSatisfy(file -> {
@@ -174,8 +225,8 @@ record CountingVm(TestCluster cluster, String name) {
 
     /** Removes it and its volume. */
     void remove() throws Exception {
-        int owner = awaitOneCopy();
-        cluster.node(owner).done("rm", "-f", name);
-        cluster.node(owner).done("volume", "rm", name);
+        LocalNode owner = new LocalNode(cluster.home(awaitOneCopy()));
+        owner.remove(name, true);
+        owner.volumes().remove(name);
     }
 }

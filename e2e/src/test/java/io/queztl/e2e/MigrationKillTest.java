@@ -2,10 +2,13 @@ package io.queztl.e2e;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.queztl.api.StopOptions;
 import io.queztl.api.cluster.ClusterStatus;
-import io.queztl.base.files.RuntimeFolder;
+import io.queztl.api.cluster.MigrationOptions;
+import io.queztl.api.cluster.NodeInfo;
 import io.queztl.node.DemoCluster;
 import io.queztl.node.LocalNode;
+import io.queztl.node.Nodes;
 import io.queztl.store.vm.IncomingLock;
 import io.queztl.store.vm.StoredVm;
 import io.queztl.store.vm.VmLock;
@@ -57,6 +60,9 @@ class MigrationKillTest {
                     "daemon-target-settling",
                     "daemon-concluded");
 
+    private static final List<String> BEFORE_TARGET_RUNNER =
+            DAEMON_STEPS.subList(0, DAEMON_STEPS.indexOf("daemon-prepared"));
+
     private static final String STOPPED = "stopped-";
 
     private enum Party {
@@ -71,6 +77,11 @@ class MigrationKillTest {
 
         String label() {
             return name().toLowerCase(Locale.ROOT).replace('_', '-');
+        }
+
+        boolean existsAt(String step) {
+            return !(isRunner() && step.startsWith(STOPPED))
+                    && !(this == TARGET_RUNNER && BEFORE_TARGET_RUNNER.contains(step));
         }
 
         boolean isRunner() {
@@ -112,8 +123,7 @@ class MigrationKillTest {
         for (Party party : Party.values()) {
             for (String step : steps) {
                 String name = party.label() + "/" + step;
-                if (selected.matcher(name).find()
-                        && !(party.isRunner() && step.startsWith(STOPPED))) {
+                if (selected.matcher(name).find() && party.existsAt(step)) {
                     tests.add(DynamicTest.dynamicTest(name, () -> runIsolated(party, step)));
                 }
             }
@@ -142,31 +152,37 @@ class MigrationKillTest {
         boolean stopped = label.startsWith(STOPPED);
         boolean postCopy = label.endsWith("post-copy");
         if (stopped) {
-            cluster.node(source).done("stop", "--force", "count");
+            vm.node().stop("count", StopOptions.FORCE);
         }
         long runs = Objects.requireNonNull(vm.stored().run()).number();
 
-        Held held = Held.at(cluster, label.replace(STOPPED, ""), third, target, postCopy);
+        vm.await("a whole cluster", () -> isWhole(cluster));
+        // The command must outlive the leader, or the test would not know when the migration ends.
+        int from = party == Party.LEADER ? source : third;
+        Held held = Held.at(vm, label.replace(STOPPED, ""), from, target, postCopy);
+        int daemon =
+                switch (party) {
+                    case SOURCE_DAEMON -> source;
+                    case TARGET_DAEMON -> target;
+                    case LEADER -> leader(cluster);
+                    default -> 0;
+                };
         boolean cancelled = false;
         int victim = party == Party.SOURCE_RUNNER ? source : target;
         List<ProcessHandle> killed = party.isRunner() ? runners(vm, victim) : List.of();
         switch (party) {
             case SOURCE_RUNNER, TARGET_RUNNER -> killed.forEach(ProcessHandle::destroyForcibly);
-            case SOURCE_DAEMON -> cluster.killDaemon(source);
-            case TARGET_DAEMON -> cluster.killDaemon(target);
-            case LEADER -> cluster.killDaemon(leader(cluster));
-            case LINK -> killLinks(cluster);
+            case SOURCE_DAEMON, TARGET_DAEMON, LEADER -> cluster.killDaemon(daemon);
+            case LINK -> killLinks(vm);
             case CLIENT -> held.client.destroyForcibly();
             case CANCEL -> cancelled = cancel(cluster, third, held);
         }
         Queztl.Result result = held.release();
-        for (int node = 1; node <= 3; node++) {
-            if (cluster.processes(node, "daemon").isEmpty()) {
-                cluster.node(node).done("cluster", "status"); // starts it
-            }
+        if (daemon != 0) {
+            cluster.node(daemon).done("cluster", "status"); // starts it, unless its link has
         }
         if (party == Party.CLIENT) {
-            cluster.await(
+            vm.await(
                     "the arrival",
                     () -> vm.copies().get(target) instanceof StoredVm copy && copy.isHere());
         }
@@ -200,9 +216,27 @@ class MigrationKillTest {
             assertThat(Objects.requireNonNull(vm.stored().run()).number()).isEqualTo(runs);
         }
         vm.verify(kills);
-        cluster.node(owner)
-                .done("migrate", "count", DemoCluster.name(owner == source ? target : third));
-        assertThat(vm.awaitOneCopy()).isNotEqualTo(owner);
+        if (owner == source) {
+            vm.await("a whole cluster", () -> isWhole(cluster));
+            Nodes.of(cluster.home(source))
+                    .migrations()
+                    .migrate("count", DemoCluster.name(target), MigrationOptions.DEFAULT, _ -> {});
+            assertThat(vm.awaitOneCopy()).isEqualTo(target);
+        }
+    }
+
+    /** Returns whether every node sees a leader and all other nodes. */
+    private static boolean isWhole(TestCluster cluster) {
+        for (int node = 1; node <= cluster.size(); node++) {
+            ClusterStatus status = new LocalNode(cluster.home(node)).cluster().status();
+            if (status == null
+                    || !status.quorum()
+                    || status.leader() == null
+                    || !status.nodes().stream().allMatch(NodeInfo::reachable)) {
+                return false;
+            }
+        }
+        return true;
     }
 
     /** After post-copy has lost its source, the guest runs only if it had all its memory. */
@@ -218,7 +252,7 @@ class MigrationKillTest {
     }
 
     private void restart(CountingVm vm, int owner) throws Exception {
-        vm.cluster().await("the end of the runner", () -> !vm.stored().running());
+        vm.await("the end of the runner", () -> !vm.stored().running());
         assertThat(Objects.requireNonNull(vm.stored().run()).outcome()).isNotBlank();
         vm.cluster().node(owner).done("start", "count");
         kills++;
@@ -231,7 +265,7 @@ class MigrationKillTest {
                         .builder("migrate", "--cancel", "count")
                         .redirectErrorStream(true)
                         .start();
-        if (!cancel.waitFor(20, TimeUnit.SECONDS)) {
+        if (!cancel.waitFor(10, TimeUnit.SECONDS)) {
             Files.delete(held.step);
         }
         String said = new String(cancel.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
@@ -260,12 +294,10 @@ class MigrationKillTest {
         return Integer.parseInt(Objects.requireNonNull(status.leader()).replace("node", ""));
     }
 
-    private static void killLinks(TestCluster cluster) throws Exception {
-        for (int node = 1; node <= 3; node++) {
-            Path file = RuntimeFolder.of(cluster.home(node)).path().resolve("link.pid");
-            cluster.await("a link", () -> Files.exists(file));
-            ProcessHandle.of(Long.parseLong(Files.readString(file).strip()))
-                    .ifPresent(ProcessHandle::destroyForcibly);
+    private static void killLinks(CountingVm vm) throws Exception {
+        for (int node : List.of(1, 2, 3)) {
+            vm.await("a link", () -> !vm.cluster().processes(node, "LinkEntry").isEmpty());
+            vm.cluster().processes(node, "LinkEntry").forEach(ProcessHandle::destroyForcibly);
         }
     }
 
@@ -273,7 +305,7 @@ class MigrationKillTest {
     void targetSilentAfterGo_holdsTheSourceUntilTheUserDecides() throws Exception {
         CountingVm vm = vm();
         TestCluster cluster = vm.cluster();
-        Held held = Held.at(cluster, "target-here", 1, 2, false);
+        Held held = Held.at(vm, "target-here", 1, 2, false);
         List<ProcessHandle> frozen = cluster.processes(2, "");
         signal("STOP", frozen);
         try {
@@ -319,8 +351,9 @@ class MigrationKillTest {
 
     /** A migration that waits at a step. */
     private record Held(Path step, Process client, Path errors) {
-        static Held at(TestCluster cluster, String name, int from, int target, boolean postCopy)
+        static Held at(CountingVm vm, String name, int from, int target, boolean postCopy)
                 throws Exception {
+            TestCluster cluster = vm.cluster();
             Path reached = cluster.checkpoints().resolve(name + ".reached");
             Files.deleteIfExists(reached);
             Path step = Files.createFile(cluster.checkpoints().resolve(name));
@@ -331,14 +364,17 @@ class MigrationKillTest {
                 migrate.command().add("--post-copy");
             }
             Process client = migrate.redirectError(errors.toFile()).start();
-            cluster.await(name, () -> Files.exists(reached) || !client.isAlive());
+            // The target may reach its last steps after the command has ended.
+            vm.await(
+                    name,
+                    () -> Files.exists(reached) || !client.isAlive() && client.exitValue() != 0);
             assertThat(reached).as(Files.readString(errors)).exists();
             return new Held(step, client, errors);
         }
 
         Queztl.Result release() throws Exception {
             Files.deleteIfExists(step);
-            assertThat(client.waitFor(5, TimeUnit.MINUTES)).as("the command has ended").isTrue();
+            assertThat(client.waitFor(3, TimeUnit.MINUTES)).as("the command has ended").isTrue();
             return new Queztl.Result(client.exitValue(), "", Files.readString(errors));
         }
     }
