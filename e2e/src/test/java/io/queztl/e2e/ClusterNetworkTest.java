@@ -3,6 +3,8 @@ package io.queztl.e2e;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.queztl.base.ErrorCode;
+import io.queztl.linux.PrivateFolder;
+import io.queztl.node.DaemonClient;
 import io.queztl.testkit.LongTest;
 import java.io.IOException;
 import java.io.InputStream;
@@ -10,6 +12,7 @@ import java.net.InetAddress;
 import java.net.ServerSocket;
 import java.net.Socket;
 import java.nio.charset.StandardCharsets;
+import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Random;
@@ -249,7 +252,9 @@ class ClusterNetworkTest extends ClusterFixture {
             }
             for (int node = 1; node <= 2; node++) {
                 int number = node;
-                own.await("a new daemon", () -> !own.processes(number, "daemon").isEmpty());
+                // Without a command, which would start the daemon itself.
+                Path socket = DaemonClient.rpcSocket(own.home(number));
+                own.await("a new daemon", () -> PrivateFolder.answers(socket));
             }
             own.await("a quorum", () -> own.node(2).run("rm", "-f", "web").status() == 0);
             // Refused until the new daemons have exchanged heartbeats and dropped the VM's record.

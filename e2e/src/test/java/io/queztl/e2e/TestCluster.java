@@ -27,7 +27,8 @@ import java.util.concurrent.Callable;
  * The nodes of {@code queztl cluster demo}, in a folder of a test's own. Nodes are counted from 1.
  */
 final class TestCluster implements AutoCloseable {
-    private static final Duration PATIENCE = Duration.ofMinutes(5);
+    private static final Duration PATIENCE =
+            Duration.ofSeconds(Integer.getInteger("queztl.test.patience", 300));
 
     private final Path folder;
     private final int size;

@@ -43,6 +43,8 @@ public final class QueztlProgram {
                     "-XX:Tier4BackEdgeThreshold=800000",
                     "-XX:CompileCommand=CompileThresholdScaling,com.sun.crypto.provider.*::*,0.01");
 
+    private static final List<String> LINK_HEAP = List.of("-Xms16m", "-Xmn8m");
+
     /** Prefixes of the options that are for this process alone. */
     private static final List<String> NOT_INHERITED =
             List.of(
@@ -80,13 +82,11 @@ public final class QueztlProgram {
     /** Returns the link of a cluster's member, which needs less heap than a VM's process. */
     public static ProcessBuilder link(Home home) {
         ProcessBuilder builder = builder(home, LINK_IN_MAIN_MODULE, LINK);
-        builder.command()
-                .replaceAll(option ->
-                        switch (option) {
-                            case "-Xms80m" -> "-Xms16m";
-                            case "-Xmn64m" -> "-Xmn8m";
-                            default -> option;
-                        });
+        // After the options that they override, so that a daemon that the link starts has those.
+        int young = builder.command().indexOf("-Xmn64m");
+        if (young >= 0) {
+            builder.command().addAll(young + 1, LINK_HEAP);
+        }
         builder.command().addAll(1, SERVICE_OPTIONS);
         return builder;
     }
@@ -115,7 +115,8 @@ public final class QueztlProgram {
      * Whether the script {@code queztl} has started this JVM, or one that passed its options on.
      */
     static boolean isMainModule() {
-        return MAIN.equals(System.getProperty("jdk.module.main.class"));
+        String main = System.getProperty("jdk.module.main.class");
+        return MAIN.equals(main) || LINK_IN_MAIN_MODULE.equals(main);
     }
 
     private static ProcessBuilder builder(Home home, String moduleMain, String classPathMain) {
@@ -133,9 +134,14 @@ public final class QueztlProgram {
      */
     private static @Nullable List<String> ownCommand() {
         List<String> command = new ArrayList<>();
-        for (String argument : ProcessText.commandLine()) {
+        for (String given : ProcessText.commandLine()) {
+            String argument =
+                    given.endsWith("/" + LINK_IN_MAIN_MODULE)
+                            ? given.replace(LINK_IN_MAIN_MODULE, MAIN)
+                            : given;
             if (NOT_INHERITED.stream().noneMatch(argument::startsWith)
-                    && !SERVICE_OPTIONS.contains(argument)) {
+                    && !SERVICE_OPTIONS.contains(argument)
+                    && !LINK_HEAP.contains(argument)) {
                 command.add(withoutDaemon(argument));
             }
             if (argument.equals(MAIN) || argument.endsWith("/" + MAIN)) {
