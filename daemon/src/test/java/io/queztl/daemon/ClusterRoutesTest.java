@@ -24,6 +24,13 @@ import org.junit.jupiter.params.provider.CsvSource;
 
 @Timeout(300)
 class ClusterRoutesTest {
+    static {
+        // The test is patched into the daemon's module, which has no use for an HTTP client.
+        ModuleLayer.boot()
+                .findModule("java.net.http")
+                .ifPresent(http -> ClusterRoutesTest.class.getModule().addReads(http));
+    }
+
     private static final HttpClient CLIENT = HttpClient.newHttpClient();
 
     @TempDir Path folder = Path.of("");
