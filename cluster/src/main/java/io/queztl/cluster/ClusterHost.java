@@ -12,12 +12,12 @@ import io.queztl.cluster.state.ClusterState;
 import io.queztl.node.LocalNode;
 import io.queztl.store.cluster.MemberFile;
 import java.io.IOException;
-import java.lang.reflect.InvocationTargetException;
+import java.lang.invoke.MethodHandles;
 import java.lang.reflect.Method;
 import java.lang.reflect.Proxy;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.List;
-import java.util.Objects;
 import java.util.function.Consumer;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
@@ -75,11 +75,12 @@ public final class ClusterHost implements AutoCloseable {
         if (method.getReturnType() == MigrationService.class) {
             return parts.migrations();
         }
-        try {
-            return method.invoke(parts.node(), arguments);
-        } catch (InvocationTargetException e) {
-            throw Objects.requireNonNullElse(e.getCause(), e);
-        }
+        // Not Method.invoke: under Queztl's JVM options it is a native frame, which pins a virtual
+        // thread to its carrier. A few event streams would then block all other requests.
+        return MethodHandles.publicLookup()
+                .unreflect(method)
+                .bindTo(parts.node())
+                .invokeWithArguments(arguments == null ? List.of() : Arrays.asList(arguments));
     }
 
     /** Resumes the node's membership without waiting for a quorum, and opens the private socket. */

@@ -45,7 +45,9 @@ class ClusterLibraryTest extends ClusterFixture {
                             QueztlException.class,
                             e -> assertThat(e.code()).isEqualTo(QueztlException.Code.NOT_FOUND));
 
-            node(1).refused(12, "Java program", "migrate", vm.name(), "node2");
+            Queztl.Result byOther = node(1).run("migrate", vm.name(), "node2");
+            assertThat(byOther.err()).contains("belongs to a Java program");
+            assertThat(byOther.status()).isEqualTo(12);
 
             AtomicBoolean cancelled = new AtomicBoolean();
             Migration slow =

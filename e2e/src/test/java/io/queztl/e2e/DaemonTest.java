@@ -6,6 +6,8 @@ import java.net.Socket;
 import java.net.http.HttpResponse;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.AfterEach;
@@ -129,6 +131,24 @@ class DaemonTest extends OwnFoldersFixture {
             reader.shutdownOutput();
             // It ends with the connection, which this VM never does.
             assertThat(reader.getInputStream().readAllBytes()).isNotEmpty();
+        }
+    }
+
+    /** A stream that pinned its virtual thread would take one of the few carriers for good. */
+    @Test
+    void moreEventStreamsThanCpus_leaveTheDaemonResponsive() throws Exception {
+        List<Socket> streams = new ArrayList<>();
+        try {
+            for (int i = 0; i < Runtime.getRuntime().availableProcessors() + 2; i++) {
+                streams.add(api.connect("/v1/events"));
+                streams.getLast().setSoTimeout(120_000);
+                assertThat(streams.getLast().getInputStream().read()).isEqualTo('H');
+            }
+            assertThat(api.done("GET", "/v1/vms")).isEmpty();
+        } finally {
+            for (Socket stream : streams) {
+                stream.close();
+            }
         }
     }
 

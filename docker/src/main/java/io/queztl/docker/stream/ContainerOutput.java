@@ -21,6 +21,7 @@ final class ContainerOutput implements Closeable {
     private final Engines.Located container;
     private final @Nullable Long before;
     private long position;
+    private long end = Long.MAX_VALUE;
 
     /** Opened before the response begins: a container with {@code --rm} may be gone soon after. */
     private @Nullable VmStream first;
@@ -38,6 +39,11 @@ final class ContainerOutput implements Closeable {
 
     private VmStream open(Engine engine) throws IOException {
         return engine.output(container.state().id(), position, before);
+    }
+
+    /** Leaves out what is written after a position. */
+    void endAt(long last) {
+        end = last;
     }
 
     /** Passes all output to a sink. An interrupt ends it. */
@@ -68,6 +74,9 @@ final class ContainerOutput implements Closeable {
                 announced = ByteBuffer.wrap(frame.data());
             } else if (announced != null) {
                 position = announced.getLong();
+                if (position > end) {
+                    return true;
+                }
                 deliver(frame, Instant.EPOCH.plusNanos(announced.getLong()), sink);
                 announced = null;
             } else if (Thread.interrupted()) {

@@ -5,6 +5,7 @@ import io.queztl.api.control.ExecFrames;
 import io.queztl.api.control.Operation;
 import io.queztl.api.control.VmStream;
 import io.queztl.docker.cluster.ContainerState;
+import io.queztl.docker.cluster.Engine;
 import io.queztl.docker.cluster.Engines;
 import io.queztl.docker.container.Container;
 import io.queztl.docker.container.Containers;
@@ -91,15 +92,18 @@ public final class StreamRoutes {
         Instant since = exchange.time("since", Instant.MIN);
         Instant until = exchange.time("until", Instant.MAX);
         String tail = exchange.query("tail");
-        long skipped =
+        Engine.OutputSize size =
                 tail.matches("[0-9]{1,15}")
-                        ? located.engine().measure(container.id(), since, output, errors).lines()
-                                - Long.parseLong(tail)
-                        : 0;
+                        ? located.engine().measure(container.id(), since, output, errors)
+                        : null;
+        long skipped = size == null ? 0 : size.lines() - Long.parseLong(tail);
         Long before = exchange.flag("follow") && container.running() ? container.runs() - 1 : null;
         try (ContainerOutput recorded = new ContainerOutput(engines, located, 0, before);
                 OutputStream out = exchange.stream(Frames.contentType(terminal));
                 Closeable _ = before == null ? null : exchange.interruptOnDisconnect()) {
+            if (size != null && before == null) {
+                recorded.endAt(size.end());
+            }
             LogLines lines =
                     new LogLines(
                             exchange.flag("timestamps"),
