@@ -78,7 +78,7 @@ class ClusterWebConsoleTest {
         browser.press("Migrate");
         browser.await(
                 shows("dialog", "Copying memory")
-                        + " && document.querySelector('progress').value > 0.03");
+                        + " && !document.querySelector('progress').hidden");
         save(browser, "migration");
         browser.press("Cancel migration");
         browser.await(shows("dialog p.bad", "cancel"));

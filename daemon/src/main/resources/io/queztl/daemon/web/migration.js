@@ -24,7 +24,8 @@ function progressView() {
     line.classList.toggle('bad', bad);
   };
   const show = (now, prefix = '') => {
-    const total = now ? now.sentBytes + now.remainingBytes : 0;
+    // Nothing remains until the source has measured its memory.
+    const total = now?.remainingBytes > 0 ? now.sentBytes + now.remainingBytes : 0;
     say(prefix + [
       now ? PHASES[now.phase] ?? now.phase : 'Starting',
       total > 0 && `${bytes(now.sentBytes)} of ${bytes(total)}`,
