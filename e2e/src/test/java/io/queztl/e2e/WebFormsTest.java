@@ -42,6 +42,7 @@ class WebFormsTest extends OwnFoldersFixture {
             Files.write(Path.of("target/web-phone.png"), browser.picture());
 
             browser.press("Create VM");
+            browser.await("document.querySelector('dialog[open] [name=memory]') !== null");
             browser.value("document.querySelector('[name=memory]').value = 'lots'");
             browser.press("Create");
             browser.await(
