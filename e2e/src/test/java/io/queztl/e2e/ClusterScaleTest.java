@@ -21,7 +21,7 @@ import java.util.Objects;
 import java.util.concurrent.Callable;
 import org.junit.jupiter.api.Test;
 
-/** Ten daemons with a thousand stopped VMs. Prints the figures of docs/inside/performance.md. */
+/** Ten daemons with a thousand stopped VMs. Prints memory and latencies. */
 @LongTest
 class ClusterScaleTest {
     private static final int NODES = Integer.getInteger("queztl.test.nodes", 10);
