@@ -18,7 +18,12 @@ final class MigrationErrors {
         }
         return new CommandException(
                 cause instanceof CommandException known ? known.code() : ErrorCode.HOST_FAILURE,
-                "cannot migrate VM '%s' to node '%s': %s.".formatted(vm, target, clause(cause)),
+                "cannot migrate VM '%s' to node '%s': %s."
+                        .formatted(
+                                vm,
+                                target,
+                                clause(cause)
+                                        .replace("cannot migrate VM '%s': ".formatted(vm), "")),
                 cause);
     }
 
