@@ -1,6 +1,7 @@
 package io.queztl.node;
 
 import io.queztl.base.CommandException;
+import io.queztl.base.DebugLog;
 import io.queztl.base.ErrorCode;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -121,6 +122,9 @@ public final class VmRouter {
                     if (!(lost && reconnect && (repeated || route != null))) {
                         throw e;
                     }
+                } else if (reconnect && e.code() == ErrorCode.NOT_FOUND) {
+                    // Waiting again is harmless, and locating the VM fails if it has been removed.
+                    DebugLog.ended(VmRouter.class, "a wait for a VM that has left", e);
                 } else if (!(lost ? reconnect : isDueToMigration(e, route))) {
                     throw e;
                 }
