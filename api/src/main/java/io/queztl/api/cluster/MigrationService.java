@@ -32,9 +32,7 @@ public interface MigrationService {
      * Cancels a migration even if its target does not answer, so that a paused source resumes. If
      * the guest has run at the target, that copy is deleted when the target returns.
      */
-    default void forceCancel(String vm) throws InterruptedException {
-        cancel(vm);
-    }
+    void forceCancel(String vm) throws InterruptedException;
 
     /** Keeps new VMs off a node, and migrates its VMs to the other nodes. */
     DrainResult drain(String node, MigrationOptions options, Consumer<MigrationProgress> progress)
