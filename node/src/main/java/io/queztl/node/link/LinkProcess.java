@@ -58,7 +58,7 @@ public final class LinkProcess implements AutoCloseable {
                         .start();
     }
 
-    /** Whether a link runs, whoever has started it. */
+    /** Whether a link runs, started by any process. */
     public synchronized boolean isRunning() throws IOException {
         try (LockFile free = LockFile.tryExclusive(files.lock())) {
             return free == null;

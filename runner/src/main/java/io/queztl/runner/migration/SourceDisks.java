@@ -95,7 +95,7 @@ final class SourceDisks {
                         chain.size() > 1);
     }
 
-    /** Returns the disks with the locations that the target is told. */
+    /** Returns the disks with the locations that the target receives. */
     List<DiskConfig> configs() {
         return disks.stream().map(Disk::config).toList();
     }
