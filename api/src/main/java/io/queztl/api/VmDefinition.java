@@ -2,6 +2,7 @@ package io.queztl.api;
 
 import io.queztl.api.spec.Guest;
 import io.queztl.api.spec.HealthCheckSpec;
+import io.queztl.api.spec.PlacementSpec;
 import io.queztl.api.spec.Restart;
 import io.queztl.api.spec.VmSpec;
 import io.queztl.base.CommandException;
@@ -24,6 +25,7 @@ import org.jspecify.annotations.Nullable;
  * @param folder where relative paths of the spec start; null for the node's working directory
  * @param node the cluster member on which to create the VM, or {@link #LOCAL}; null to let the
  *     cluster choose. It is not stored.
+ * @param placement where a cluster may run it
  */
 public record VmDefinition(
         VmSpec spec,
@@ -32,7 +34,8 @@ public record VmDefinition(
         Map<String, String> labels,
         boolean autoRemove,
         @Nullable Path folder,
-        @Nullable String node) {
+        @Nullable String node,
+        PlacementSpec placement) {
     /** In place of a node's name: this node, without a record in its cluster. */
     public static final String LOCAL = ".";
 
@@ -47,6 +50,18 @@ public record VmDefinition(
         this(spec, restart, health, labels, autoRemove, folder, null);
     }
 
+    /** Creates a definition with the default placement. */
+    public VmDefinition(
+            VmSpec spec,
+            Restart restart,
+            @Nullable HealthCheckSpec health,
+            Map<String, String> labels,
+            boolean autoRemove,
+            @Nullable Path folder,
+            @Nullable String node) {
+        this(spec, restart, health, labels, autoRemove, folder, node, PlacementSpec.DEFAULT);
+    }
+
     /** Copies the labels. */
     public VmDefinition {
         labels = Map.copyOf(labels);
@@ -59,7 +74,8 @@ public record VmDefinition(
 
     /** Returns a copy with another spec. */
     public VmDefinition withSpec(VmSpec other) {
-        return new VmDefinition(other, restart, health, labels, autoRemove, folder, node);
+        return new VmDefinition(
+                other, restart, health, labels, autoRemove, folder, node, placement);
     }
 
     /** Returns a copy with another name; null for any free name. */
@@ -69,32 +85,38 @@ public record VmDefinition(
 
     /** Returns a copy with another restart policy. */
     public VmDefinition withRestart(Restart other) {
-        return new VmDefinition(spec, other, health, labels, autoRemove, folder, node);
+        return new VmDefinition(spec, other, health, labels, autoRemove, folder, node, placement);
     }
 
     /** Returns a copy with another health check. */
     public VmDefinition withHealth(@Nullable HealthCheckSpec other) {
-        return new VmDefinition(spec, restart, other, labels, autoRemove, folder, node);
+        return new VmDefinition(spec, restart, other, labels, autoRemove, folder, node, placement);
     }
 
     /** Returns a copy with other labels. */
     public VmDefinition withLabels(Map<String, String> other) {
-        return new VmDefinition(spec, restart, health, other, autoRemove, folder, node);
+        return new VmDefinition(spec, restart, health, other, autoRemove, folder, node, placement);
     }
 
     /** Returns a copy that is transient or persistent. */
     public VmDefinition withAutoRemove(boolean other) {
-        return new VmDefinition(spec, restart, health, labels, other, folder, node);
+        return new VmDefinition(spec, restart, health, labels, other, folder, node, placement);
     }
 
     /** Returns a copy whose relative paths start in another folder. */
     public VmDefinition withFolder(@Nullable Path other) {
-        return new VmDefinition(spec, restart, health, labels, autoRemove, other, node);
+        return new VmDefinition(spec, restart, health, labels, autoRemove, other, node, placement);
     }
 
     /** Returns a copy that requests another node. */
     public VmDefinition withNode(@Nullable String other) {
-        return new VmDefinition(spec, restart, health, labels, autoRemove, folder, other);
+        return new VmDefinition(
+                spec, restart, health, labels, autoRemove, folder, other, placement);
+    }
+
+    /** Returns a copy with another placement. */
+    public VmDefinition withPlacement(PlacementSpec other) {
+        return new VmDefinition(spec, restart, health, labels, autoRemove, folder, node, other);
     }
 
     /**
@@ -135,6 +157,7 @@ public record VmDefinition(
      * @throws CommandException if the components contradict each other
      */
     public void validate() {
+        placement.validate();
         if (autoRemove && !restart.equals(Restart.NO)) {
             throw CommandException.usage(
                     "an auto-removed VM cannot have a restart policy; leave one of them out.");

@@ -1,6 +1,7 @@
 package io.queztl.api;
 
 import io.queztl.api.spec.HealthCheckSpec;
+import io.queztl.api.spec.PlacementSpec;
 import io.queztl.api.spec.Restart;
 import io.queztl.api.spec.VmSpec;
 import io.queztl.api.spec.VmSpecJson;
@@ -16,14 +17,15 @@ import org.jspecify.annotations.Nullable;
  * A {@link VmDefinition} as JSON: a VM description ({@link VmSpecJson}) with optional further keys.
  * Keys with default values are left out, so a plain description is a definition, too.
  *
- * <p>Users write {@code restart}, {@code health} and {@code labels}. Messages between processes
- * also carry {@code autoRemove}, {@code folder} and {@code node}, which a user chooses by how the
- * VM is started.
+ * <p>Users write {@code restart}, {@code health}, {@code labels} and {@code placement}. Messages
+ * between processes also carry {@code autoRemove}, {@code folder} and {@code node}, which a user
+ * chooses by how the VM is started.
  */
 public final class VmDefinitionJson {
     private static final String RESTART = "restart";
     private static final String HEALTH = "health";
     private static final String LABELS = "labels";
+    private static final String PLACEMENT = "placement";
     private static final String AUTO_REMOVE = "autoRemove";
     private static final String FOLDER = "folder";
     private static final String NODE = "node";
@@ -46,6 +48,9 @@ public final class VmDefinitionJson {
         }
         if (!definition.labels().isEmpty()) {
             members.put(LABELS, new TreeMap<>(definition.labels()));
+        }
+        if (!definition.placement().isDefault()) {
+            members.put(PLACEMENT, PlacementJson.members(definition.placement()));
         }
         return members;
     }
@@ -85,6 +90,7 @@ public final class VmDefinitionJson {
         Object restart = rest.remove(RESTART);
         Object health = rest.remove(HEALTH);
         Object labels = rest.remove(LABELS);
+        Object placement = rest.remove(PLACEMENT);
         VmSpec spec = VmSpecJson.read(rest, source, home);
         try {
             VmDefinition definition =
@@ -94,7 +100,9 @@ public final class VmDefinitionJson {
                             readHealth(health),
                             readLabels(labels),
                             false,
-                            null);
+                            null,
+                            null,
+                            readPlacement(placement));
             definition.validate();
             return definition;
         } catch (CommandException e) {
@@ -146,6 +154,11 @@ public final class VmDefinitionJson {
     /** Reads the value of {@code health}, which may be absent. */
     public static @Nullable HealthCheckSpec readHealth(@Nullable Object json) {
         return json == null ? null : HealthCheckJson.read(json);
+    }
+
+    /** Reads the value of {@code placement}, which may be absent. */
+    public static PlacementSpec readPlacement(@Nullable Object json) {
+        return json == null ? PlacementSpec.DEFAULT : PlacementJson.read(json);
     }
 
     /** Reads the value of {@code labels}, which may be absent, into a mutable map. */

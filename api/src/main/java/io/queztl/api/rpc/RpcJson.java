@@ -1,6 +1,7 @@
 package io.queztl.api.rpc;
 
 import io.queztl.api.Node;
+import io.queztl.api.PlacementJson;
 import io.queztl.api.VmDefinition;
 import io.queztl.api.VmDefinitionJson;
 import io.queztl.api.control.Arguments;
@@ -8,6 +9,7 @@ import io.queztl.api.control.ControlException;
 import io.queztl.api.control.Operation;
 import io.queztl.api.control.Operations;
 import io.queztl.api.control.VmStream;
+import io.queztl.api.spec.PlacementSpec;
 import io.queztl.api.spec.VmSpec;
 import io.queztl.api.spec.VmSpecJson;
 import io.queztl.base.CommandException;
@@ -54,6 +56,9 @@ public final class RpcJson {
                                 new RecordJson.Codec<VmSpec>(
                                         spec -> VmSpecJson.members(spec, home),
                                         members -> VmSpecJson.read(members, SOURCE, home)),
+                                PlacementSpec.class,
+                                new RecordJson.Codec<PlacementSpec>(
+                                        PlacementJson::members, PlacementJson::readMessage),
                                 Operation.class,
                                 new RecordJson.Codec<Operation<?>>(RpcJson::write, RpcJson::read)));
     }

@@ -10,6 +10,7 @@ import io.queztl.cluster.replica.Replica;
 import io.queztl.cluster.state.Change;
 import io.queztl.cluster.state.ClusterState;
 import io.queztl.cluster.state.ClusterStore;
+import io.queztl.cluster.state.Leadership;
 import io.queztl.cluster.state.MemberChange;
 import io.queztl.cluster.state.Seat;
 import java.io.IOException;
@@ -20,6 +21,7 @@ import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
+import java.util.concurrent.atomic.AtomicReference;
 import org.jspecify.annotations.Nullable;
 
 /** The replicated state, on a voter or a listener. Thread-safe. */
@@ -36,8 +38,12 @@ public final class RaftStore implements ClusterStore, AutoCloseable {
     private final VoterDuty duty;
     private final Replication service;
     private final List<Thread> threads = new ArrayList<>();
+    private final AtomicReference<Election> election = new AtomicReference<>(new Election(0, 0));
     private volatile @Nullable String lastLeader;
     private volatile boolean closed;
+
+    /** When this member first noticed that it leads in a term. */
+    private record Election(long term, long nanos) {}
 
     /** Creates the store of a member. It answers from its stored ledger until it is started. */
     public RaftStore(RaftNode node) {
@@ -88,6 +94,20 @@ public final class RaftStore implements ClusterStore, AutoCloseable {
     @Override
     public ClusterState await(long index, Duration timeout) throws InterruptedException {
         return replica.await(ledger -> ledger.state().index() > index, timeout).state();
+    }
+
+    @Override
+    public @Nullable Leadership leadership() {
+        long term = duty.report().leaderTerm();
+        if (term == 0) {
+            // Terms start again after a recovery.
+            election.set(new Election(0, 0));
+            return null;
+        }
+        long now = System.nanoTime();
+        Election seen =
+                election.updateAndGet(last -> last.term() == term ? last : new Election(term, now));
+        return new Leadership(term, Duration.ofNanos(Math.max(now - seen.nanos(), 0)));
     }
 
     @Override

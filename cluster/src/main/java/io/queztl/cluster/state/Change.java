@@ -4,7 +4,16 @@ package io.queztl.cluster.state;
  * An entry of the replicated log. Each is a record of plain data, and its simple name, which is
  * unique among all changes, is its type in the log.
  */
-public sealed interface Change permits MemberChange, VmChange, MigrationChange, NetworkChange {
+public sealed interface Change
+        permits MemberChange,
+                VmChange,
+                MigrationChange,
+                NetworkChange,
+                SettingChange,
+                FailoverChange,
+                CheckpointChange,
+                GroupChange,
+                VolumeChange {
     /**
      * Returns the next state. Every member computes it, so it depends on nothing but the change and
      * the state.

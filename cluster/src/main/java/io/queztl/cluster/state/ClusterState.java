@@ -9,6 +9,9 @@ import org.jspecify.annotations.Nullable;
 /**
  * All that the members agree on. Immutable.
  *
+ * <p>A ledger of version 1 lacks the sections after the roster, and each is then read from an empty
+ * JSON object. So a section's components are maps, lists, booleans or nullable.
+ *
  * @param index grows with each change
  * @param members by name
  * @param vms by id
@@ -18,13 +21,28 @@ public record ClusterState(
         Map<String, Member> members,
         Map<String, VmRecord> vms,
         Networks networks,
-        Roster roster) {
+        Roster roster,
+        Settings settings,
+        Failovers failovers,
+        Checkpoints checkpoints,
+        Groups groups,
+        Volumes volumes) {
     /** The highest {@link Change#version} that this Queztl supports. */
-    public static final int VERSION = 1;
+    public static final int VERSION = 2;
 
     /** The state before the first change. */
     public static final ClusterState EMPTY =
-            new ClusterState(0, Map.of(), Map.of(), Networks.NONE, Roster.EMPTY);
+            new ClusterState(
+                    0,
+                    Map.of(),
+                    Map.of(),
+                    Networks.NONE,
+                    Roster.EMPTY,
+                    Settings.NONE,
+                    Failovers.NONE,
+                    Checkpoints.NONE,
+                    Groups.NONE,
+                    Volumes.NONE);
 
     /** Copies the maps. Their order is unspecified, so a change must not depend on it. */
     public ClusterState {
@@ -50,32 +68,158 @@ public record ClusterState(
 
     /** Returns a copy with another index. */
     public ClusterState at(long other) {
-        return new ClusterState(other, members, vms, networks, roster);
+        return new ClusterState(
+                other,
+                members,
+                vms,
+                networks,
+                roster,
+                settings,
+                failovers,
+                checkpoints,
+                groups,
+                volumes);
     }
 
     /** Returns a copy in which a member is added or replaced; null removes it. */
     public ClusterState withMember(String name, @Nullable Member member) {
-        return new ClusterState(index, with(members, name, member), vms, networks, roster);
+        return new ClusterState(
+                index,
+                with(members, name, member),
+                vms,
+                networks,
+                roster,
+                settings,
+                failovers,
+                checkpoints,
+                groups,
+                volumes);
     }
 
     /** Returns a copy in which a VM is added or replaced; null removes it. */
     public ClusterState withVm(String id, @Nullable VmRecord vm) {
-        return new ClusterState(index, members, with(vms, id, vm), networks, roster);
+        return new ClusterState(
+                index,
+                members,
+                with(vms, id, vm),
+                networks,
+                roster,
+                settings,
+                failovers,
+                checkpoints,
+                groups,
+                volumes);
     }
 
     /** Returns a copy with other networks. */
     public ClusterState withNetworks(Networks other) {
-        return new ClusterState(index, members, vms, other, roster);
+        return new ClusterState(
+                index,
+                members,
+                vms,
+                other,
+                roster,
+                settings,
+                failovers,
+                checkpoints,
+                groups,
+                volumes);
     }
 
     /** Returns a copy with other VMs. */
     public ClusterState withVms(Map<String, VmRecord> other) {
-        return new ClusterState(index, members, other, networks, roster);
+        return new ClusterState(
+                index,
+                members,
+                other,
+                networks,
+                roster,
+                settings,
+                failovers,
+                checkpoints,
+                groups,
+                volumes);
     }
 
     /** Returns a copy with another roster. */
     public ClusterState withRoster(Roster other) {
-        return new ClusterState(index, members, vms, networks, other);
+        return new ClusterState(
+                index,
+                members,
+                vms,
+                networks,
+                other,
+                settings,
+                failovers,
+                checkpoints,
+                groups,
+                volumes);
+    }
+
+    /** Returns a copy with other settings. */
+    public ClusterState withSettings(Settings other) {
+        return new ClusterState(
+                index,
+                members,
+                vms,
+                networks,
+                roster,
+                other,
+                failovers,
+                checkpoints,
+                groups,
+                volumes);
+    }
+
+    /** Returns a copy with other failovers. */
+    public ClusterState withFailovers(Failovers other) {
+        return new ClusterState(
+                index,
+                members,
+                vms,
+                networks,
+                roster,
+                settings,
+                other,
+                checkpoints,
+                groups,
+                volumes);
+    }
+
+    /** Returns a copy with other checkpoints. */
+    public ClusterState withCheckpoints(Checkpoints other) {
+        return new ClusterState(
+                index, members, vms, networks, roster, settings, failovers, other, groups, volumes);
+    }
+
+    /** Returns a copy with other groups. */
+    public ClusterState withGroups(Groups other) {
+        return new ClusterState(
+                index,
+                members,
+                vms,
+                networks,
+                roster,
+                settings,
+                failovers,
+                checkpoints,
+                other,
+                volumes);
+    }
+
+    /** Returns a copy with other volumes. */
+    public ClusterState withVolumes(Volumes other) {
+        return new ClusterState(
+                index,
+                members,
+                vms,
+                networks,
+                roster,
+                settings,
+                failovers,
+                checkpoints,
+                groups,
+                other);
     }
 
     /** Returns a copy of a map in which one entry is set; null removes it. */

@@ -2,6 +2,7 @@ package io.queztl.cluster.state;
 
 import io.queztl.base.ErrorCode;
 import java.time.Duration;
+import org.jspecify.annotations.Nullable;
 
 /** One member's access to the replicated state. Thread-safe. */
 public interface ClusterStore {
@@ -30,4 +31,9 @@ public interface ClusterStore {
      * it.
      */
     ClusterState await(long index, Duration timeout) throws InterruptedException;
+
+    /** Returns at once since when this member is the leader; null if it is not. */
+    default @Nullable Leadership leadership() {
+        return null;
+    }
 }

@@ -176,6 +176,7 @@ public sealed interface MemberChange extends Change {
             vms.values().removeIf(vm -> vm.node().equals(node));
             return state.withVms(vms)
                     .withMember(node, null)
+                    .withSettings(state.settings().withLabels(node, Map.of()))
                     .withRoster(state.roster().withLeaving(leaving).withVersion(node, null));
         }
     }

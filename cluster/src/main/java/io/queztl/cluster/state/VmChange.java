@@ -13,6 +13,11 @@ public sealed interface VmChange extends Change {
     /** Adds a VM. */
     record AddVm(VmRecord vm) implements VmChange {
         @Override
+        public int version() {
+            return vm.placement().isDefault() && vm.reason() == null ? 1 : 2;
+        }
+
+        @Override
         public ClusterState apply(ClusterState state) {
             state.member(vm.node());
             VmRecord known = state.vms().get(vm.id());

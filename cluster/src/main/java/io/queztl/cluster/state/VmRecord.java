@@ -1,6 +1,7 @@
 package io.queztl.cluster.state;
 
 import io.queztl.api.VmDefinition;
+import io.queztl.api.spec.PlacementSpec;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -12,6 +13,8 @@ import org.jspecify.annotations.Nullable;
  *     empty if it is too large
  * @param migration null unless it is being migrated
  * @param origin the member on which it was first registered
+ * @param placement that of its definition
+ * @param reason why it is on its node; null if a user migrated it there, or it is not known
  */
 public record VmRecord(
         String id,
@@ -22,7 +25,9 @@ public record VmRecord(
         long memoryBytes,
         String definition,
         @Nullable Migration migration,
-        String origin) {
+        String origin,
+        PlacementSpec placement,
+        @Nullable Reason reason) {
     /** Creates the record of a VM that was registered on {@code node}. */
     public VmRecord(
             String id,
@@ -33,7 +38,18 @@ public record VmRecord(
             long memoryBytes,
             String definition,
             @Nullable Migration migration) {
-        this(id, name, node, epoch, cpus, memoryBytes, definition, migration, node);
+        this(
+                id,
+                name,
+                node,
+                epoch,
+                cpus,
+                memoryBytes,
+                definition,
+                migration,
+                node,
+                PlacementSpec.DEFAULT,
+                null);
     }
 
     /**
@@ -43,19 +59,89 @@ public record VmRecord(
      */
     public record Migration(String id, String target, long epoch) {}
 
-    /** Returns a copy with another node, epoch and migration. */
+    /**
+     * Why a VM is on its node.
+     *
+     * @param text for {@code queztl inspect}
+     * @param movable whether rebalancing may migrate it
+     */
+    public record Reason(String text, boolean movable) {}
+
+    /** Returns a copy with another placement. */
+    public VmRecord withPlacement(PlacementSpec other) {
+        return new VmRecord(
+                id,
+                name,
+                node,
+                epoch,
+                cpus,
+                memoryBytes,
+                definition,
+                migration,
+                origin,
+                other,
+                reason);
+    }
+
+    /** Returns a copy with another reason. */
+    public VmRecord because(@Nullable Reason other) {
+        return new VmRecord(
+                id,
+                name,
+                node,
+                epoch,
+                cpus,
+                memoryBytes,
+                definition,
+                migration,
+                origin,
+                placement,
+                other);
+    }
+
+    /** Returns a copy with another node, epoch and migration. On another node it has no reason. */
     public VmRecord placed(String otherNode, long otherEpoch, @Nullable Migration other) {
         return new VmRecord(
-                id, name, otherNode, otherEpoch, cpus, memoryBytes, definition, other, origin);
+                id,
+                name,
+                otherNode,
+                otherEpoch,
+                cpus,
+                memoryBytes,
+                definition,
+                other,
+                origin,
+                placement,
+                otherNode.equals(node) ? reason : null);
     }
 
     VmRecord named(String other) {
         return new VmRecord(
-                id, other, node, epoch, cpus, memoryBytes, definition, migration, origin);
+                id,
+                other,
+                node,
+                epoch,
+                cpus,
+                memoryBytes,
+                definition,
+                migration,
+                origin,
+                placement,
+                reason);
     }
 
     VmRecord defined(int otherCpus, long otherMemoryBytes, String other) {
         return new VmRecord(
-                id, name, node, epoch, otherCpus, otherMemoryBytes, other, migration, origin);
+                id,
+                name,
+                node,
+                epoch,
+                otherCpus,
+                otherMemoryBytes,
+                other,
+                migration,
+                origin,
+                placement,
+                reason);
     }
 }

@@ -21,14 +21,15 @@ final class VmRecords {
     static VmRecord of(
             String id, String name, String node, long epoch, VmDefinition vm, Home home) {
         return new VmRecord(
-                id,
-                name,
-                node,
-                epoch,
-                vm.spec().cpus(),
-                vm.spec().memoryBytes(),
-                text(vm, home),
-                null);
+                        id,
+                        name,
+                        node,
+                        epoch,
+                        vm.spec().cpus(),
+                        vm.spec().memoryBytes(),
+                        text(vm, home),
+                        null)
+                .withPlacement(vm.placement());
     }
 
     /** Returns the value of {@link VmRecord#definition}. */

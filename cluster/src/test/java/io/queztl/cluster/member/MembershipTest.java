@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.queztl.api.cluster.NodeInfo;
 import io.queztl.base.ErrorCode;
 import io.queztl.base.files.CacheFolder;
+import io.queztl.cluster.state.ClusterState;
 import io.queztl.cluster.state.MemberChange;
 import io.queztl.cluster.state.MigrationChange;
 import io.queztl.cluster.state.Seat;
@@ -91,17 +92,19 @@ class MembershipTest extends NodesFixture {
     void changeOfANewerVersion_isRefusedUntilAllMembersHaveIt() throws Exception {
         TestNode a = founder();
         TestNode b = joined(a);
-        b.start(2);
-        await("b's version", () -> a.store().current().roster().version("b") == 2);
+        int next = ClusterState.VERSION + 1;
+        b.start(next);
+        await("b's version", () -> a.store().current().roster().version("b") == next);
         b.store().commit(mark("old"));
-        refused(ErrorCode.CONFLICT, "newer Queztl on a", () -> b.store().commit(mark("new"), 2));
+        refused(ErrorCode.CONFLICT, "newer Queztl on a", () -> b.store().commit(mark("new"), next));
 
-        a.start(2);
-        await("a's version", () -> b.store().current().roster().version("a") == 2);
-        assertThat(b.store().commit(mark("new"), 2).roster().tokens()).containsKeys("old", "new");
+        a.start(next);
+        await("a's version", () -> b.store().current().roster().version("a") == next);
+        assertThat(b.store().commit(mark("new"), next).roster().tokens())
+                .containsKeys("old", "new");
 
         refused(ErrorCode.CONFLICT, "upgrade it", () -> joined(a));
-        b.start(1);
+        b.start(ClusterState.VERSION);
         refused(ErrorCode.CONFLICT, "upgrade it", b::status);
     }
 

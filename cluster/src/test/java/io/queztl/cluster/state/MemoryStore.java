@@ -4,11 +4,13 @@ import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
 import java.time.Duration;
 import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
 
 /** A store without replication, which the nodes of a test share. */
 public final class MemoryStore implements ClusterStore {
     private ClusterState state;
     private boolean quorum = true;
+    private @Nullable Leadership leadership;
 
     /** Creates an empty store. */
     public MemoryStore() {
@@ -23,6 +25,16 @@ public final class MemoryStore implements ClusterStore {
     /** Takes the quorum away, or gives it back. */
     public synchronized void quorum(boolean present) {
         quorum = present;
+    }
+
+    /** Makes every user of this store the leader, or none. */
+    public synchronized void leadership(@Nullable Leadership other) {
+        leadership = other;
+    }
+
+    @Override
+    public synchronized @Nullable Leadership leadership() {
+        return leadership;
     }
 
     @Override

@@ -2,10 +2,14 @@ package io.queztl.store.vm;
 
 import io.queztl.api.VmDefinition;
 import io.queztl.api.spec.HealthCheckSpec;
+import io.queztl.api.spec.PlacementSpec;
 import io.queztl.api.spec.VmSpecJson;
 import io.queztl.base.CommandException;
+import io.queztl.base.ErrorCode;
+import io.queztl.base.files.CacheFolder;
 import io.queztl.base.files.Home;
 import java.io.IOException;
+import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.time.Instant;
 import java.util.Objects;
@@ -18,6 +22,7 @@ import java.util.Objects;
  */
 public final class StoredDefinition {
     private static final String HEALTH_CHECK = "healthcheck.json";
+    private static final String PLACEMENT = "placement.json";
 
     private StoredDefinition() {}
 
@@ -54,8 +59,33 @@ public final class StoredDefinition {
                                     || definition.effectiveHealth() != null) {
                                 VmFile.write(vm.folder().resolve(HEALTH_CHECK), requested);
                             }
+                            if (!definition.placement().isDefault()) {
+                                VmFile.write(
+                                        vm.folder().resolve(PLACEMENT), definition.placement());
+                            }
                             filling.fill(vm);
                         });
+    }
+
+    /**
+     * Reads the placement of a VM.
+     *
+     * @throws CommandException if its file is damaged: a VM that fails over must not run without
+     *     its lease
+     */
+    public static PlacementSpec placement(StoredVm vm) {
+        Path file = vm.folder().resolve(PLACEMENT);
+        try {
+            return VmFile.read(file, PlacementSpec.class);
+        } catch (NoSuchFileException e) {
+            return PlacementSpec.DEFAULT;
+        } catch (IOException e) {
+            throw new CommandException(
+                    ErrorCode.HOST_FAILURE,
+                    "cannot read %s: %s; restore the file, or remove the VM."
+                            .formatted(file, CacheFolder.reason(e)),
+                    e);
+        }
     }
 
     /**
@@ -72,7 +102,9 @@ public final class StoredDefinition {
                         null,
                         metadata.labels(),
                         false,
-                        metadata.folder());
+                        metadata.folder(),
+                        null,
+                        placement(vm));
         try {
             HealthCheckSpec health =
                     VmFile.read(vm.folder().resolve(HEALTH_CHECK), Requested.class).health();

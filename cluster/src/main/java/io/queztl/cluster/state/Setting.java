@@ -1,0 +1,134 @@
+package io.queztl.cluster.state;
+
+import io.queztl.base.CommandException;
+import io.queztl.base.ErrorCode;
+import java.util.function.UnaryOperator;
+import java.util.stream.Stream;
+
+/** The keys of {@code queztl cluster config}. A value is checked when it is set. */
+public enum Setting {
+    CPU_OVERCOMMIT(
+            "cpu-overcommit",
+            Setting.UNLIMITED,
+            "the most vCPUs for each CPU of a node",
+            Setting::ratio),
+    MEMORY_OVERCOMMIT(
+            "memory-overcommit",
+            Setting.UNLIMITED,
+            "the most guest RAM for each byte of a node's memory",
+            Setting::ratio),
+    FAILOVER_RESERVE(
+            "failover-reserve",
+            "on",
+            "keep room for the --ha VMs of any one node",
+            Setting::onOrOff),
+    REBALANCE("rebalance", "off", "migrate VMs from busy nodes to idle ones", Setting::onOrOff),
+    REBALANCE_THRESHOLD(
+            "rebalance-threshold",
+            "25",
+            "how far above the average, in percent, a node's load starts rebalancing",
+            text -> number(text, 5, 1000)),
+    REBALANCE_MOVES(
+            "rebalance-moves",
+            "2",
+            "the most migrations that rebalancing starts in a round",
+            text -> number(text, 1, 100)),
+    REBALANCE_INTERVAL(
+            "rebalance-interval",
+            "60",
+            "the seconds between two rounds of rebalancing",
+            text -> number(text, 1, 86_400));
+
+    /** The value of a ratio that sets no limit. */
+    public static final String UNLIMITED = "unlimited";
+
+    private final String key;
+    private final String defaultValue;
+    private final String meaning;
+
+    @SuppressWarnings("ImmutableEnumChecker") // a pure function
+    private final UnaryOperator<String> parser;
+
+    /**
+     * @param parser returns the value to store; or throws an {@link IllegalArgumentException} whose
+     *     message completes "expected ..."
+     */
+    Setting(String key, String defaultValue, String meaning, UnaryOperator<String> parser) {
+        this.key = key;
+        this.defaultValue = defaultValue;
+        this.meaning = meaning;
+        this.parser = parser;
+    }
+
+    /**
+     * Returns the setting with a key.
+     *
+     * @throws CommandException if there is none
+     */
+    public static Setting of(String key) {
+        for (Setting each : values()) {
+            if (each.key.equals(key)) {
+                return each;
+            }
+        }
+        throw new CommandException(
+                ErrorCode.NOT_FOUND,
+                "unknown cluster setting '%s'; expected one of %s."
+                        .formatted(
+                                key,
+                                String.join(", ", Stream.of(values()).map(Setting::key).toList())));
+    }
+
+    /** Returns the name that users type. */
+    public String key() {
+        return key;
+    }
+
+    /** Returns the value that applies until one is set. */
+    public String defaultValue() {
+        return defaultValue;
+    }
+
+    /** Returns a short explanation for users. */
+    public String meaning() {
+        return meaning;
+    }
+
+    /**
+     * Returns a value as it is stored.
+     *
+     * @throws CommandException if it is invalid
+     */
+    public String parse(String value) {
+        try {
+            return parser.apply(value);
+        } catch (IllegalArgumentException e) {
+            throw CommandException.usage(
+                    "invalid value '%s' for '%s'; expected %s."
+                            .formatted(value, key, e.getMessage()));
+        }
+    }
+
+    private static String ratio(String text) {
+        if (text.equals(UNLIMITED)
+                || text.matches("[0-9]{1,3}(\\.[0-9]{1,2})?") && Double.parseDouble(text) >= 0.1) {
+            return text;
+        }
+        throw new IllegalArgumentException("a ratio from 0.1 to 999, such as 1.5, or 'unlimited'");
+    }
+
+    private static String onOrOff(String text) {
+        if (text.equals("on") || text.equals("off")) {
+            return text;
+        }
+        throw new IllegalArgumentException("'on' or 'off'");
+    }
+
+    private static String number(String text, int least, int most) {
+        int number = text.matches("[0-9]{1,9}") ? Integer.parseInt(text) : -1;
+        if (number < least || number > most) {
+            throw new IllegalArgumentException("a whole number from " + least + " to " + most);
+        }
+        return Integer.toString(number);
+    }
+}

@@ -1,0 +1,56 @@
+package io.queztl.cluster.state;
+
+import java.util.HashMap;
+import java.util.Map;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The section of the state that holds what the administrator has configured. Immutable.
+ *
+ * @param values those that have been set, by {@link Setting#key}
+ * @param nodeLabels the labels of the members that have any, by name
+ */
+public record Settings(Map<String, String> values, Map<String, Map<String, String>> nodeLabels) {
+    /** The section before its first change. */
+    public static final Settings NONE = new Settings(Map.of(), Map.of());
+
+    /** Copies the maps. */
+    public Settings {
+        values = Map.copyOf(values);
+        Map<String, Map<String, String>> copies = new HashMap<>();
+        nodeLabels.forEach((node, labels) -> copies.put(node, Map.copyOf(labels)));
+        nodeLabels = Map.copyOf(copies);
+    }
+
+    /** Returns the value of a setting, or its default. */
+    public String get(Setting setting) {
+        return values.getOrDefault(setting.key(), setting.defaultValue());
+    }
+
+    /** Returns whether a setting is {@code on}. */
+    public boolean isOn(Setting setting) {
+        return get(setting).equals("on");
+    }
+
+    /** Returns the value of a numeric setting; infinity for {@link Setting#UNLIMITED}. */
+    public double number(Setting setting) {
+        String value = get(setting);
+        return value.equals(Setting.UNLIMITED)
+                ? Double.POSITIVE_INFINITY
+                : Double.parseDouble(value);
+    }
+
+    /** Returns the labels of a member. */
+    public Map<String, String> labels(String node) {
+        return nodeLabels.getOrDefault(node, Map.of());
+    }
+
+    Settings withValue(Setting setting, @Nullable String value) {
+        return new Settings(ClusterState.with(values, setting.key(), value), nodeLabels);
+    }
+
+    Settings withLabels(String node, Map<String, String> labels) {
+        return new Settings(
+                values, ClusterState.with(nodeLabels, node, labels.isEmpty() ? null : labels));
+    }
+}
