@@ -13,9 +13,8 @@ import io.queztl.docker.image.ImageRoutes;
 import io.queztl.docker.image.StoredImages;
 import io.queztl.docker.volume.VolumeRoutes;
 import io.queztl.guests.oci.StepStore;
+import io.queztl.linux.UsableMemory;
 import java.io.IOException;
-import java.nio.file.Files;
-import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
@@ -129,7 +128,7 @@ public final class SystemRoutes {
                 "RegistryConfig",
                 Map.of("InsecureRegistryCIDRs", List.of("127.0.0.0/8"), "IndexConfigs", Map.of()));
         members.put("NCPU", Runtime.getRuntime().availableProcessors());
-        members.put("MemTotal", memory());
+        members.put("MemTotal", UsableMemory.measure().totalBytes());
         members.put("DockerRootDir", "");
         members.put("Name", "queztl");
         members.put("Labels", List.of());
@@ -142,15 +141,6 @@ public final class SystemRoutes {
         members.put("SecurityOptions", List.of());
         members.put("Warnings", null);
         exchange.json(200, members);
-    }
-
-    private static long memory() throws IOException {
-        for (String line : Files.readAllLines(Path.of("/proc/meminfo"))) {
-            if (line.startsWith("MemTotal:")) {
-                return Long.parseLong(line.replaceAll("[^0-9]", "")) << 10;
-            }
-        }
-        return 0;
     }
 
     private void usage(HttpExchange exchange) throws DockerException, IOException {

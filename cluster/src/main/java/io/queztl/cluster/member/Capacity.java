@@ -3,10 +3,10 @@ package io.queztl.cluster.member;
 import io.queztl.api.VmInfo;
 import io.queztl.base.QueztlVersion;
 import io.queztl.base.files.RuntimeFolder;
+import io.queztl.linux.UsableMemory;
 import io.queztl.node.LocalNode;
 import java.io.IOException;
 import java.nio.file.Files;
-import java.nio.file.Path;
 import java.nio.file.attribute.FileTime;
 import java.time.Duration;
 import java.util.List;
@@ -28,7 +28,7 @@ final class Capacity {
     private @Nullable FileTime sockets;
     private int intervalsLeft;
 
-    Capacity(LocalNode local) throws IOException {
+    Capacity(LocalNode local) {
         this.local = local;
         health = measure();
     }
@@ -51,25 +51,16 @@ final class Capacity {
         return true;
     }
 
-    private NodeHealth measure() throws IOException {
-        List<String> memory = Files.readAllLines(Path.of("/proc/meminfo"));
+    private NodeHealth measure() {
+        UsableMemory memory = UsableMemory.measure();
         return new NodeHealth(
                 QueztlVersion.TEXT,
                 Runtime.getRuntime().availableProcessors(),
                 vms.stream()
                         .mapToInt(vm -> Objects.requireNonNullElse(vm.cpus(), 0L).intValue())
                         .sum(),
-                bytes(memory, "MemTotal:"),
-                bytes(memory, "MemAvailable:"),
+                memory.totalBytes(),
+                memory.availableBytes(),
                 vms.size());
-    }
-
-    private static long bytes(List<String> lines, String key) {
-        for (String line : lines) {
-            if (line.startsWith(key)) {
-                return Long.parseLong(line.substring(key.length()).replace("kB", "").strip()) << 10;
-            }
-        }
-        return 0;
     }
 }

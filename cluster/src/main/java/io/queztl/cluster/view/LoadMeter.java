@@ -5,6 +5,7 @@ import io.queztl.cluster.member.Cluster;
 import io.queztl.cluster.scheduler.Demand;
 import io.queztl.cluster.scheduler.NodeLoad;
 import io.queztl.cluster.state.VmRecord;
+import io.queztl.linux.UsableMemory;
 import io.queztl.store.vm.StoredVm;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -54,17 +55,17 @@ final class LoadMeter {
                 memory += vm.memoryBytes();
             }
         }
-        List<String> meminfo = Files.readAllLines(Path.of("/proc/meminfo"));
+        UsableMemory usable = UsableMemory.measure();
         NodeLoad load =
                 new NodeLoad(
                         cluster.self(),
                         false,
                         Files.isReadable(KVM) && Files.isWritable(KVM),
                         Runtime.getRuntime().availableProcessors(),
-                        bytes(meminfo, "MemTotal:"),
+                        usable.totalBytes(),
                         cpus,
                         memory,
-                        bytes(meminfo, "MemAvailable:"));
+                        usable.availableBytes());
         for (Demand vm : expected.values()) {
             load = load.plus(vm);
         }
@@ -73,14 +74,5 @@ final class LoadMeter {
 
     private static Demand demand(VmRecord vm) {
         return new Demand(vm.cpus(), vm.memoryBytes());
-    }
-
-    private static long bytes(List<String> meminfo, String key) throws IOException {
-        for (String line : meminfo) {
-            if (line.startsWith(key)) {
-                return Long.parseLong(line.replaceAll("[^0-9]", "")) << 10;
-            }
-        }
-        throw new IOException("/proc/meminfo has no " + key);
     }
 }

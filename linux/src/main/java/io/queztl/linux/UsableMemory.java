@@ -1,0 +1,114 @@
+package io.queztl.linux;
+
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.InvalidPathException;
+import java.nio.file.Path;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The memory that this process and its children may use: the host's, or less if a control group,
+ * such as a container's, has a limit (Linux documentation, admin-guide/cgroup-v1/memory and
+ * cgroup-v2). Every group from the process's own up counts.
+ *
+ * @param totalBytes {@link Long#MAX_VALUE} without {@code /proc/meminfo}
+ * @param availableBytes what is unused, or holds only cached files
+ * @param limited whether the total is less than the host has
+ */
+public record UsableMemory(long totalBytes, long availableBytes, boolean limited) {
+    private static final Pattern GROUP = Pattern.compile("(?m)^[0-9]+:([^:]*):(/.*)$");
+
+    /**
+     * The file names of a version of control groups.
+     *
+     * @param prefix of the keys in {@code memory.stat} that include the groups below
+     */
+    private record Version(String limit, String usage, String prefix) {}
+
+    private static final Version V1 =
+            new Version("memory.limit_in_bytes", "memory.usage_in_bytes", "total_");
+    private static final Version V2 = new Version("memory.max", "memory.current", "");
+
+    /** Measures it now. */
+    public static UsableMemory measure() {
+        return measure(Path.of("/"));
+    }
+
+    /**
+     * Reads another file tree.
+     *
+     * @param root the folder that contains {@code proc} and {@code sys}
+     */
+    public static UsableMemory measure(Path root) {
+        String info = read(root.resolve("proc/meminfo"));
+        long total = number(info, "MemTotal:") << 10;
+        UsableMemory memory =
+                new UsableMemory(
+                        total == 0 ? Long.MAX_VALUE : total,
+                        number(info, "MemAvailable:") << 10,
+                        false);
+        Path groups = root.resolve("sys/fs/cgroup");
+        Matcher group = GROUP.matcher(read(root.resolve("proc/self/cgroup")));
+        while (group.find()) {
+            String kinds = group.group(1);
+            String path = group.group(2).substring(1);
+            if (kinds.isEmpty()) {
+                // Beside groups of version 1, those of version 2 are in 'unified'.
+                memory = memory.within(groups, path, V2);
+                memory = memory.within(groups.resolve("unified"), path, V2);
+            } else if (("," + kinds + ",").contains(",memory,")) {
+                memory = memory.within(groups.resolve("memory"), path, V1);
+            }
+        }
+        return memory;
+    }
+
+    /** A container may see its own group as the root, yet be given a path from above that root. */
+    private UsableMemory within(Path top, String path, Version version) {
+        UsableMemory memory = this;
+        try {
+            Path named = top.resolve(path).normalize();
+            for (@Nullable Path at = named.startsWith(top) ? named : top;
+                    at != null && at.startsWith(top);
+                    at = at.getParent()) {
+                memory = memory.withinGroup(at, version);
+            }
+        } catch (InvalidPathException e) {
+            // The JVM's locale cannot encode the group's name.
+        }
+        return memory;
+    }
+
+    private UsableMemory withinGroup(Path group, Version version) {
+        long limit = number(read(group.resolve(version.limit())), "");
+        if (limit == 0) {
+            return this;
+        }
+        // Guests' RAM is shared memory, which these two keys do not count.
+        String stat = read(group.resolve("memory.stat"));
+        long cached =
+                number(stat, version.prefix() + "active_file")
+                        + number(stat, version.prefix() + "inactive_file");
+        long used = number(read(group.resolve(version.usage())), "") - cached;
+        return new UsableMemory(
+                Math.min(totalBytes, limit),
+                Math.min(availableBytes, Math.clamp(limit - used, 0, limit)),
+                limited || limit < totalBytes);
+    }
+
+    /** Returns the number after a key at the start of a line; 0 if there is none, or it is huge. */
+    private static long number(String text, String key) {
+        Matcher line = Pattern.compile("(?m)^" + key + " *([0-9]{1,18})\\b").matcher(text);
+        return line.find() ? Long.parseLong(line.group(1)) : 0;
+    }
+
+    private static String read(Path file) {
+        try {
+            return Files.isReadable(file) ? Files.readString(file) : "";
+        } catch (IOException e) {
+            return "";
+        }
+    }
+}
