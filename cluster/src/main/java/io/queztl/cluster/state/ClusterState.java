@@ -24,7 +24,7 @@ public record ClusterState(
         Roster roster,
         Settings settings,
         Failovers failovers,
-        Checkpoints checkpoints,
+        CheckpointHolders checkpoints,
         Groups groups,
         Volumes volumes) {
     /** The highest {@link Change#version} that this Queztl supports. */
@@ -40,7 +40,7 @@ public record ClusterState(
                     Roster.EMPTY,
                     Settings.NONE,
                     Failovers.NONE,
-                    Checkpoints.NONE,
+                    CheckpointHolders.NONE,
                     Groups.NONE,
                     Volumes.NONE);
 
@@ -186,8 +186,8 @@ public record ClusterState(
                 volumes);
     }
 
-    /** Returns a copy with other checkpoints. */
-    public ClusterState withCheckpoints(Checkpoints other) {
+    /** Returns a copy with other holders of checkpoints. */
+    public ClusterState withCheckpoints(CheckpointHolders other) {
         return new ClusterState(
                 index, members, vms, networks, roster, settings, failovers, other, groups, volumes);
     }

@@ -7,6 +7,11 @@ import java.util.stream.Stream;
 
 /** The keys of {@code queztl cluster config}. A value is checked when it is set. */
 public enum Setting {
+    CHECKPOINT_INTERVAL(
+            "checkpoint-interval",
+            "15",
+            "the seconds between two disk checkpoints of an --ha VM",
+            text -> number(text, 1, 86_400)),
     CPU_OVERCOMMIT(
             "cpu-overcommit",
             Setting.UNLIMITED,

@@ -1,0 +1,35 @@
+package io.queztl.cluster.checkpoint;
+
+import java.io.IOException;
+import java.time.Instant;
+import java.util.List;
+
+/** What a failover needs from the checkpoints of a VM. Each call may be repeated. */
+public interface CheckpointRecovery {
+    /**
+     * The checkpoints that a VM can be restored from.
+     *
+     * @param newest the nodes that have the newest one; a restore there needs no network
+     * @param older the other nodes with a recent one, in case the newest is damaged
+     * @param taken the newest has all that the guest had written by then, by its node's clock
+     * @param hasDiskData false if the VM has no local disk, so that no data is lost
+     */
+    record Fenced(List<String> newest, List<String> older, Instant taken, boolean hasDiskData) {}
+
+    /**
+     * Makes the holders that answer refuse checkpoints below an epoch, which must be committed.
+     *
+     * @param vm the VM's id
+     * @throws CommandException if no holder with a recent checkpoint answers
+     */
+    Fenced fence(String vm, long epoch) throws InterruptedException;
+
+    /**
+     * Builds the stopped VM on any node, with its id and name, as {@code HERE} in an epoch. Does
+     * nothing if the node has that already.
+     *
+     * @throws CommandException if the node has another folder of the VM, or one of its disks
+     */
+    void restore(String vm, Fenced fenced, String node, long epoch)
+            throws IOException, InterruptedException;
+}
