@@ -1,9 +1,212 @@
 package io.queztl.cluster.state;
 
-/** A change of the {@link Failovers}. */
-public non-sealed interface FailoverChange extends Change {
+import io.queztl.base.CommandException;
+import io.queztl.base.ErrorCode;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Objects;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * A change of the {@link Failovers}. One that names an epoch is refused unless the VM's record has
+ * it, and each step of a failover raises it. So a commit that lands late does no harm.
+ */
+public sealed interface FailoverChange extends Change {
     @Override
     default int version() {
         return 2;
+    }
+
+    /** Records whether a VM should be running. */
+    record SetWanted(String vm, long epoch, boolean wanted) implements FailoverChange {
+        @Override
+        public ClusterState apply(ClusterState state) {
+            state.failovers().requireNotPending(at(state, vm, epoch));
+            long since = state.failovers().since(vm);
+            return Failovers.set(state, vm, new Failovers.Entry(since, wanted, null, null));
+        }
+    }
+
+    /**
+     * Records why a VM is not started elsewhere.
+     *
+     * @param obstacle null if its node is back
+     */
+    record ExplainFailover(String vm, long epoch, @Nullable String obstacle)
+            implements FailoverChange {
+        @Override
+        public ClusterState apply(ClusterState state) {
+            at(state, vm, epoch);
+            Failovers.Entry entry = state.failovers().entry(vm);
+            return Failovers.set(
+                    state,
+                    vm,
+                    new Failovers.Entry(entry.since(), entry.wanted(), entry.pending(), obstacle));
+        }
+    }
+
+    /**
+     * Begins a failover: raises the epoch, which stops the renewal of the VM's leases and outdates
+     * its processes. A migration ends without an outcome.
+     *
+     * @param migration the id of the migration that the VM must be in; null for none
+     */
+    record RevokeLeases(String vm, long epoch, @Nullable String migration)
+            implements FailoverChange {
+        @Override
+        public ClusterState apply(ClusterState state) {
+            VmRecord record = at(state, vm, epoch);
+            state.failovers().requireNotPending(record);
+            VmRecord.Migration moving = record.migration();
+            boolean wanted = state.failovers().entry(vm).wanted();
+            if (!record.placement().failsOver()
+                    || !Objects.equals(migration, moving == null ? null : moving.id())
+                    || moving == null && !wanted) {
+                throw changed(record);
+            }
+            // A target that has run the guest has the newer disk.
+            List<String> holders =
+                    moving == null
+                            ? List.of(record.node())
+                            : List.of(moving.target(), record.node());
+            long next = (moving == null ? epoch : moving.epoch()) + 1;
+            return advance(
+                    state,
+                    record.placed(record.node(), next, null),
+                    new Failovers.Pending(next, holders, holders, false, List.of()),
+                    null);
+        }
+    }
+
+    /**
+     * Gives a VM to a node. The leader commits this only when no earlier lease can be valid.
+     *
+     * @param reason why it has chosen that node
+     */
+    record AssignFailover(String vm, long epoch, String node, String reason)
+            implements FailoverChange {
+        @Override
+        public ClusterState apply(ClusterState state) {
+            VmRecord record = at(state, vm, epoch);
+            Failovers.Pending pending = pending(state, record, false);
+            if (state.roster().leaving().contains(state.member(node).name())) {
+                throw changed(record);
+            }
+            return advance(
+                    state,
+                    record.placed(node, epoch + 1, null).because(new VmRecord.Reason(reason, true)),
+                    new Failovers.Pending(
+                            pending.revoked(),
+                            pending.holders(),
+                            pending.keepers(),
+                            true,
+                            pending.declined().contains(node) ? List.of() : pending.declined()),
+                    null);
+        }
+    }
+
+    /**
+     * Takes a VM back from the node that it was assigned to, which has had no lease for it.
+     *
+     * @param obstacle why that node has failed; null if it only lacks the VM's own folder, and may
+     *     get the VM again
+     */
+    record DeclineFailover(String vm, long epoch, @Nullable String obstacle)
+            implements FailoverChange {
+        @Override
+        public ClusterState apply(ClusterState state) {
+            VmRecord record = at(state, vm, epoch);
+            Failovers.Pending pending = pending(state, record, true);
+            List<String> keepers = new ArrayList<>(pending.keepers());
+            List<String> declined = new ArrayList<>(pending.declined());
+            if (obstacle == null) {
+                keepers.remove(record.node());
+            } else {
+                declined.add(record.node());
+            }
+            return advance(
+                    state,
+                    record.placed(record.node(), epoch + 1, null),
+                    new Failovers.Pending(
+                            pending.revoked(), pending.holders(), keepers, false, declined),
+                    obstacle);
+        }
+    }
+
+    /** Ends a failover: the VM's node has its folder, and gets its lease from now on. */
+    record CompleteFailover(String vm, long epoch) implements FailoverChange {
+        @Override
+        public ClusterState apply(ClusterState state) {
+            VmRecord record = at(state, vm, epoch);
+            pending(state, record, true);
+            return advance(state, record, null, null);
+        }
+    }
+
+    /** Drops the record of a VM whose node does not answer, at a user's request. */
+    record AbandonVm(String vm, long epoch) implements FailoverChange {
+        @Override
+        public ClusterState apply(ClusterState state) {
+            VmRecord record = at(state, vm, epoch);
+            ClusterState atRest =
+                    advance(state, record.placed(record.node(), epoch, null), null, null);
+            return new VmChange.RemoveVm(vm, record.node(), epoch).apply(atRest);
+        }
+    }
+
+    /** Lets a node have one long lease, because its daemon is stopping. */
+    record BeginGrace(String node) implements FailoverChange {
+        @Override
+        public ClusterState apply(ClusterState state) {
+            // No later grace has the same id, since the index grows with each change.
+            return state.withFailovers(
+                    state.failovers().withGrace(state.member(node).name(), state.index() + 1));
+        }
+    }
+
+    /** Ends a grace whose lease has been replaced; does nothing if the node has another. */
+    record EndGrace(String node, long id) implements FailoverChange {
+        @Override
+        public ClusterState apply(ClusterState state) {
+            return Objects.equals(state.failovers().graces().get(node), id)
+                    ? state.withFailovers(state.failovers().withGrace(node, null))
+                    : state;
+        }
+    }
+
+    private static VmRecord at(ClusterState state, String vm, long epoch) {
+        VmRecord record = state.vms().get(vm);
+        if (record == null) {
+            throw new CommandException(ErrorCode.NOT_FOUND, "the VM has just been removed.");
+        }
+        if (record.epoch() != epoch) {
+            throw changed(record);
+        }
+        return record;
+    }
+
+    private static Failovers.Pending pending(ClusterState state, VmRecord vm, boolean assigned) {
+        Failovers.Pending pending = state.failovers().entry(vm.id()).pending();
+        if (pending == null || pending.assigned() != assigned) {
+            throw changed(vm);
+        }
+        return pending;
+    }
+
+    private static ClusterState advance(
+            ClusterState state,
+            VmRecord vm,
+            Failovers.@Nullable Pending pending,
+            @Nullable String obstacle) {
+        boolean wanted = state.failovers().entry(vm.id()).wanted();
+        return Failovers.set(
+                state.withVm(vm.id(), vm),
+                vm.id(),
+                new Failovers.Entry(vm.epoch(), wanted, pending, obstacle));
+    }
+
+    private static CommandException changed(VmRecord vm) {
+        return new CommandException(
+                ErrorCode.CONFLICT, "VM '%s' has just changed; try again.".formatted(vm.name()));
     }
 }

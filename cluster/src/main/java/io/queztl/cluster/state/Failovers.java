@@ -1,9 +1,116 @@
 package io.queztl.cluster.state;
 
+import io.queztl.base.CommandException;
+import io.queztl.base.ErrorCode;
+import java.util.List;
+import java.util.Map;
+import org.jspecify.annotations.Nullable;
+
 /**
  * The section of the state that holds what failover has to remember of nodes and VMs. Immutable.
+ *
+ * <pre>
+ *   at rest ──RevokeLeases──▶ revoked ──AssignFailover──▶ assigned ──CompleteFailover──▶ at rest
+ *                                ▲───────DeclineFailover─────┘
+ * </pre>
+ *
+ * @param vms by id; the entries of removed VMs are void
+ * @param graces the nodes whose daemon was stopped in order, each with the id of its grace
  */
-public record Failovers() {
+public record Failovers(Map<String, Entry> vms, Map<String, Long> graces) {
     /** The section before its first change. */
-    public static final Failovers NONE = new Failovers();
+    public static final Failovers NONE = new Failovers(Map.of(), Map.of());
+
+    /**
+     * What is known of one VM.
+     *
+     * @param since its epoch after the last step of a failover. Folders and processes with a lower
+     *     one are outdated; migrations raise the VM's epoch without outdating them.
+     * @param wanted whether it should be running, as its node last reported
+     * @param pending null unless a failover is under way
+     * @param obstacle why it has not been started elsewhere yet
+     */
+    public record Entry(
+            long since, boolean wanted, @Nullable Pending pending, @Nullable String obstacle) {
+        static final Entry FIRST = new Entry(0, false, null, null);
+    }
+
+    /**
+     * A failover that is under way. No node gets a lease for the VM meanwhile.
+     *
+     * @param revoked the epoch with which it began
+     * @param holders the nodes that had a lease then: the VM's, and the target of its migration
+     * @param keepers those of them that may still have its own folder, the best one first
+     * @param assigned whether the node in the VM's record is preparing the folder
+     * @param declined the nodes that have failed to do so
+     */
+    public record Pending(
+            long revoked,
+            List<String> holders,
+            List<String> keepers,
+            boolean assigned,
+            List<String> declined) {
+        /** Copies the lists. */
+        public Pending {
+            holders = List.copyOf(holders);
+            keepers = List.copyOf(keepers);
+            declined = List.copyOf(declined);
+        }
+    }
+
+    /** Copies the maps. */
+    public Failovers {
+        vms = Map.copyOf(vms);
+        graces = Map.copyOf(graces);
+    }
+
+    /** Returns what is known of a VM. */
+    public Entry entry(String vm) {
+        return vms.getOrDefault(vm, Entry.FIRST);
+    }
+
+    /** Returns the lowest epoch of a folder or process of a VM that is not outdated. */
+    public long since(String vm) {
+        return entry(vm).since();
+    }
+
+    /** Returns whether a VM is between two nodes because of a failover. */
+    public boolean isPending(String vm) {
+        return entry(vm).pending() != null;
+    }
+
+    /** Returns what a VM is waiting for, as a clause; null unless it is due to fail over. */
+    public @Nullable String explain(VmRecord vm) {
+        Entry entry = entry(vm.id());
+        Pending pending = entry.pending();
+        if (pending != null && pending.assigned()) {
+            return "failing over to node '%s'".formatted(vm.node());
+        }
+        if (entry.obstacle() != null) {
+            return "waiting to fail over: " + entry.obstacle();
+        }
+        return pending == null ? null : "failing over when its old lease has run out";
+    }
+
+    /** Refuses a change of a VM that is failing over. */
+    public void requireNotPending(VmRecord vm) {
+        if (isPending(vm.id())) {
+            throw new CommandException(
+                    ErrorCode.CONFLICT,
+                    "VM '%1$s' is failing over; 'queztl inspect %1$s' shows its progress."
+                            .formatted(vm.name()));
+        }
+    }
+
+    /** Returns a state in which a VM has another entry, and no removed VM has one. */
+    static ClusterState set(ClusterState state, String vm, Entry entry) {
+        Map<String, Entry> vms = ClusterState.with(state.failovers().vms, vm, entry);
+        vms.keySet().retainAll(state.vms().keySet());
+        return state.withFailovers(new Failovers(vms, state.failovers().graces));
+    }
+
+    /** Returns a copy in which a node has a grace; null removes it. */
+    Failovers withGrace(String node, @Nullable Long id) {
+        return new Failovers(vms, ClusterState.with(graces, node, id));
+    }
 }

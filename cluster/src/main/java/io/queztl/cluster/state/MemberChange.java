@@ -129,6 +129,7 @@ public sealed interface MemberChange extends Change {
             if (!force) {
                 requireNoVms(state, node);
             }
+            requireNoneFailsOver(state);
             List<String> leaving =
                     Stream.concat(state.roster().leaving().stream(), Stream.of(node))
                             .distinct()
@@ -157,6 +158,21 @@ public sealed interface MemberChange extends Change {
                         names.size() > NAMED_VMS ? ", ..." : "",
                         node);
             }
+        }
+
+        /** Such a VM would lose its lease, and with its record its copies on other nodes. */
+        private void requireNoneFailsOver(ClusterState state) {
+            state.vms().values().stream()
+                    .filter(vm -> vm.placement().failsOver())
+                    .filter(vm -> vm.node().equals(node) || arrives(vm, node))
+                    .map(VmRecord::name)
+                    .sorted()
+                    .findFirst()
+                    .ifPresent(name -> {
+                        throw conflict(
+                                "node '%1$s' has VM '%2$s', which fails over; drain the node or, if it is lost, move the VM with 'queztl start %2$s' or give it up with 'queztl rm -f %2$s'.",
+                                node, name);
+                    });
         }
 
         private static boolean arrives(VmRecord vm, String node) {

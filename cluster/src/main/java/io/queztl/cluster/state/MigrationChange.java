@@ -22,6 +22,7 @@ public sealed interface MigrationChange extends Change {
             if (record == null) {
                 throw new CommandException(ErrorCode.NOT_FOUND, "the VM has just been removed.");
             }
+            state.failovers().requireNotPending(record);
             if (record.migration() != null) {
                 throw new CommandException(
                         ErrorCode.CONFLICT,

@@ -22,7 +22,7 @@ public sealed interface VmChange extends Change {
             state.member(vm.node());
             VmRecord known = state.vms().get(vm.id());
             if (known != null) {
-                requireAtRest(known, vm.node());
+                requireAtRest(state, known, vm.node());
                 return state;
             }
             requireFree(state, vm.name(), vm.id());
@@ -63,7 +63,7 @@ public sealed interface VmChange extends Change {
             if (vm == null) {
                 return state;
             }
-            requireAtRest(vm, node);
+            requireAtRest(state, vm, node);
             if (vm.epoch() != epoch) {
                 throw migrated(vm);
             }
@@ -101,11 +101,12 @@ public sealed interface VmChange extends Change {
         if (vm == null) {
             throw new CommandException(ErrorCode.NOT_FOUND, "the VM has just been removed.");
         }
-        requireAtRest(vm, node);
+        requireAtRest(state, vm, node);
         return vm;
     }
 
-    private static void requireAtRest(VmRecord vm, String node) {
+    private static void requireAtRest(ClusterState state, VmRecord vm, String node) {
+        state.failovers().requireNotPending(vm);
         if (vm.migration() != null) {
             throw new CommandException(
                     ErrorCode.CONFLICT,
