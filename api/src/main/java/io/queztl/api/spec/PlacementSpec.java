@@ -60,6 +60,19 @@ public record PlacementSpec(
         return !nodeLabels.isEmpty() || !affinity.isEmpty() || !antiAffinity.isEmpty();
     }
 
+    /** Returns the first required label, by key, that a node does not have; null if it has all. */
+    public @Nullable String missingLabel(Map<String, String> present) {
+        String first = null;
+        for (Map.Entry<String, String> label : nodeLabels.entrySet()) {
+            String key = label.getKey();
+            if (!label.getValue().equals(present.get(key))
+                    && (first == null || key.compareTo(first) < 0)) {
+                first = key;
+            }
+        }
+        return first == null ? null : NodeLabels.text(first, nodeLabels.getOrDefault(first, ""));
+    }
+
     /** Returns a copy with another failover mode. */
     public PlacementSpec withHa(Ha other) {
         return new PlacementSpec(other, nodeLabels, affinity, antiAffinity, group);

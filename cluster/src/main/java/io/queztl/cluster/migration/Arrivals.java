@@ -80,7 +80,8 @@ final class Arrivals implements MigrationTarget {
         if (offer.runner() instanceof RunnerDescription runner) {
             Scheduler.requireRoom(
                     Demand.of(offer.spec()),
-                    cluster.peers().service(cluster.self(), VmOwner.class).report().load());
+                    cluster.peers().service(cluster.self(), VmOwner.class).report().load(),
+                    cluster.store().current().settings());
             endpoint.check(runner, offer.options());
         }
         new VmNetworking(cluster).checkTarget(offer.spec());

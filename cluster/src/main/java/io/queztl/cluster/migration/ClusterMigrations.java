@@ -106,6 +106,7 @@ final class ClusterMigrations implements MigrationService {
                 new Drain(
                                 node,
                                 source(node),
+                                cluster.store(),
                                 () -> new NodeLoads(cluster).gather(),
                                 options,
                                 progress)

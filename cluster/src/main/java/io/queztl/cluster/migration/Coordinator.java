@@ -25,6 +25,7 @@ import io.queztl.cluster.member.Cluster;
 import io.queztl.cluster.network.VmNetworking;
 import io.queztl.cluster.state.ClusterState;
 import io.queztl.cluster.state.MigrationChange;
+import io.queztl.cluster.state.PlacementRules;
 import io.queztl.cluster.state.VmRecord;
 import io.queztl.cluster.view.VmOwner;
 import io.queztl.node.migration.MigrationEndpoint;
@@ -147,6 +148,9 @@ final class Coordinator {
         ClusterState state = cluster.store().latest();
         if (state.member(target).drained()) {
             throw MigrationChange.BeginMigration.drained(target);
+        }
+        if (state.vms().get(vm.id()) instanceof VmRecord record) {
+            PlacementRules.require(state, record, target);
         }
         vm.requireHere();
         runner = vm.running() ? endpoint.describe(vm.id()) : null;

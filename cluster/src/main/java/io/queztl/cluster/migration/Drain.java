@@ -4,10 +4,15 @@ import io.queztl.api.cluster.DrainResult;
 import io.queztl.api.cluster.MigrationOptions;
 import io.queztl.api.cluster.MigrationProgress;
 import io.queztl.api.cluster.MigrationResult;
+import io.queztl.api.spec.PlacementSpec;
 import io.queztl.base.CommandException;
-import io.queztl.cluster.scheduler.Demand;
+import io.queztl.cluster.scheduler.Decision;
 import io.queztl.cluster.scheduler.NodeLoad;
 import io.queztl.cluster.scheduler.Scheduler;
+import io.queztl.cluster.scheduler.Workload;
+import io.queztl.cluster.state.ClusterStore;
+import io.queztl.cluster.state.VmRecord;
+import io.queztl.cluster.view.Reasons;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.HashSet;
@@ -22,6 +27,7 @@ import java.util.function.Consumer;
 final class Drain {
     private final String node;
     private final MigrationSource source;
+    private final ClusterStore store;
     private final Loads loads;
     private final MigrationOptions options;
     private final Consumer<MigrationProgress> progress;
@@ -38,11 +44,13 @@ final class Drain {
     Drain(
             String node,
             MigrationSource source,
+            ClusterStore store,
             Loads loads,
             MigrationOptions options,
             Consumer<MigrationProgress> progress) {
         this.node = node;
         this.source = source;
+        this.store = store;
         this.loads = loads;
         this.options = options;
         this.progress = progress;
@@ -74,7 +82,24 @@ final class Drain {
             failed.put(vm.name(), "the drain was cancelled.");
         } else {
             try {
-                migrated.add(source.migrate(id, target(id, vm.demand()), options, progress));
+                VmRecord record = store.current().vms().get(id);
+                Decision target =
+                        target(
+                                new Workload(
+                                        id,
+                                        vm.name(),
+                                        vm.demand(),
+                                        record == null
+                                                ? PlacementSpec.DEFAULT
+                                                : record.placement()));
+                migrated.add(source.migrate(id, target.require(), options, progress));
+                Reasons.record(
+                        store,
+                        id,
+                        target.require(),
+                        new VmRecord.Reason(
+                                "node '%s' was drained; %s".formatted(node, target.reason()),
+                                record != null && record.isMovable()));
             } catch (CommandException e) {
                 failed.put(vm.name(), String.valueOf(e.getMessage()));
                 cancelled = MigrationErrors.isCancellation(e, vm.name());
@@ -82,9 +107,9 @@ final class Drain {
         }
     }
 
-    private String target(String vm, Demand demand) throws IOException, InterruptedException {
-        List<NodeLoad> candidates = new ArrayList<>(loads.gather());
-        candidates.removeIf(load -> load.node().equals(node));
+    private Decision target(Workload vm) throws IOException, InterruptedException {
+        List<NodeLoad> measured = loads.gather();
+        Set<String> excluded = new HashSet<>(Set.of(node));
         MigrationOptions check =
                 new MigrationOptions(
                         true,
@@ -95,18 +120,19 @@ final class Drain {
                         options.accelerator());
         CommandException refusal = null;
         while (true) {
-            String best;
-            try {
-                best = Scheduler.place(demand, candidates);
-            } catch (CommandException e) {
-                throw refusal == null ? e : refusal;
+            Decision best =
+                    new Scheduler(store.current(), measured)
+                            .evacuate(vm, name -> !excluded.contains(name));
+            if (best.node() == null && refusal != null) {
+                throw refusal;
             }
+            String target = best.require();
             try {
-                source.migrate(vm, best, check, _ -> {});
+                source.migrate(vm.id(), target, check, _ -> {});
                 return best;
             } catch (CommandException e) {
                 refusal = refusal == null ? e : refusal;
-                candidates.removeIf(load -> load.node().equals(best));
+                excluded.add(target);
             }
         }
     }

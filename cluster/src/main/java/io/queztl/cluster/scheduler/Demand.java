@@ -14,6 +14,10 @@ public record Demand(int cpus, long memoryBytes, boolean kvm) {
         this(cpus, memoryBytes, false);
     }
 
+    Demand plus(Demand other) {
+        return new Demand(cpus + other.cpus, memoryBytes + other.memoryBytes, kvm || other.kvm);
+    }
+
     /** Returns the demand of a VM. */
     public static Demand of(VmSpec spec) {
         return new Demand(

@@ -31,6 +31,21 @@ public record NodeLoad(
                 Math.max(freeMemoryBytes - vm.memoryBytes(), 0));
     }
 
+    /**
+     * Returns the load without a VM. How much host memory that frees is not known, so none counts.
+     */
+    NodeLoad minus(Demand vm) {
+        return new NodeLoad(
+                node,
+                drained,
+                kvm,
+                cpus,
+                memoryBytes,
+                Math.max(usedCpus - vm.cpus(), 0),
+                Math.max(usedMemoryBytes - vm.memoryBytes(), 0),
+                freeMemoryBytes);
+    }
+
     /** Returns a copy of a node that is drained, or is not. */
     public NodeLoad withDrained(boolean other) {
         return new NodeLoad(

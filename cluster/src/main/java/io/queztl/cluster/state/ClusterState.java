@@ -66,6 +66,11 @@ public record ClusterState(
         return member;
     }
 
+    /** Returns whether every member supports a state version. */
+    public boolean supports(int version) {
+        return members.keySet().stream().allMatch(name -> roster.version(name) >= version);
+    }
+
     /** Returns a copy with another index. */
     public ClusterState at(long other) {
         return new ClusterState(

@@ -146,7 +146,7 @@ public sealed interface MemberChange extends Change {
         public static void requireNoVms(ClusterState state, String node) {
             List<String> names =
                     state.vms().values().stream()
-                            .filter(vm -> vm.node().equals(node) || arrives(vm, node))
+                            .filter(vm -> vm.isAt(node))
                             .map(VmRecord::name)
                             .sorted()
                             .toList();
@@ -164,7 +164,7 @@ public sealed interface MemberChange extends Change {
         private void requireNoneFailsOver(ClusterState state) {
             state.vms().values().stream()
                     .filter(vm -> vm.placement().failsOver())
-                    .filter(vm -> vm.node().equals(node) || arrives(vm, node))
+                    .filter(vm -> vm.isAt(node))
                     .map(VmRecord::name)
                     .sorted()
                     .findFirst()
@@ -173,10 +173,6 @@ public sealed interface MemberChange extends Change {
                                 "node '%1$s' has VM '%2$s', which fails over; drain the node or, if it is lost, move the VM with 'queztl start %2$s' or give it up with 'queztl rm -f %2$s'.",
                                 node, name);
                     });
-        }
-
-        private static boolean arrives(VmRecord vm, String node) {
-            return vm.migration() != null && vm.migration().target().equals(node);
         }
     }
 

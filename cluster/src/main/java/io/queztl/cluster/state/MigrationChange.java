@@ -42,6 +42,7 @@ public sealed interface MigrationChange extends Change {
             if (target.drained()) {
                 throw drained(target.name());
             }
+            PlacementRules.require(state, record, target.name());
             return state.withVm(vm, record.placed(source, record.epoch(), migration));
         }
 

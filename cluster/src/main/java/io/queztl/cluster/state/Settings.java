@@ -40,6 +40,12 @@ public record Settings(Map<String, String> values, Map<String, Map<String, Strin
                 : Double.parseDouble(value);
     }
 
+    /** Returns whether either overcommit ratio is set. */
+    public boolean limitsOvercommit() {
+        return Double.isFinite(
+                Math.min(number(Setting.CPU_OVERCOMMIT), number(Setting.MEMORY_OVERCOMMIT)));
+    }
+
     /** Returns the labels of a member. */
     public Map<String, String> labels(String node) {
         return nodeLabels.getOrDefault(node, Map.of());

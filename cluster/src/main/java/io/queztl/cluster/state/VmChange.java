@@ -26,6 +26,7 @@ public sealed interface VmChange extends Change {
                 return state;
             }
             requireFree(state, vm.name(), vm.id());
+            PlacementRules.require(state, vm, vm.node());
             return state.withVm(vm.id(), vm);
         }
     }
@@ -68,6 +69,24 @@ public sealed interface VmChange extends Change {
                 throw migrated(vm);
             }
             return state.withVm(id, null);
+        }
+    }
+
+    /**
+     * Records why a VM is on a node; does nothing if it is not there. Any member may commit this.
+     */
+    record ExplainVm(String id, String node, VmRecord.Reason reason) implements VmChange {
+        @Override
+        public int version() {
+            return 2;
+        }
+
+        @Override
+        public ClusterState apply(ClusterState state) {
+            VmRecord vm = state.vms().get(id);
+            return vm == null || !vm.node().equals(node)
+                    ? state
+                    : state.withVm(id, vm.because(reason));
         }
     }
 

@@ -67,6 +67,21 @@ public record VmRecord(
      */
     public record Reason(String text, boolean movable) {}
 
+    /** Returns whether the VM is on a node, or is migrating to it. */
+    public boolean isAt(String other) {
+        return node.equals(other) || migration != null && migration.target().equals(other);
+    }
+
+    /** Returns whether rebalancing may migrate the VM. */
+    public boolean isMovable() {
+        return reason != null && reason.movable();
+    }
+
+    /** Returns whether a name is the VM's, or its group's. */
+    public boolean isCalled(String other) {
+        return name.equals(other) || other.equals(placement.group());
+    }
+
     /** Returns a copy with another placement. */
     public VmRecord withPlacement(PlacementSpec other) {
         return new VmRecord(

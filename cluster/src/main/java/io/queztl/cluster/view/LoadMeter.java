@@ -46,6 +46,10 @@ final class LoadMeter {
         for (VmRecord record : records.values()) {
             if (record.migration() != null && record.migration().target().equals(cluster.self())) {
                 expected.put(record.id(), demand(record));
+            } else if (record.placement().failsOver()
+                    && record.node().equals(cluster.self())
+                    && cluster.local().store().folder(record.id()) == null) {
+                expected.put(record.id(), demand(record)); // it is failing over to this node
             }
         }
         for (VmInfo vm : running) {

@@ -7,28 +7,34 @@ import io.queztl.base.ErrorCode;
 import io.queztl.cluster.content.GuestSupply;
 import io.queztl.cluster.member.Cluster;
 import io.queztl.cluster.network.VmNetworking;
-import io.queztl.cluster.scheduler.Demand;
+import io.queztl.cluster.scheduler.Decision;
 import io.queztl.cluster.scheduler.HostTies;
-import io.queztl.cluster.scheduler.NodeLoad;
 import io.queztl.cluster.scheduler.Scheduler;
+import io.queztl.cluster.scheduler.Workload;
 import io.queztl.cluster.state.ClusterState;
+import io.queztl.cluster.state.Setting;
+import io.queztl.cluster.state.VmRecord;
 import io.queztl.store.vm.VmStore;
 import java.io.IOException;
-import java.util.ArrayList;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /** Chooses the node for a VM that was requested on this one, and sends that node what it boots. */
 final class Placement {
+    private static final VmRecord.Reason REQUESTED =
+            new VmRecord.Reason("the node was requested when the VM was created", false);
+
     private final Cluster cluster;
 
     /** The VMs that have a node, which may not know of them yet; by id. Guarded by this. */
     private final Map<String, Choice> pending = new HashMap<>();
 
-    private record Choice(String node, Demand demand) {}
+    private record Choice(String node, Workload vm, VmRecord.Reason reason) {}
 
     /** Creates a VM on the chosen node. */
     @FunctionalInterface
@@ -49,14 +55,22 @@ final class Placement {
         }
         String id = VmStore.newId();
         try {
-            String node = choose(id, vm, vm.autoRemove() ? cluster.store().current() : quorum());
-            if (node.equals(cluster.self())) {
-                return creation.on(node, id, vm);
-            }
+            Choice choice = choose(id, vm, vm.autoRemove() ? cluster.store().current() : quorum());
+            String node = choice.node();
             VmDefinition supplied =
-                    new GuestSupply(cluster)
-                            .supply(node, vm, step -> progress.accept("queztl: " + step + " ..."));
-            return creation.on(node, id, supplied.withFolder(null));
+                    node.equals(cluster.self())
+                            ? vm
+                            : new GuestSupply(cluster)
+                                    .supply(
+                                            node,
+                                            vm,
+                                            step -> progress.accept("queztl: " + step + " ..."))
+                                    .withFolder(null);
+            T result = creation.on(node, id, supplied);
+            if (!vm.autoRemove()) {
+                Reasons.record(cluster.store(), id, node, choice.reason());
+            }
+            return result;
         } finally {
             synchronized (this) {
                 pending.remove(id);
@@ -78,36 +92,68 @@ final class Placement {
         }
     }
 
-    private String choose(String id, VmDefinition vm, ClusterState state)
+    private Choice choose(String id, VmDefinition vm, ClusterState state)
             throws InterruptedException {
-        Demand demand = Demand.of(vm.spec());
+        Workload workload = Workload.of(id, vm);
         String requested = vm.node();
-        String tie = tie(vm.spec());
-        String only = requested != null ? requested : tie != null ? cluster.self() : null;
+        String tie = requested == null ? tie(vm.spec()) : null;
+        String only = tie != null ? cluster.self() : requested;
         if (only != null) {
-            check(state, only, vm.spec(), requested == null ? tie : null);
+            check(state, only, vm.spec(), tie);
         }
-        // A VM that can only be here starts as it would without a cluster.
-        if (requested == null && tie != null) {
-            return cluster.self();
+        requirePartners(state, workload);
+        // The reserve depends on the loads of all nodes.
+        boolean reserves =
+                state.settings().isOn(Setting.FAILOVER_RESERVE)
+                        && (vm.placement().failsOver()
+                                || state.vms().values().stream()
+                                        .anyMatch(each -> each.placement().failsOver()));
+        VmRecord.Reason tied = new VmRecord.Reason("it uses %s of this node".formatted(tie), false);
+        // A VM that can only be here starts as it would without a cluster, unless limits are set.
+        if (tie != null
+                && !reserves
+                && !vm.placement().hasRules()
+                && !state.settings().limitsOvercommit()) {
+            return new Choice(cluster.self(), workload, tied);
         }
         List<VmOwner.Report> reports =
                 new NodeLoads(cluster)
-                        .reports(only == null ? state.members().keySet() : List.of(only));
+                        .reports(
+                                only == null || reserves
+                                        ? state.members().keySet()
+                                        : List.of(only));
         synchronized (this) {
-            List<NodeLoad> loads = withPending(reports);
-            if (only != null && loads.isEmpty()) {
+            Scheduler scheduler = withPending(reports);
+            Choice choice;
+            if (only == null) {
+                Decision decision = scheduler.place(workload);
+                choice =
+                        new Choice(
+                                decision.require(),
+                                workload,
+                                new VmRecord.Reason(decision.reason(), true));
+            } else {
+                scheduler.placeOn(workload, only, tie == null);
+                choice = new Choice(only, workload, tie != null ? tied : REQUESTED);
+            }
+            pending.put(id, choice);
+            return choice;
+        }
+    }
+
+    /** An affinity to nothing is most likely a misspelling. */
+    private synchronized void requirePartners(ClusterState state, Workload vm) {
+        for (String name : vm.placement().affinity()) {
+            if (!name.equals(vm.name())
+                    && !name.equals(vm.placement().group())
+                    && state.vms().values().stream().noneMatch(other -> other.isCalled(name))
+                    && pending.values().stream()
+                            .noneMatch(other -> name.equals(other.vm().name()))) {
                 throw new CommandException(
-                        ErrorCode.UNAVAILABLE,
-                        "node '%s' does not answer; choose another node, or see 'queztl cluster status'."
-                                .formatted(only));
+                        ErrorCode.NOT_FOUND,
+                        "the VM has an affinity to '%s', but the cluster has no such VM or group member; create that first."
+                                .formatted(name));
             }
-            if (only != null) {
-                Scheduler.requireRoom(demand, loads.getFirst());
-            }
-            String node = Scheduler.place(demand, loads);
-            pending.put(id, new Choice(node, demand));
-            return node;
         }
     }
 
@@ -137,19 +183,15 @@ final class Placement {
         }
     }
 
-    private List<NodeLoad> withPending(List<VmOwner.Report> reports) {
-        List<NodeLoad> loads = new ArrayList<>();
-        for (VmOwner.Report report : reports) {
-            NodeLoad load = report.load();
-            for (Map.Entry<String, Choice> each : pending.entrySet()) {
-                Choice choice = each.getValue();
-                if (choice.node().equals(load.node())
-                        && !report.starting().contains(each.getKey())) {
-                    load = load.plus(choice.demand());
-                }
-            }
-            loads.add(load);
-        }
-        return loads;
+    private Scheduler withPending(List<VmOwner.Report> reports) {
+        Scheduler scheduler =
+                new Scheduler(
+                        cluster.store().current(),
+                        reports.stream().map(VmOwner.Report::load).toList());
+        Set<String> measured = new HashSet<>();
+        reports.forEach(report -> measured.addAll(report.starting()));
+        pending.forEach((id, choice) ->
+                scheduler.assume(choice.vm(), choice.node(), measured.contains(id)));
+        return scheduler;
     }
 }

@@ -10,6 +10,7 @@ import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
 import io.queztl.cluster.scheduler.Demand;
 import io.queztl.cluster.scheduler.NodeLoad;
+import io.queztl.cluster.state.MemoryStore;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
@@ -78,6 +79,7 @@ final class DrainTest {
         return new Drain(
                         "a",
                         source,
+                        new MemoryStore(),
                         () -> List.copyOf(source.loads.values()),
                         MigrationOptions.DEFAULT,
                         _ -> {})

@@ -3,6 +3,9 @@ package io.queztl.cluster.scheduler;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.queztl.api.spec.PlacementSpec;
+import io.queztl.cluster.state.ClusterState;
+import io.queztl.cluster.state.Settings;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Random;
@@ -16,11 +19,17 @@ class SchedulerTest {
         return new NodeLoad(name, false, false, cpus, gibibytes * GIB, 0, 0, gibibytes * GIB);
     }
 
+    private static String place(Demand vm, List<NodeLoad> loads) {
+        return new Scheduler(ClusterState.EMPTY, loads)
+                .place(new Workload("new", null, vm, PlacementSpec.DEFAULT))
+                .require();
+    }
+
     /** Places VMs one after the other, and returns the loads. */
     private static List<NodeLoad> fill(List<NodeLoad> nodes, Demand vm, int count) {
         List<NodeLoad> loads = new ArrayList<>(nodes);
         for (int i = 0; i < count; i++) {
-            String chosen = Scheduler.place(vm, loads);
+            String chosen = place(vm, loads);
             loads.replaceAll(each -> each.node().equals(chosen) ? each.plus(vm) : each);
         }
         return loads;
@@ -28,8 +37,7 @@ class SchedulerTest {
 
     @Test
     void equalNodes_theFirstIsChosen() {
-        assertThat(Scheduler.place(SMALL, List.of(idle("b", 4, 8), idle("a", 4, 8))))
-                .isEqualTo("b");
+        assertThat(place(SMALL, List.of(idle("b", 4, 8), idle("a", 4, 8)))).isEqualTo("b");
     }
 
     @Test
@@ -43,8 +51,8 @@ class SchedulerTest {
     void busyCpus_areAvoidedButNoLimit() {
         NodeLoad busy = new NodeLoad("busy", false, false, 2, 64 * GIB, 20, GIB, 60 * GIB);
 
-        assertThat(Scheduler.place(SMALL, List.of(busy, idle("idle", 2, 4)))).isEqualTo("idle");
-        assertThat(Scheduler.place(SMALL, List.of(busy))).isEqualTo("busy");
+        assertThat(place(SMALL, List.of(busy, idle("idle", 2, 4)))).isEqualTo("idle");
+        assertThat(place(SMALL, List.of(busy))).isEqualTo("busy");
     }
 
     @Test
@@ -55,12 +63,12 @@ class SchedulerTest {
                         idle("b", 4, 8),
                         new NodeLoad("c", false, true, 4, 8 * GIB, 0, 0, GIB));
 
-        assertThatThrownBy(() -> Scheduler.place(new Demand(1, 2 * GIB, true), nodes))
+        assertThatThrownBy(() -> place(new Demand(1, 2 * GIB, true), nodes))
                 .hasMessageContaining(
                         "a is drained, b has no KVM, c has too little memory (1024 MiB free, 2048 MiB needed)");
-        assertThatThrownBy(() -> Scheduler.place(SMALL, List.of()))
-                .hasMessageContaining("no suitable node");
-        assertThatThrownBy(() -> Scheduler.requireRoom(new Demand(1, 9 * GIB), nodes.get(1)))
+        assertThatThrownBy(() -> place(SMALL, List.of())).hasMessageContaining("no suitable node");
+        assertThatThrownBy(() ->
+                        Scheduler.requireRoom(new Demand(1, 9 * GIB), nodes.get(1), Settings.NONE))
                 .hasMessageContaining("node 'b' has too little memory");
     }
 
@@ -88,7 +96,7 @@ class SchedulerTest {
                     .as("seed %d, round %d", seed, round)
                     .allMatch(node -> node.usedMemoryBytes() <= node.memoryBytes())
                     .noneMatch(node -> node.drained() && node.usedCpus() > 0);
-            assertThatThrownBy(() -> Scheduler.place(vm, full)).hasMessageContaining("no node");
+            assertThatThrownBy(() -> place(vm, full)).hasMessageContaining("no node");
         }
     }
 }

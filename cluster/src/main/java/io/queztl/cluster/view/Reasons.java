@@ -1,0 +1,29 @@
+package io.queztl.cluster.view;
+
+import io.queztl.base.CommandException;
+import io.queztl.base.DebugLog;
+import io.queztl.cluster.state.Change;
+import io.queztl.cluster.state.ClusterStore;
+import io.queztl.cluster.state.VmChange;
+import io.queztl.cluster.state.VmRecord;
+
+/** Records why VMs are where they are. */
+public final class Reasons {
+    private Reasons() {}
+
+    /**
+     * Records why a VM has just been put on a node. If that fails, or an older member could not
+     * store it, the VM has no reason, and rebalancing leaves it alone.
+     */
+    public static void record(ClusterStore store, String vm, String node, VmRecord.Reason reason)
+            throws InterruptedException {
+        Change change = new VmChange.ExplainVm(vm, node, reason);
+        try {
+            if (store.current().supports(change.version())) {
+                store.commit(change);
+            }
+        } catch (CommandException e) {
+            DebugLog.ended(Reasons.class, "recording why a VM is on its node", e);
+        }
+    }
+}
