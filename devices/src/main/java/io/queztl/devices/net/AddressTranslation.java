@@ -3,14 +3,15 @@ package io.queztl.devices.net;
 import java.nio.ByteBuffer;
 
 /**
- * Puts another IPv4 address into a packet and mends the checksums that cover it (RFC 1624), also
- * one that is still to be filled in.
+ * Puts other IPv4 addresses or ports into a packet and mends the checksums that cover them (RFC
+ * 1624), also one that is still to be filled in.
  */
-final class AddressTranslation {
-    /** Where the addresses are in the header of IPv4. */
-    static final int SOURCE = 12;
+public final class AddressTranslation {
+    /** Where the source address is in the header of IPv4. */
+    public static final int SOURCE = 12;
 
-    static final int DESTINATION = 16;
+    /** Where the destination address is. */
+    public static final int DESTINATION = 16;
 
     private static final int CHECKSUM = 10;
     private static final int TCP = 6;
@@ -26,7 +27,7 @@ final class AddressTranslation {
      * @param network where the header of IPv4 begins; its length was checked
      * @param field {@link #SOURCE} or {@link #DESTINATION}
      */
-    static void replace(ByteBuffer packet, int network, int field, int address) {
+    public static void replace(ByteBuffer packet, int network, int field, int address) {
         int old = packet.getInt(network + field);
         if (old == address) {
             return;
@@ -34,15 +35,41 @@ final class AddressTranslation {
         packet.putInt(network + field, address);
         long change = sum(address) + sum(~old);
         mend(packet, network + CHECKSUM, change, false);
-        int transport = network + (packet.get(network) & 15) * 4;
+        mendTransport(packet, network, change);
+    }
+
+    /**
+     * Replaces the ports of TCP or UDP, whose header the packet must have.
+     *
+     * @param ports the source port, then the destination port
+     */
+    public static void replacePorts(ByteBuffer packet, int network, int ports) {
+        int transport = transport(packet, network);
+        int old = packet.getInt(transport);
+        packet.putInt(transport, ports);
+        if (!isPartial(packet)) {
+            mendTransport(packet, network, sum(ports) + sum(~old));
+        }
+    }
+
+    private static int transport(ByteBuffer packet, int network) {
+        return network + (packet.get(network) & 15) * 4;
+    }
+
+    /** Whether the checksum is still to be filled in; its field then has the addresses' sum. */
+    private static boolean isPartial(ByteBuffer packet) {
+        return (packet.get(packet.position()) & NEEDS_CHECKSUM) != 0;
+    }
+
+    private static void mendTransport(ByteBuffer packet, int network, long change) {
+        int transport = transport(packet, network);
         boolean first = (packet.getShort(network + 6) & 0x1fff) == 0;
         int protocol = packet.get(network + 9);
         int at = transport + (protocol == TCP ? 16 : 6);
         if (!first || protocol != TCP && protocol != UDP || at + 2 > packet.limit()) {
             return;
         }
-        // A field that is still to be filled in has the sum of the addresses itself.
-        boolean partial = (packet.get(packet.position()) & NEEDS_CHECKSUM) != 0;
+        boolean partial = isPartial(packet);
         if (protocol == UDP && !partial && packet.getShort(at) == 0) {
             return; // there is none
         }

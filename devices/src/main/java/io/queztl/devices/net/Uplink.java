@@ -9,6 +9,7 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
@@ -56,6 +57,7 @@ public final class Uplink implements AutoCloseable {
 
     private static final Predicate<Holder> NO_VM = holder -> !(holder instanceof Vm);
     private static final Predicate<Holder> NO_NODE = holder -> !(holder instanceof Node);
+    private static final Predicate<Holder> GATEWAY = holder -> holder instanceof Gateway;
 
     private final NamedNetwork network;
     private final Nodes nodes;
@@ -65,6 +67,9 @@ public final class Uplink implements AutoCloseable {
 
     /** The addresses that each node claimed before it reconnected, and has not confirmed. */
     private final Map<String, Set<Integer>> unconfirmed = new HashMap<>();
+
+    /** The other nodes on which each address has been present, since it was last vacant. */
+    private final Map<Integer, Set<String>> formerNodes = new ConcurrentHashMap<>();
 
     private volatile long changed = System.nanoTime();
     private boolean complete;
@@ -106,12 +111,44 @@ public final class Uplink implements AutoCloseable {
     // ---- a member inside the link
 
     /**
-     * Adds a member that lives in this process, and sends with {@link #sendFromGateway}.
+     * Adds a member that lives in this process, and sends with {@link #sendFromGateway}. Other
+     * links may have one at the same address; this node's VMs then reach this one.
      *
      * @throws IOException if no member can have the address
      */
-    public void addGateway(int address, Consumer<ByteBuffer> receiver) throws IOException {
-        claim(new Gateway(receiver), new Notice(Kind.PRESENT, address));
+    public void addGateway(NetworkMember self, Consumer<ByteBuffer> receiver) throws IOException {
+        claim(new Gateway(receiver), new Notice(Kind.PRESENT, self));
+    }
+
+    /** Removes the member of this process at an address. */
+    public synchronized void removeGateway(int address) {
+        Claim<Holder> claim = roster.best(address, GATEWAY);
+        if (claim != null) {
+            withdraw(claim.holder(), address);
+        }
+    }
+
+    /**
+     * Passes a packet that a gateway has received to the nodes on which its sender ran before, if
+     * the sender is a VM of this node.
+     *
+     * @return whether the sender has run on a node other than this one and its present one
+     */
+    public boolean passToFormerNodes(ByteBuffer packet) {
+        int source = MeshPackets.source(packet);
+        Set<String> former = formerNodes.getOrDefault(source, Set.of());
+        Claim<Holder> sender = roster.best(source);
+        if (sender == null || !(sender.holder() instanceof Vm)) {
+            return former.size() > 1;
+        }
+        former.forEach(node -> nodes.send(node, packet, false));
+        return !former.isEmpty();
+    }
+
+    /** Whether packets for an address can be delivered now. */
+    public boolean isReachable(int address) {
+        Claim<Holder> best = roster.best(address);
+        return best != null && best.isReachable();
     }
 
     /** Sends an IPv4 packet; returns false if its destination is unreachable or has no room. */
@@ -221,6 +258,11 @@ public final class Uplink implements AutoCloseable {
     private synchronized void claim(Holder holder, Notice notice) throws IOException {
         Views before = views(notice.member().address());
         roster.put(holder, notice);
+        if (holder instanceof Node node && notice.kind() == Kind.PRESENT) {
+            formerNodes
+                    .computeIfAbsent(notice.member().address(), _ -> new CopyOnWriteArraySet<>())
+                    .add(node.name);
+        }
         announce(before);
     }
 
@@ -228,6 +270,9 @@ public final class Uplink implements AutoCloseable {
         Views before = views(address);
         changed = System.nanoTime();
         roster.remove(holder, address);
+        if (roster.best(address) == null) {
+            formerNodes.remove(address);
+        }
         announce(before);
     }
 
@@ -265,7 +310,9 @@ public final class Uplink implements AutoCloseable {
         }
         int to = MeshPackets.destination(packet);
         if (!network.isGroup(to)) {
-            boolean _ = send(roster.best(to, from instanceof Vm ? NO_VM : NO_NODE), packet);
+            Claim<Holder> own = roster.best(to, GATEWAY);
+            Predicate<Holder> others = from instanceof Vm ? NO_VM : NO_NODE;
+            boolean _ = send(own == null ? roster.best(to, others) : own, packet);
         } else if (from instanceof Vm) {
             nodes.broadcast(packet, false);
         } else {

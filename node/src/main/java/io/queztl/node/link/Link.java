@@ -1,6 +1,5 @@
 package io.queztl.node.link;
 
-import io.queztl.api.cluster.NodeAddress;
 import io.queztl.api.resource.NetworkInfo;
 import io.queztl.base.files.CacheFolder;
 import io.queztl.base.tls.Identity;
@@ -9,7 +8,6 @@ import io.queztl.devices.net.Uplink;
 import io.queztl.devices.net.user.PortForward;
 import io.queztl.store.network.NetworkFolders;
 import io.queztl.store.network.NetworkPlan;
-import io.queztl.store.network.Reservation;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.HashMap;
@@ -21,8 +19,9 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * A node's end of the cluster's networks: an {@link Uplink} in each network and in the port network
- * of each VM with published ports, and the connections to the other nodes that they share. One
- * thread calls {@link #apply}, {@link #maintain} and {@link #close}.
+ * of each VM with published ports or in a group, a {@link GroupService} for each group, and the
+ * connections to the other nodes that they share. One thread calls {@link #apply}, {@link
+ * #maintain} and {@link #close}.
  */
 final class Link implements AutoCloseable {
     /** How long VMs and nodes get to send their claims, before older claims are dropped. */
@@ -30,20 +29,23 @@ final class Link implements AutoCloseable {
 
     private static final long REOPEN_NANOS = 1_000_000_000L;
 
-    /** The hexadecimal digits of a network's or VM's id that are its key in frames. */
+    /** The hexadecimal digits of an id that are its key in frames. */
     private static final int KEY_DIGITS = 16;
 
     /**
-     * @param ports those that this node binds; null for a named network
+     * @param ports those that this node binds; null for a named network or a group's member
      */
     private record Wanted(NamedNetwork network, @Nullable List<PortForward> ports) {}
 
-    private record Open(NamedNetwork network, Uplink uplink, @Nullable VmPorts ports, long since) {}
+    private record Open(
+            NamedNetwork network, Uplink uplink, @Nullable HostPorts ports, long since) {}
 
     private final NetworkFolders folders;
     private final ProblemLog problems;
     private final NodeConnections nodes;
     private final Map<Long, Open> open = new ConcurrentHashMap<>();
+    private final Map<Long, GroupService> groups = new ConcurrentHashMap<>();
+    private Map<Long, Wanted> planned = Map.of();
     private Map<Long, Wanted> wanted = Map.of();
     private int slot;
     private double timeScale = 1;
@@ -64,66 +66,105 @@ final class Link implements AutoCloseable {
                 all.put(key(network.id()), new Wanted(folders.place(network, List.of()), null));
             }
         }
-        NetworkPlan.Node self = plan.nodes().get(plan.self());
         Integer own = plan.slot();
-        if (self != null && own != null) {
+        if (own != null) {
             slot = own;
             plan.vms()
                     .forEach((id, vm) -> {
                         if (!vm.ports().isEmpty()) {
-                            all.put(
-                                    key(id),
-                                    new Wanted(
-                                            folders.ports(id),
-                                            bound(vm, plan.self(), self.address())));
+                            List<PortForward> ports = vm.boundBy(plan.self(), plan.addresses());
+                            all.put(key(id), new Wanted(folders.ports(id), ports));
                         }
                     });
+        }
+        planned = all;
+        followGroups(plan, own == null ? Map.of() : plan.groups());
+        followWanted();
+        nodes.apply(plan);
+    }
+
+    private void followGroups(NetworkPlan plan, Map<String, NetworkPlan.Group> all) {
+        Set<Long> obsolete = new HashSet<>(groups.keySet());
+        all.forEach((id, group) -> {
+            obsolete.remove(key(id));
+            groups.computeIfAbsent(key(id), key -> new GroupService(slot, nodes.of(key), problems))
+                    .follow(plan, group);
+        });
+        obsolete.forEach(key -> Objects.requireNonNull(groups.remove(key)).close());
+    }
+
+    /** Opens the planned networks and those of the groups' members, and closes the others. */
+    private void followWanted() {
+        Map<Long, Wanted> all = new HashMap<>(planned);
+        for (GroupService group : groups.values()) {
+            for (long member : group.members.phases().keySet()) {
+                all.put(member, new Wanted(folders.ports(digits(member)), null));
+            }
         }
         wanted = all;
         Map.copyOf(open)
                 .forEach((key, each) -> {
-                    if (!all.containsKey(key)) {
+                    Wanted now = all.get(key);
+                    if (now == null) {
                         open.remove(key);
                         close(each);
                         CacheFolder.delete(each.network.folder());
+                    } else if (each.ports != null && now.ports != null) {
+                        each.ports.follow(now.ports);
                     }
                 });
         openMissing();
-        open.forEach((key, each) -> {
-            Wanted now = all.get(key);
-            if (each.ports != null && now != null && now.ports != null) {
-                each.ports.follow(now.ports);
-            }
-        });
-        nodes.apply(plan);
+        bindMissing();
     }
 
-    private static List<PortForward> bound(Reservation vm, String self, NodeAddress address) {
-        return vm.ports().stream()
-                .filter(port -> port.isOn(self))
-                .map(port -> port.boundBy(address))
-                .toList();
-    }
-
-    private static long key(String id) {
+    /** The key in frames of a network's, VM's or group's id. */
+    static long key(String id) {
         return Long.parseUnsignedLong(id.substring(0, KEY_DIGITS), 16);
+    }
+
+    /** The start of the id that has a key. */
+    static String digits(long key) {
+        return HexFormat.of().toHexDigits(key);
     }
 
     /** Does what is due; to be called several times a second. */
     void maintain() {
         long now = System.nanoTime();
-        if (open.size() < wanted.size() && now - lastOpened > REOPEN_NANOS) {
+        boolean changed = false;
+        for (GroupService group : groups.values()) {
+            changed |= group.members.adoptLatest();
+        }
+        if (changed) {
+            followWanted();
+        } else if (open.size() < wanted.size() && now - lastOpened > REOPEN_NANOS) {
             openMissing();
         }
+        bindMissing();
         for (Open each : open.values()) {
-            if (each.ports != null) {
-                each.ports.bindMissing();
-            }
             if ((double) (now - each.since) > SETTLE_NANOS * timeScale) {
                 each.uplink.complete();
             }
         }
+        groups.values().forEach(group -> group.maintain(now));
         nodes.listen();
+    }
+
+    /** The {@link #digits} of the groups' draining members to which no link has a connection. */
+    List<String> drained() {
+        long now = System.nanoTime();
+        return groups.values().stream()
+                .flatMap(group -> group.drained(now).stream())
+                .map(Link::digits)
+                .sorted()
+                .toList();
+    }
+
+    private void bindMissing() {
+        for (Open each : open.values()) {
+            if (each.ports != null) {
+                each.ports.bindMissing();
+            }
+        }
     }
 
     private void openMissing() {
@@ -140,14 +181,17 @@ final class Link implements AutoCloseable {
                 }
             }
         });
+        for (GroupService group : groups.values()) {
+            group.connect(key -> open.get(key) instanceof Open each ? each.uplink : null);
+        }
     }
 
     private void open(long key, Wanted each) throws IOException {
         Uplink uplink = new Uplink(each.network, nodes.of(key));
-        VmPorts ports = null;
+        HostPorts ports = null;
         if (each.ports != null) {
             try {
-                ports = new VmPorts(uplink, slot, problems);
+                ports = HostPorts.ofVm(uplink, slot, problems);
             } catch (IOException e) {
                 uplink.close();
                 throw e;
@@ -168,6 +212,8 @@ final class Link implements AutoCloseable {
     @Override
     public void close() {
         nodes.close();
+        groups.values().forEach(GroupService::close);
+        groups.clear();
         open.values().forEach(Link::close);
         open.clear();
     }
@@ -184,6 +230,9 @@ final class Link implements AutoCloseable {
             Open each = open.get(network);
             if (each != null) {
                 each.uplink.received(node, packet);
+            } else if (groups.get(network) instanceof GroupService group
+                    && GroupReport.isSupported(packet)) {
+                group.members.received(node, GroupReport.decode(packet), System.nanoTime());
             }
         }
 

@@ -25,6 +25,14 @@ record LinkFiles(Path folder) {
         return folder.resolve("link.applied");
     }
 
+    /**
+     * The process id of a link that supports groups, then a line for each drained member. A link of
+     * an earlier version does not write it.
+     */
+    Path groups() {
+        return folder.resolve("link.groups");
+    }
+
     /** The daemon's process id. A daemon that exits in order deletes it, and is not restarted. */
     Path daemon() {
         return folder.resolve("link.daemon");

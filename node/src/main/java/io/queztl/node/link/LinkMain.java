@@ -34,6 +34,7 @@ public final class LinkMain {
 
     private final Home home;
     private final LinkFiles files;
+    private final ProblemLog problems = new ProblemLog(LinkMain::log);
     private volatile double timeScale = 1;
 
     private LinkMain(Home home) {
@@ -79,6 +80,7 @@ public final class LinkMain {
                 follow(link, member);
             } finally {
                 Files.deleteIfExists(files.applied());
+                Files.deleteIfExists(files.groups());
                 Files.deleteIfExists(files.pid());
             }
         }
@@ -97,7 +99,12 @@ public final class LinkMain {
 
     private void follow(Link link, MemberFile member) throws IOException, InterruptedException {
         String applied = null;
+        List<String> drained = null;
         while (MemberFile.exists(home) && Files.exists(files.lock())) {
+            List<String> now = link.drained();
+            if (!now.equals(drained) && publish(now)) {
+                drained = now;
+            }
             String stamp = NetworkPlan.stamp(home);
             if (stamp == null) {
                 return;
@@ -114,6 +121,20 @@ public final class LinkMain {
             }
             Thread.sleep(STEP_MILLIS);
             link.maintain();
+        }
+    }
+
+    /** Writes the drained members; a failure must not end the link, and returns false. */
+    private boolean publish(List<String> drained) {
+        StringBuilder text = new StringBuilder().append(ProcessHandle.current().pid()).append('\n');
+        drained.forEach(member -> text.append(member).append('\n'));
+        try {
+            DurableFiles.writeUnsynced(files.groups(), text.toString());
+            return true;
+        } catch (IOException e) {
+            problems.report(
+                    "groups", "cannot write %s: %s".formatted(files.groups(), e.getMessage()));
+            return false;
         }
     }
 

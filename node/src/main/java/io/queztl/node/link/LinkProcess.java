@@ -91,6 +91,31 @@ public final class LinkProcess implements AutoCloseable {
         }
     }
 
+    /** Whether a group's member is draining, and no link has a connection to it. */
+    public boolean isDrained(String vmId) throws IOException {
+        return lines(files.groups()).contains(Link.digits(Link.key(vmId)));
+    }
+
+    /**
+     * Returns the process id of a link that is too old to serve groups, or null. Call it after
+     * {@link #awaitPlan}.
+     */
+    public @Nullable String withoutGroups() throws IOException {
+        List<String> pid = lines(files.pid());
+        List<String> groups = lines(files.groups());
+        return pid.isEmpty() || !isRunning() || groups.contains(pid.getFirst())
+                ? null
+                : pid.getFirst();
+    }
+
+    private static List<String> lines(Path file) throws IOException {
+        try {
+            return Files.readAllLines(file);
+        } catch (NoSuchFileException e) {
+            return List.of();
+        }
+    }
+
     private Path log() throws IOException {
         return VmStore.of(home).logs().resolve("link.log");
     }

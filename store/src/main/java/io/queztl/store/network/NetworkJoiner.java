@@ -90,6 +90,15 @@ public final class NetworkJoiner {
                 : reservation(plan).ports().stream().map(Reservation.Port::published).toList();
     }
 
+    /** Whether the VM is a member of a group, whose clients arrive as those of ports do. */
+    public boolean isBalanced() {
+        if (vmId == null || Files.notExists(NetworkPlan.file(home))) {
+            return false;
+        }
+        NetworkPlan plan = store().plan();
+        return plan != null && plan.isBalanced(vmId);
+    }
+
     /** Joins the network that carries the {@link #clusterPorts}. */
     public Endpoint joinPorts() throws IOException {
         return Endpoint.join(portNetwork(), Subnet.text(PortNetwork.VM), List.of());

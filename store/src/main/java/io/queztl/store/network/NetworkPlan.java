@@ -24,6 +24,7 @@ import org.jspecify.annotations.Nullable;
  * @param timeScale what time limits are multiplied by
  * @param nodes by name
  * @param vms by id
+ * @param groups by id
  */
 public record NetworkPlan(
         String cluster,
@@ -32,7 +33,8 @@ public record NetworkPlan(
         double timeScale,
         Map<String, Node> nodes,
         List<NetworkInfo> networks,
-        Map<String, Reservation> vms) {
+        Map<String, Reservation> vms,
+        Map<String, Group> groups) {
     /**
      * A member.
      *
@@ -41,11 +43,34 @@ public record NetworkPlan(
      */
     public record Node(NodeAddress address, String fingerprint, @Nullable Integer slot) {}
 
+    /** Whether a group's member gets new connections. */
+    public enum Phase {
+        /** Not yet. */
+        STARTING,
+        /** It does. */
+        SERVING,
+        /** Never again. */
+        DRAINING
+    }
+
+    /**
+     * A group of VMs behind common addresses and ports.
+     *
+     * @param members by the VM's id
+     */
+    public record Group(String name, Reservation networking, Map<String, Phase> members) {
+        /** Copies the map. */
+        public Group {
+            members = Map.copyOf(members);
+        }
+    }
+
     /** Copies the collections. */
     public NetworkPlan {
         nodes = Map.copyOf(nodes);
         networks = List.copyOf(networks);
         vms = Map.copyOf(vms);
+        groups = Map.copyOf(groups);
     }
 
     /** Returns the file, which exists once the cluster has had a network or a published port. */
@@ -81,7 +106,7 @@ public record NetworkPlan(
 
     /** Returns a copy with another index. */
     public NetworkPlan at(long other) {
-        return new NetworkPlan(cluster, other, self, timeScale, nodes, networks, vms);
+        return new NetworkPlan(cluster, other, self, timeScale, nodes, networks, vms, groups);
     }
 
     /** Returns this node's slot, or null if it has none. */
@@ -90,9 +115,21 @@ public record NetworkPlan(
         return own == null ? null : own.slot();
     }
 
+    /** Returns the nodes' addresses by name. */
+    public Map<String, NodeAddress> addresses() {
+        return nodes.entrySet().stream()
+                .collect(Collectors.toMap(Map.Entry::getKey, node -> node.getValue().address()));
+    }
+
+    /** Whether a VM is a member of a group. */
+    public boolean isBalanced(String vmId) {
+        return groups.values().stream().anyMatch(group -> group.members().containsKey(vmId));
+    }
+
     /** Whether there is work for a link. */
     public boolean needsLink() {
-        return networks.stream().anyMatch(network -> network.bridge() == null)
+        return !groups.isEmpty()
+                || networks.stream().anyMatch(network -> network.bridge() == null)
                 || vms.values().stream().anyMatch(vm -> !vm.ports().isEmpty());
     }
 }

@@ -10,7 +10,7 @@ import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What a cluster has reserved for one VM, wherever it runs.
+ * What a cluster has reserved for one VM, wherever it runs, or for a group.
  *
  * @param addresses its IPv4 address in each of the cluster's networks, by the network's name
  * @param ports its published ports
@@ -26,9 +26,36 @@ public record Reservation(Map<String, String> addresses, List<Port> ports) {
     }
 
     /**
+     * Returns what a node binds. Where nodes share a host, each binds its own address; the first
+     * also binds a loopback address that was requested for all.
+     *
+     * @param nodes the addresses of all nodes
+     */
+    public List<PortForward> boundBy(String self, Map<String, NodeAddress> nodes) {
+        NodeAddress own = nodes.get(self);
+        Set<PortForward> bound = new LinkedHashSet<>();
+        for (Port port : ports) {
+            if (own == null || !port.isOn(self)) {
+                continue;
+            }
+            bound.add(port.boundBy(own));
+            InetSocketAddress requested = port.published().host();
+            if (port.node() == null
+                    && requested.getAddress().isLoopbackAddress()
+                    && self.equals(Collections.min(nodes.keySet()))
+                    && nodes.values().stream()
+                            .noneMatch(node -> requested.equals(port.boundBy(node).host()))) {
+                bound.add(new PortForward(port.udp(), requested, port.guestPort()));
+            }
+        }
+        return List.copyOf(bound);
+    }
+
+    /**
      * A published port.
      *
-     * @param node the only node that listens; null for all, if the address is a wildcard
+     * @param node the only node that listens; null for all, if the address is a wildcard, or a
+     *     group's loopback address
      * @param address an IP address of the host, as a literal
      */
     public record Port(
@@ -71,7 +98,7 @@ public record Reservation(Map<String, String> addresses, List<Port> ports) {
 
         /**
          * What a node binds. A node on a loopback address shares its host with the others, so it
-         * binds its own address instead of a wildcard.
+         * binds its own address instead of one for all nodes.
          */
         public PortForward boundBy(NodeAddress own) {
             InetAddress host = InetAddress.ofLiteral(address);

@@ -5,8 +5,10 @@ import io.queztl.devices.net.NetworkBackend;
 import io.queztl.devices.net.NetworkBackend.Offloads;
 import java.io.IOException;
 import java.nio.ByteBuffer;
+import java.util.ArrayDeque;
 import java.util.List;
 import java.util.Map;
+import java.util.Queue;
 import java.util.function.BooleanSupplier;
 import java.util.function.Predicate;
 
@@ -33,6 +35,10 @@ public final class PortGateway implements AutoCloseable {
     private final Reassembler reassembler;
     private final BooleanSupplier stopped;
     private final GuestPacket packet = new GuestPacket();
+
+    /** Replies that came while a packet was being sent, when the stack cannot take them. */
+    private final Queue<ByteBuffer> early = new ArrayDeque<>();
+
     private boolean closed;
 
     /**
@@ -114,6 +120,11 @@ public final class PortGateway implements AutoCloseable {
 
     /** Takes an IPv4 packet of the guest, which is valid during the call. */
     public void receive(ByteBuffer data) {
+        if (loop.lock.isHeldByCurrentThread()) {
+            early.add(ByteBuffer.allocate(data.remaining()).put(data.duplicate()).flip());
+            loop.wakeAt(loop.now());
+            return;
+        }
         loop.lock.lock();
         try {
             if (!closed) {
@@ -168,6 +179,9 @@ public final class PortGateway implements AutoCloseable {
             long next = Math.min(tcp.expire(now), udp.expire(now));
             next = Math.min(next, reassembler.expire(now));
             loop.wakeAt(Math.min(next, forwards.resume(now)));
+        }
+        for (ByteBuffer reply; (reply = early.poll()) != null; ) {
+            take(packet, reply, now);
         }
         if (tcp.size() > 0) {
             if (stopped.getAsBoolean()) {

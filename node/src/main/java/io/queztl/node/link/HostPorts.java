@@ -11,44 +11,63 @@ import java.util.List;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
-/** The published ports of one VM on this node. For the link's main thread. */
-final class VmPorts implements AutoCloseable {
-    /** A VM that has been missing for this long has stopped, and its clients are reset. */
-    private static final long STOPPED_NANOS = 1_000_000_000L;
+/** The published ports of one VM or group on this node. For the link's main thread. */
+final class HostPorts implements AutoCloseable {
+    /** A VM that has been missing for this long has stopped, and its connections are reset. */
+    static final long STOPPED_NANOS = 1_000_000_000L;
 
-    private final Uplink uplink;
     private final int address;
+    private final Predicate<ByteBuffer> toGuest;
+    private final BooleanSupplier stopped;
     private final ProblemLog problems;
     private final Set<PortForward> bound = new HashSet<>();
     private List<PortForward> wanted = List.of();
 
-    /** Null while this node listens on none of the VM's ports. */
+    /** Null while this node listens on none of the ports. */
     private volatile @Nullable PortGateway gateway;
 
-    VmPorts(Uplink uplink, int slot, ProblemLog problems) throws IOException {
-        this.uplink = uplink;
+    /** See {@link PortGateway#PortGateway}. */
+    HostPorts(
+            int address,
+            Predicate<ByteBuffer> toGuest,
+            BooleanSupplier stopped,
+            ProblemLog problems) {
+        this.address = address;
+        this.toGuest = toGuest;
+        this.stopped = stopped;
         this.problems = problems;
-        address = PortNetwork.node(slot);
-        uplink.addGateway(address, this::receive);
     }
 
-    private void receive(ByteBuffer packet) {
+    /** The ports of the VM in a port network. */
+    static HostPorts ofVm(Uplink uplink, int slot, ProblemLog problems) throws IOException {
+        int address = PortNetwork.node(slot);
+        HostPorts ports =
+                new HostPorts(
+                        address,
+                        uplink::sendFromGateway,
+                        () -> uplink.isVacant(PortNetwork.VM, STOPPED_NANOS),
+                        problems);
+        uplink.addGateway(new NetworkMember(address, List.of()), ports::receive);
+        return ports;
+    }
+
+    /** Takes a packet for a client; any thread may call. */
+    void receive(ByteBuffer packet) {
         PortGateway to = gateway;
         if (to != null) {
             to.receive(packet);
         }
     }
 
-    /** Listens on exactly these ports. */
+    /** Closes the ports that are not among these; {@link #bindMissing} opens the new ones. */
     void follow(List<PortForward> ports) {
         if (!Set.copyOf(ports).containsAll(bound)) {
             close();
         }
         wanted = ports;
-        bindMissing();
     }
 
-    /** Retries the ports that were in use, for example by the VM's process before it migrated. */
+    /** Opens the ports, also those that were in use, as by the VM's process before it migrated. */
     void bindMissing() {
         for (int i = 0; bound.size() < wanted.size() && i < wanted.size(); i++) {
             PortForward port = wanted.get(i);
@@ -67,12 +86,7 @@ final class VmPorts implements AutoCloseable {
     private PortGateway gateway() throws IOException {
         PortGateway started = gateway;
         if (started == null) {
-            started =
-                    new PortGateway(
-                            address,
-                            PortNetwork.VM,
-                            uplink::sendFromGateway,
-                            () -> uplink.isVacant(PortNetwork.VM, STOPPED_NANOS));
+            started = new PortGateway(address, PortNetwork.VM, toGuest, stopped);
             gateway = started;
         }
         return started;
