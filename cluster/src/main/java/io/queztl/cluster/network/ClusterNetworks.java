@@ -9,6 +9,7 @@ import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
 import io.queztl.cluster.member.Cluster;
 import io.queztl.cluster.state.ClusterState;
+import io.queztl.cluster.state.Group;
 import io.queztl.cluster.state.NetworkChange;
 import io.queztl.cluster.state.Networks;
 import io.queztl.cluster.state.VmRecord;
@@ -141,6 +142,9 @@ public final class ClusterNetworks implements NetworkService {
                 .vms()
                 .values()
                 .forEach(vm -> names.addAll(vm.addresses().keySet()));
+        for (Group group : cluster.store().current().groups().all()) {
+            names.addAll(group.networking().addresses().keySet());
+        }
         return names;
     }
 
@@ -163,8 +167,11 @@ public final class ClusterNetworks implements NetworkService {
             return local.remove(network);
         }
         return unchecked(() -> {
+            NetworkChange removal = new NetworkChange.RemoveNetwork(found.name(), found.id());
+            // A group is named before its members, which would only be replaced.
+            ClusterState _ = removal.apply(cluster.store().latest());
             NetworkStore.checkUnused(found, users(found));
-            cluster.store().commit(new NetworkChange.RemoveNetwork(found.name(), found.id()));
+            cluster.store().commit(removal);
             syncAll();
             return found.name();
         });

@@ -10,6 +10,7 @@ import io.queztl.cluster.member.Cluster;
 import io.queztl.cluster.member.ClusterPart;
 import io.queztl.cluster.state.ClusterState;
 import io.queztl.cluster.state.NetworkChange;
+import io.queztl.devices.net.user.PortForward;
 import io.queztl.devices.net.user.PortGateway;
 import io.queztl.node.link.LinkProcess;
 import io.queztl.store.cluster.MemberFile;
@@ -20,7 +21,9 @@ import io.queztl.store.vm.StoredVm;
 import io.queztl.vmm.config.Membership;
 import java.io.IOException;
 import java.time.Duration;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /** Makes a node's network plan, its link and its bridges follow the cluster state. */
@@ -59,6 +62,20 @@ public final class NetworkPart implements ClusterPart {
             if (tidy.apply(state).networks().slots().containsKey(cluster.self())) {
                 cluster.store().commit(tidy);
             }
+        }
+        if (!plan.groups().isEmpty()) {
+            requireNewLink();
+        }
+    }
+
+    /** A link outlives an upgrade, and only the user knows when its clients may be disconnected. */
+    private void requireNewLink() throws IOException {
+        String old = link.withoutGroups();
+        if (old != null) {
+            throw new CommandException(
+                    ErrorCode.CONFLICT,
+                    "the link of node '%s' is from an earlier Queztl, and cannot serve groups; run 'kill %s' there, which disconnects the clients of its published ports, and the daemon starts a new one."
+                            .formatted(cluster.self(), old));
         }
     }
 
@@ -104,11 +121,30 @@ public final class NetworkPart implements ClusterPart {
         @Override
         public void checkPorts(List<Reservation.Port> ports) {
             NodeAddress own = cluster.store().current().member(cluster.self()).address();
-            for (Reservation.Port port : ports) {
+            check(
+                    ports.stream()
+                            .filter(port -> port.isOn(cluster.self()))
+                            .map(port -> port.boundBy(own))
+                            .toList());
+        }
+
+        @Override
+        public void checkGroup(Reservation group) throws IOException {
+            if (!group.equals(Reservation.NONE)) {
+                requireNewLink();
+            }
+            Map<String, NodeAddress> nodes = new HashMap<>();
+            cluster.store()
+                    .current()
+                    .members()
+                    .forEach((name, node) -> nodes.put(name, node.address()));
+            check(group.boundBy(cluster.self(), nodes));
+        }
+
+        private void check(List<PortForward> ports) {
+            for (PortForward port : ports) {
                 try {
-                    if (port.isOn(cluster.self())) {
-                        PortGateway.check(port.boundBy(own));
-                    }
+                    PortGateway.check(port);
                 } catch (IOException e) {
                     throw new CommandException(
                             ErrorCode.CONFLICT,

@@ -20,6 +20,9 @@ public interface NodeNetworks {
     /** Fails unless the node can listen on these ports now. */
     void checkPorts(List<Reservation.Port> ports);
 
+    /** Fails unless the node's link can serve a new group, and listen on its ports now. */
+    void checkGroup(Reservation group) throws IOException;
+
     /** The networks that are local to the node. */
     List<NetworkInfo> localNetworks();
 

@@ -3,11 +3,14 @@ package io.queztl.cluster.network;
 import io.queztl.base.CommandException;
 import io.queztl.cluster.member.Cluster;
 import io.queztl.cluster.state.ClusterState;
+import io.queztl.cluster.state.Group;
+import io.queztl.cluster.state.GroupMember;
 import io.queztl.cluster.state.Member;
 import io.queztl.cluster.state.Networks;
 import io.queztl.store.cluster.MemberFile;
 import io.queztl.store.network.NetworkPlan;
 import io.queztl.store.network.NetworkStore;
+import io.queztl.store.network.Reservation;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.util.HashMap;
@@ -47,7 +50,7 @@ final class PlanWriter {
             }
         }
         Networks networks = Networks.of(state);
-        if (plan != null || !networks.isUnused()) {
+        if (plan != null || !networks.isUnused() || !state.groups().named().isEmpty()) {
             NetworkPlan next = planOf(id, state, networks);
             if (plan == null
                     || !next.equals(plan.at(next.index()))
@@ -95,6 +98,12 @@ final class PlanWriter {
                     member.name(),
                     new NetworkPlan.Node(member.address(), member.fingerprint(), slot));
         }
+        Map<String, NetworkPlan.Group> groups = new HashMap<>();
+        for (Group group : state.groups().all()) {
+            if (!group.networking().equals(Reservation.NONE)) {
+                groups.put(group.id(), planOf(group));
+            }
+        }
         return new NetworkPlan(
                 id,
                 state.index(),
@@ -102,6 +111,21 @@ final class PlanWriter {
                 cluster.timeScale(),
                 nodes,
                 List.copyOf(new TreeMap<>(networks.named()).values()),
-                networks.vms());
+                networks.vms(),
+                groups);
+    }
+
+    private static NetworkPlan.Group planOf(Group group) {
+        Map<String, NetworkPlan.Phase> members = new HashMap<>();
+        for (GroupMember member : group.members()) {
+            members.put(
+                    member.id(),
+                    switch (member.phase()) {
+                        case STARTING -> NetworkPlan.Phase.STARTING;
+                        case SERVING -> NetworkPlan.Phase.SERVING;
+                        case DRAINING -> NetworkPlan.Phase.DRAINING;
+                    });
+        }
+        return new NetworkPlan.Group(group.name(), group.networking(), members);
     }
 }

@@ -5,23 +5,19 @@ import static io.queztl.cluster.network.NodeCalls.unchecked;
 import io.queztl.api.resource.NetworkInfo;
 import io.queztl.api.resource.NetworkService;
 import io.queztl.api.spec.Guest;
-import io.queztl.api.spec.ImageReference;
 import io.queztl.api.spec.PublishedPorts;
 import io.queztl.api.spec.VmSpec;
 import io.queztl.api.spec.VmSpecJson;
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
-import io.queztl.base.files.CacheFolder;
 import io.queztl.cluster.member.Cluster;
 import io.queztl.cluster.state.ClusterState;
 import io.queztl.cluster.state.NetworkChange;
 import io.queztl.cluster.state.NetworkChange.Address;
 import io.queztl.cluster.state.NetworkChange.ReserveNetworking;
 import io.queztl.devices.net.user.PortForward;
-import io.queztl.guests.oci.ImageStore;
 import io.queztl.store.network.Reservation.Port;
 import io.queztl.store.vm.StoredVm;
-import io.queztl.vmm.config.DeviceConfig;
 import io.queztl.vmm.config.Membership;
 import io.queztl.vmm.config.NetConfig;
 import java.io.IOException;
@@ -29,7 +25,6 @@ import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
-import java.util.concurrent.ThreadLocalRandom;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -37,13 +32,6 @@ import org.jspecify.annotations.Nullable;
  * or first migrate. Nothing has to be released: a reservation ends with its VM's record.
  */
 public final class VmNetworking {
-    /**
-     * Free ports are chosen below Linux's ephemeral range, so that they stay free on every node.
-     */
-    private static final int FIRST_FREE_PORT = 20_000;
-
-    private static final int FREE_PORTS = 10_000;
-    private static final int PORT_ATTEMPTS = 8;
     private static final int SHORT_ID = 12;
 
     private final Cluster cluster;
@@ -93,6 +81,11 @@ public final class VmNetworking {
             if (!askedOn.equals(cluster.self())) {
                 checkTarget(spec);
             }
+            ClusterState state = cluster.store().current();
+            if (state.groups().groupOf(vmId) != null) {
+                // The member's process finds in the plan that it has clients.
+                nodes.of(cluster.self()).sync(state.index());
+            }
             List<Address> addresses = new ArrayList<>();
             for (Membership each : spec.networks()) {
                 NetworkInfo network = networks.get(each.network());
@@ -100,7 +93,7 @@ public final class VmNetworking {
                     addresses.add(new Address(network.name(), each.address()));
                 }
             }
-            List<Port> ports = missing(vmId, ports(spec), askedOn);
+            List<Port> ports = missing(vmId, PortChoice.requested(spec, cluster.home()), askedOn);
             return commit(new ReserveNetworking(vmId, addresses, ports), true, false);
         });
     }
@@ -130,7 +123,11 @@ public final class VmNetworking {
             }
         }
         boolean running = vm.running();
-        List<Port> ports = missing(vmId, running ? boundPorts(vmId) : ports(spec), cluster.self());
+        List<Port> ports =
+                missing(
+                        vmId,
+                        running ? boundPorts(vmId) : PortChoice.requested(spec, cluster.home()),
+                        cluster.self());
         if (!checkOnly || cluster.store().current().vms().containsKey(vmId)) {
             // A running VM's process has the ports until it has migrated, so they are not probed.
             unchecked(() ->
@@ -183,20 +180,6 @@ public final class VmNetworking {
         return membership.address();
     }
 
-    /** The ports of a spec, and with {@code -P} those that its image exposes. */
-    private List<PortForward> ports(VmSpec spec) {
-        List<DeviceConfig> devices = new ArrayList<>(spec.devices());
-        if (spec.guest() instanceof Guest.Image image && image.publishAll()) {
-            ImageStore store =
-                    new ImageStore(CacheFolder.of(cluster.home()), cluster.home(), line -> {});
-            ImageReference name = ImageReference.parse(image.image());
-            ImageStore.Image found =
-                    image.pull() == Guest.Pull.NEVER ? store.stored(name) : store.obtain(name);
-            PublishedPorts.publishAll(devices, found.config().ports());
-        }
-        return PublishedPorts.of(devices);
-    }
-
     private List<PortForward> boundPorts(String vmId) {
         List<String> ports = cluster.local().get(vmId).ports();
         return ports == null
@@ -227,10 +210,9 @@ public final class VmNetworking {
         if (request.addresses().isEmpty() && request.ports().isEmpty()) {
             return false;
         }
-        boolean chooses = request.ports().stream().anyMatch(port -> port.port() == 0);
         for (int attempt = 1; ; attempt++) {
             ClusterState state = cluster.store().latest();
-            List<Port> ports = chosen(request.ports(), state);
+            List<Port> ports = PortChoice.chosen(request.ports(), state);
             NetworkChange change = new ReserveNetworking(request.vm(), request.addresses(), ports);
             Set<String> listeners = new HashSet<>();
             for (String node : state.members().keySet()) {
@@ -251,7 +233,7 @@ public final class VmNetworking {
                 }
                 cluster.store().commit(change);
             } catch (CommandException e) {
-                if (chooses && e.code() == ErrorCode.CONFLICT && attempt < PORT_ATTEMPTS) {
+                if (PortChoice.mayRetry(request.ports(), e, attempt)) {
                     continue;
                 }
                 throw e;
@@ -261,32 +243,5 @@ public final class VmNetworking {
             nodes.tell(listeners, node -> node.sync(index));
             return true;
         }
-    }
-
-    private static List<Port> chosen(List<Port> requests, ClusterState state) {
-        Set<Integer> taken = new HashSet<>();
-        state.networks()
-                .vms()
-                .values()
-                .forEach(vm -> vm.ports().forEach(port -> taken.add(port.port())));
-        requests.forEach(port -> taken.add(port.port()));
-        int next = ThreadLocalRandom.current().nextInt(FREE_PORTS);
-        int end = next + FREE_PORTS;
-        List<Port> ports = new ArrayList<>();
-        for (Port port : requests) {
-            while (port.port() == 0
-                    && next < end
-                    && taken.contains(FIRST_FREE_PORT + next % FREE_PORTS)) {
-                next++;
-            }
-            if (port.port() == 0 && next == end) {
-                throw new CommandException(
-                        ErrorCode.CONFLICT,
-                        "cannot publish guest port %d: no port of the cluster's range is free; specify a host port."
-                                .formatted(port.guestPort()));
-            }
-            ports.add(port.port() == 0 ? port.at(FIRST_FREE_PORT + next++ % FREE_PORTS) : port);
-        }
-        return ports;
     }
 }

@@ -3,6 +3,10 @@ package io.queztl.cluster.state;
 import io.queztl.api.cluster.GroupPolicy;
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
+import io.queztl.store.network.Reservation;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -36,7 +40,13 @@ public sealed interface GroupChange extends Change {
                         "the cluster has the maximum of %d groups; remove one."
                                 .formatted(MAX_GROUPS));
             }
-            return put(state, group);
+            List<NetworkChange.Address> addresses = new ArrayList<>();
+            new TreeMap<>(group.networking().addresses())
+                    .forEach((network, address) ->
+                            addresses.add(new NetworkChange.Address(network, address)));
+            Reservation _ =
+                    Networks.forGroup(state, group.name(), addresses, group.networking().ports());
+            return put(state.withNetworks(Networks.of(state)), group);
         }
     }
 

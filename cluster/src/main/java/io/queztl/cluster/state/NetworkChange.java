@@ -43,6 +43,14 @@ public sealed interface NetworkChange extends Change {
             if (network == null || !network.id().equals(id)) {
                 throw Reserving.noNetwork(name);
             }
+            for (Group group : state.groups().all()) {
+                if (group.networking().addresses().containsKey(name)) {
+                    throw new CommandException(
+                            ErrorCode.CONFLICT,
+                            "cannot delete network '%s': group '%s' uses it; remove the group first."
+                                    .formatted(name, group.name()));
+                }
+            }
             Networks fewer =
                     new Networks(
                             ClusterState.with(now.named(), name, null), now.vms(), now.slots());
@@ -68,10 +76,10 @@ public sealed interface NetworkChange extends Change {
 
         @Override
         public ClusterState apply(ClusterState state) {
-            Reserving reserving = new Reserving(state, vm);
+            Reserving reserving = Reserving.forVm(state, vm);
             addresses.forEach(reserving::add);
             ports.forEach(reserving::add);
-            return state.withNetworks(reserving.result());
+            return state.withNetworks(Networks.of(state).withReservation(vm, reserving.result()));
         }
     }
 

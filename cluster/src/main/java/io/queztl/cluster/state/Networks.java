@@ -4,6 +4,7 @@ import io.queztl.api.resource.NetworkInfo;
 import io.queztl.devices.net.PortNetwork;
 import io.queztl.store.network.Reservation;
 import java.util.HashMap;
+import java.util.List;
 import java.util.Map;
 import java.util.TreeSet;
 
@@ -56,6 +57,22 @@ public record Networks(
             }
         }
         return new Networks(stored.named, vms, slots);
+    }
+
+    /**
+     * Returns the reservation of a new group, with an address for each request that has none.
+     *
+     * @throws CommandException if a VM or a group has one of the addresses or ports
+     */
+    public static Reservation forGroup(
+            ClusterState state,
+            String name,
+            List<NetworkChange.Address> addresses,
+            List<Reservation.Port> ports) {
+        Reserving reserving = Reserving.forGroup(state, name);
+        addresses.forEach(reserving::add);
+        ports.forEach(reserving::add);
+        return reserving.result();
     }
 
     /** Whether there is neither a network nor a reservation. */

@@ -10,35 +10,70 @@ import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.TreeMap;
+import java.util.TreeSet;
+import org.jspecify.annotations.Nullable;
 
-/** Adds addresses and ports to one VM's reservation, refusing those that another VM has. */
+/** Adds addresses and ports to the reservation of a VM or a group, refusing those of others. */
 final class Reserving {
-    /** The most published ports of a VM; each is a socket in every link. */
+    /** The most published ports of a VM or a group; each is a socket in every link. */
     private static final int MAX_PORTS = 1024;
 
-    private record Holder(String vm, Reservation.Port port) {}
+    /**
+     * @param title such as {@code VM 'web'}
+     * @param vm the id; null for a group
+     */
+    private record Owner(String title, @Nullable String vm, Reservation reservation) {}
 
-    private final ClusterState state;
+    private record Holder(Owner owner, Reservation.Port port) {}
+
     private final Networks networks;
-    private final String vm;
+    private final Owner self;
+    private final List<Owner> others = new ArrayList<>();
     private final Map<String, String> addresses;
     private final List<Reservation.Port> ports;
     private final Map<Integer, List<Holder>> holders = new HashMap<>();
 
-    Reserving(ClusterState state, String vm) {
-        if (!state.vms().containsKey(vm)) {
-            throw new CommandException(
-                    ErrorCode.NOT_FOUND, "VM '%s' is not in the cluster.".formatted(vm));
+    private Reserving(ClusterState state, Networks networks, Owner self) {
+        this.networks = networks;
+        this.self = self;
+        addresses = new HashMap<>(self.reservation.addresses());
+        ports = new ArrayList<>(self.reservation.ports());
+        for (String id : new TreeSet<>(networks.vms().keySet())) {
+            if (!id.equals(self.vm)) {
+                others.add(vm(state, networks, id));
+            }
         }
-        this.state = state;
-        this.vm = vm;
-        networks = Networks.of(state);
-        addresses = new HashMap<>(networks.reservation(vm).addresses());
-        ports = new ArrayList<>(networks.reservation(vm).ports());
-        new TreeMap<>(networks.vms())
-                .forEach((id, other) ->
-                        other.ports().forEach(port -> holders(port).add(new Holder(id, port))));
+        for (Group group : state.groups().all()) {
+            others.add(group(group.name(), group.networking()));
+        }
+        others.forEach(this::hold);
+        hold(self);
+    }
+
+    static Reserving forVm(ClusterState state, String id) {
+        Networks networks = Networks.of(state);
+        return new Reserving(state, networks, vm(state, networks, id));
+    }
+
+    static Reserving forGroup(ClusterState state, String name) {
+        return new Reserving(state, Networks.of(state), group(name, Reservation.NONE));
+    }
+
+    private static Owner vm(ClusterState state, Networks networks, String id) {
+        VmRecord record = state.vms().get(id);
+        if (record == null) {
+            throw new CommandException(
+                    ErrorCode.NOT_FOUND, "VM '%s' is not in the cluster.".formatted(id));
+        }
+        return new Owner("VM '%s'".formatted(record.name()), id, networks.reservation(id));
+    }
+
+    private static Owner group(String name, Reservation reservation) {
+        return new Owner("group '%s'".formatted(name), null, reservation);
+    }
+
+    private void hold(Owner owner) {
+        owner.reservation.ports().forEach(port -> holders(port).add(new Holder(owner, port)));
     }
 
     private List<Holder> holders(Reservation.Port port) {
@@ -61,13 +96,12 @@ final class Reserving {
             throw CommandException.usage(network.onlyForTap() + ".");
         }
         Map<String, String> taken = new HashMap<>();
-        networks.vms()
-                .forEach((id, other) -> {
-                    String address = other.addresses().get(network.name());
-                    if (address != null && !id.equals(vm)) {
-                        taken.put(address, id);
-                    }
-                });
+        for (Owner other : others) {
+            String address = other.reservation.addresses().get(network.name());
+            if (address != null) {
+                taken.put(address, other.title);
+            }
+        }
         String address = request.address();
         if (address == null) {
             addresses.computeIfAbsent(network.name(), any -> free(network, taken));
@@ -83,16 +117,20 @@ final class Reserving {
         if (holder != null) {
             throw new CommandException(
                     ErrorCode.CONFLICT,
-                    "cannot join network '%s': VM '%s' has the address %s; choose another."
-                            .formatted(network.name(), name(holder), address));
+                    "cannot join network '%s': %s has the address %s; choose another."
+                            .formatted(network.name(), holder, address));
         }
         addresses.put(network.name(), address);
     }
 
-    private static String free(NetworkInfo network, Map<String, String> taken) {
+    private String free(NetworkInfo network, Map<String, String> taken) {
         Subnet subnet = Subnet.parse(network.subnet());
         Subnet part = AddressBlocks.ofCluster(subnet);
-        for (int address = part.base(); part.contains(address); address++) {
+        // A group's address is chosen before it is committed, so it avoids the next free one.
+        int size = part.broadcast() - part.base() + 1;
+        int first = self.vm == null ? Math.floorMod(self.title.hashCode(), size) : 0;
+        for (int i = 0; i < size; i++) {
+            int address = part.base() + (first + i) % size;
             String text = Subnet.text(address);
             if (subnet.hosts(address)
                     && !text.equals(network.gateway())
@@ -107,32 +145,29 @@ final class Reserving {
     }
 
     void add(Reservation.Port port) {
-        if (networks.reservation(vm).ports().contains(port)) {
+        if (self.reservation.ports().contains(port)) {
             return;
         }
         for (Holder other : holders(port)) {
             if (other.port.conflictsWith(port)) {
                 throw new CommandException(
                         ErrorCode.CONFLICT,
-                        "cannot publish port %d: VM '%s' has it; choose another port."
-                                .formatted(port.port(), name(other.vm)));
+                        "cannot publish port %d: %s has it; choose another port."
+                                .formatted(port.port(), other.owner.title));
             }
         }
         if (ports.size() >= MAX_PORTS) {
             throw CommandException.usage(
-                    "a VM in a cluster can publish at most %d ports; publish fewer, or use --local."
+                    (self.vm == null
+                                    ? "a group can publish at most %d ports; publish fewer."
+                                    : "a VM in a cluster can publish at most %d ports; publish fewer, or use --local.")
                             .formatted(MAX_PORTS));
         }
         ports.add(port);
-        holders(port).add(new Holder(vm, port));
+        holders(port).add(new Holder(self, port));
     }
 
-    private String name(String id) {
-        VmRecord record = state.vms().get(id);
-        return record == null ? id : record.name();
-    }
-
-    Networks result() {
-        return networks.withReservation(vm, new Reservation(addresses, ports));
+    Reservation result() {
+        return new Reservation(addresses, ports);
     }
 }

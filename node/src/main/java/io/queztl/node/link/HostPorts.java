@@ -1,5 +1,6 @@
 package io.queztl.node.link;
 
+import io.queztl.devices.net.NetworkMember;
 import io.queztl.devices.net.PortNetwork;
 import io.queztl.devices.net.Uplink;
 import io.queztl.devices.net.user.PortForward;
@@ -9,6 +10,8 @@ import java.nio.ByteBuffer;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
+import java.util.function.BooleanSupplier;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /** The published ports of one VM or group on this node. For the link's main thread. */

@@ -15,6 +15,7 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.time.Instant;
+import java.util.List;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
@@ -70,6 +71,8 @@ public final class LinkMain {
             if (member == null || lock == null) {
                 return;
             }
+            Files.deleteIfExists(files.pid());
+            publish(List.of());
             DurableFiles.writeUnsynced(files.pid(), ProcessHandle.current().pid() + "\n");
             Thread.ofPlatform().daemon().name("queztl-daemon-watch").start(this::watchDaemon);
             try (Link link =
@@ -80,8 +83,8 @@ public final class LinkMain {
                 follow(link, member);
             } finally {
                 Files.deleteIfExists(files.applied());
-                Files.deleteIfExists(files.groups());
                 Files.deleteIfExists(files.pid());
+                Files.deleteIfExists(files.groups());
             }
         }
     }

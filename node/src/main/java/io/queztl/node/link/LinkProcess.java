@@ -13,6 +13,7 @@ import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /** A daemon's handle on its node's link, which outlives it. Thread-safe. */
@@ -96,14 +97,10 @@ public final class LinkProcess implements AutoCloseable {
         return lines(files.groups()).contains(Link.digits(Link.key(vmId)));
     }
 
-    /**
-     * Returns the process id of a link that is too old to serve groups, or null. Call it after
-     * {@link #awaitPlan}.
-     */
+    /** Returns the process id of a link that is too old to serve groups, or null. */
     public @Nullable String withoutGroups() throws IOException {
         List<String> pid = lines(files.pid());
-        List<String> groups = lines(files.groups());
-        return pid.isEmpty() || !isRunning() || groups.contains(pid.getFirst())
+        return pid.isEmpty() || lines(files.groups()).contains(pid.getFirst()) || !isRunning()
                 ? null
                 : pid.getFirst();
     }

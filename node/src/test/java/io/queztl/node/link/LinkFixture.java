@@ -36,8 +36,10 @@ abstract class LinkFixture {
     final List<Identity> keys = new ArrayList<>();
     final Map<String, NetworkPlan.Node> nodes = new HashMap<>();
     final Map<String, Reservation> vms = new HashMap<>();
+    final Map<String, NetworkPlan.Group> groups = new HashMap<>();
     final Map<Integer, Link> links = new HashMap<>();
     final List<String> log = new CopyOnWriteArrayList<>();
+    long index = 1;
     double timeScale = 5;
     private final List<Endpoint> endpoints = new ArrayList<>();
 
@@ -103,12 +105,13 @@ abstract class LinkFixture {
                     .apply(
                             new NetworkPlan(
                                     "test",
-                                    1,
+                                    index,
                                     name(node),
                                     timeScale,
                                     nodes,
                                     List.of(LAB, OTHER),
-                                    vms));
+                                    vms,
+                                    groups));
         }
     }
 

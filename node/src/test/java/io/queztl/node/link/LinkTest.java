@@ -3,6 +3,7 @@ package io.queztl.node.link;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.queztl.api.cluster.NodeAddress;
+import io.queztl.devices.net.NetworkMember;
 import io.queztl.devices.net.RollCall;
 import io.queztl.devices.net.Subnet;
 import io.queztl.devices.net.Uplink;
@@ -161,7 +162,10 @@ class LinkTest extends LinkFixture {
         List<Uplink> both = new ArrayList<>();
         for (int node = 0; node < 2; node++) {
             both.add(new Uplink(place(node, LAB), wire(name(node), name(1 - node), started)));
-            both.getLast().addGateway(Subnet.address("10.92.0.2") + node, packet -> {});
+            both.getLast()
+                    .addGateway(
+                            new NetworkMember(Subnet.address("10.92.0.2") + node, List.of()),
+                            packet -> {});
         }
         try (Uplink first = both.getFirst();
                 Uplink second = both.getLast()) {

@@ -57,6 +57,11 @@ public final class NetworkAccess implements NetworkFinder {
     }
 
     @Override
+    public boolean isBalanced() {
+        return joiner.isBalanced();
+    }
+
+    @Override
     public Endpoint joinPorts() throws IOException {
         return joiner.joinPorts();
     }

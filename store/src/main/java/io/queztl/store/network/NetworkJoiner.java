@@ -9,6 +9,8 @@ import io.queztl.devices.net.PortNetwork;
 import io.queztl.devices.net.PublishedPort;
 import io.queztl.devices.net.Subnet;
 import java.io.IOException;
+import java.nio.file.Files;
+import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
@@ -57,7 +59,9 @@ public final class NetworkJoiner {
                             .formatted(info.name()));
         }
         Set<Integer> taken = new HashSet<>();
-        for (Reservation other : plan.vms().values()) {
+        List<Reservation> all = new ArrayList<>(plan.vms().values());
+        plan.groups().values().forEach(group -> all.add(group.networking()));
+        for (Reservation other : all) {
             String text = other.addresses().get(info.name());
             if (text != null) {
                 taken.add(Subnet.address(text));

@@ -5,8 +5,11 @@ import io.queztl.devices.net.PublishedPort;
 import io.queztl.devices.net.user.PortForward;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
+import java.util.Collections;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**

@@ -37,6 +37,11 @@ public interface NetworkFinder {
         return List.of();
     }
 
+    /** Whether the VM is a member of a group, and must {@link #joinPorts} for its clients. */
+    default boolean isBalanced() {
+        return false;
+    }
+
     /**
      * Joins the VM to the network that carries its {@link #clusterPorts}.
      *

@@ -82,6 +82,9 @@ public final class VmNetworks implements TargetNetworks {
             Endpoint home = joined.isEmpty() ? null : joined.getFirst();
             List<PortForward> ports = link.options().forwards();
             List<PortForward> own = ownPorts(ports, joined::add);
+            if (own.size() == ports.size() && lacksGroup()) {
+                joined.add(finder.joinPorts());
+            }
             network =
                     new UserNetwork(
                             own.size() == ports.size()
@@ -97,6 +100,11 @@ public final class VmNetworks implements TargetNetworks {
                 joined.forEach(Endpoint::close);
             }
         }
+    }
+
+    /** Whether the VM has yet to join the network that carries its group's clients. */
+    private boolean lacksGroup() {
+        return find(PortNetwork.NAME) == null && finder.isBalanced();
     }
 
     /**
@@ -149,11 +157,13 @@ public final class VmNetworks implements TargetNetworks {
      */
     public synchronized void join(NetworkFinder other, List<Membership> wanted) {
         finder = other;
-        if (wanted.isEmpty()) {
-            return;
-        }
         try {
-            interfaces.getFirst().join(finder.join(wanted.getFirst()));
+            if (!wanted.isEmpty()) {
+                interfaces.getFirst().join(finder.join(wanted.getFirst()));
+            }
+            if (!interfaces.isEmpty() && lacksGroup()) {
+                interfaces.getFirst().connect(finder.joinPorts());
+            }
         } catch (IOException e) {
             throw NetworkDevices.failed(e);
         }
