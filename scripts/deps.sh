@@ -62,7 +62,9 @@ shellcheck shellcheck
 /usr/lib/python3/dist-packages/yaml python3-yaml
 /usr/lib/python3/dist-packages/docker python3-docker
 TOOLS
-    [ "${1:-}" != --all ] || printf '%s\n' 'npm npm' 'dockerd docker.io'
+    [ "${1:-}" != --all ] || printf '%s\n' 'npm npm' 'dockerd docker.io' \
+        'ceph-mon ceph-mon' 'ceph-osd ceph-osd' 'ceph-mgr ceph-mgr' 'rbd ceph-common' \
+        '/usr/lib/x86_64-linux-gnu/qemu/block-rbd.so qemu-block-extra'
 }
 
 missing=()

@@ -4,6 +4,7 @@ import io.queztl.base.files.Home;
 import io.queztl.base.process.HostSupport;
 import io.queztl.base.process.Privileges;
 import io.queztl.base.process.ProcessText;
+import io.queztl.images.disk.Images;
 import io.queztl.runner.CrashHandler;
 import io.queztl.runner.ExitStatus;
 import io.queztl.runner.VmRunner;
@@ -28,6 +29,7 @@ public final class Main {
             System.exit(ExitStatus.HOST);
         }
         Privileges.ofCommand(home);
+        Images.setEnvironment(home.environment());
         if (problem == null && probablyRunsVm(home, arguments)) {
             VmRunner.prepare();
         }

@@ -59,6 +59,8 @@ enum CephFunction {
     RBD_LOCK_GET_OWNERS,
     RBD_LOCK_GET_OWNERS_CLEANUP,
     RBD_LOCK_RELEASE,
+    RBD_METADATA_GET,
+    RBD_METADATA_SET,
     RBD_OPEN,
     RBD_OPEN_READ_ONLY,
     RBD_REMOVE_WITH_PROGRESS,
@@ -79,7 +81,10 @@ enum CephFunction {
 
     private static final String LIBRARY = "librbd.so.1";
     private static final MethodHandle CALL =
-            Libc.handle(FunctionDescriptor.of(JAVA_LONG, JAVA_LONG, JAVA_LONG, JAVA_LONG, JAVA_LONG, JAVA_LONG, JAVA_LONG));
+            Libc.handle(
+                    FunctionDescriptor.of(
+                            JAVA_LONG, JAVA_LONG, JAVA_LONG, JAVA_LONG, JAVA_LONG, JAVA_LONG,
+                            JAVA_LONG));
 
     private static @Nullable SymbolLookup library; // guarded by the class
 
@@ -90,7 +95,6 @@ enum CephFunction {
      *
      * @throws UnsatisfiedLinkError if librbd is missing or too old
      */
-    @SuppressWarnings("restricted")
     static synchronized void load() {
         if (library != null) {
             return;
@@ -104,16 +108,17 @@ enum CephFunction {
         for (CephFunction function : values()) {
             function.address =
                     found.find(function.toString())
-                            .orElseThrow(() -> new UnsatisfiedLinkError(LIBRARY + " lacks " + function));
+                            .orElseThrow(
+                                    () -> new UnsatisfiedLinkError(LIBRARY + " lacks " + function));
         }
         library = found;
     }
 
     /** Returns the address of a C function that calls a static method of the caller's class. */
-    @SuppressWarnings("restricted")
     static long callback(MethodHandles.Lookup caller, String method, FunctionDescriptor type) {
         try {
-            MethodHandle target = caller.findStatic(caller.lookupClass(), method, type.toMethodType());
+            MethodHandle target =
+                    caller.findStatic(caller.lookupClass(), method, type.toMethodType());
             return Linker.nativeLinker().upcallStub(target, type, Arena.global()).address();
         } catch (ReflectiveOperationException e) {
             throw new IllegalStateException(e);
@@ -126,10 +131,11 @@ enum CephFunction {
     }
 
     /** Reads the string that a field of a struct points to. */
-    @SuppressWarnings("restricted")
     static String textAt(MemorySegment struct, long offset) {
         long pointer = struct.get(JAVA_LONG, offset);
-        return pointer == 0 ? "" : MemorySegment.ofAddress(pointer).reinterpret(Long.MAX_VALUE).getString(0);
+        return pointer == 0
+                ? ""
+                : MemorySegment.ofAddress(pointer).reinterpret(Long.MAX_VALUE).getString(0);
     }
 
     /**

@@ -2,6 +2,8 @@ package io.queztl.linux;
 
 import java.lang.foreign.Arena;
 import java.lang.foreign.MemorySegment;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
 
 /** Memory mappings: {@code mmap(2)}, {@code madvise(2)}. */
 public final class Mmap {
@@ -34,6 +36,9 @@ public final class Mmap {
     private static final LibcFunction MUNMAP = LibcFunction.ofInt("munmap");
     private static final LibcFunction MREMAP = LibcFunction.ofLong("mremap");
     private static final LibcFunction MADVISE = LibcFunction.ofInt("madvise");
+
+    /** Addresses within mappings that are never unmapped. */
+    private static final Set<Long> RETAINED = ConcurrentHashMap.newKeySet();
 
     private Mmap() {}
 
@@ -212,7 +217,18 @@ public final class Mmap {
         return MemorySegment.ofAddress(address).reinterpret(bytes, arena, Mmap::unmap);
     }
 
+    /** Leaves a mapping in place when its arena closes, since native code may still access it. */
+    static void retain(MemorySegment part) {
+        RETAINED.add(part.address());
+    }
+
     private static void unmap(MemorySegment segment) {
-        MUNMAP.call(segment.address(), segment.byteSize());
+        long start = segment.address();
+        for (long at : RETAINED) {
+            if (at >= start && at < start + segment.byteSize()) {
+                return;
+            }
+        }
+        MUNMAP.call(start, segment.byteSize());
     }
 }

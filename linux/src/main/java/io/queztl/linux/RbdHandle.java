@@ -14,14 +14,15 @@ import java.util.function.IntConsumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * An open image of Ceph: an {@code rbd_image_t}. Methods throw {@link LinuxException}, and block for
- * as long as the cluster does not answer. {@link RbdRequest} reads and writes it.
+ * An open image of Ceph: an {@code rbd_image_t}. Methods throw {@link LinuxException}, and block
+ * for as long as the cluster does not answer. {@link RbdRequest} reads and writes it.
  */
 public final class RbdHandle implements AutoCloseable {
     static final int FEATURE_EXCLUSIVE_LOCK = 4;
 
     private static final int LOCK_MODE_EXCLUSIVE = 0;
     private static final int MAX_TEXT = 1024;
+    private static final int MAX_METADATA = 1 << 16;
 
     // rbd_snap_info_t
     private static final int SNAPSHOT_BYTES = 24, SNAPSHOT_SIZE = 8, SNAPSHOT_NAME = 16;
@@ -83,7 +84,11 @@ public final class RbdHandle implements AutoCloseable {
             MemorySegment owner = arena.allocate(JAVA_LONG);
             MemorySegment count = arena.allocateFrom(JAVA_LONG, 1);
             int result =
-                    RBD_LOCK_GET_OWNERS.result(handle, arena.allocate(JAVA_INT).address(), owner.address(), count.address());
+                    RBD_LOCK_GET_OWNERS.result(
+                            handle,
+                            arena.allocate(JAVA_INT).address(),
+                            owner.address(),
+                            count.address());
             if (result == -ENOENT) {
                 return null;
             }
@@ -97,8 +102,8 @@ public final class RbdHandle implements AutoCloseable {
     /** Takes the lock from a client, and blocklists that client as the configuration says. */
     public void breakLock(String owner) {
         try (Arena arena = Arena.ofConfined()) {
-RBD_LOCK_BREAK.call(handle, LOCK_MODE_EXCLUSIVE, text(arena, owner));
-}
+            RBD_LOCK_BREAK.call(handle, LOCK_MODE_EXCLUSIVE, text(arena, owner));
+        }
     }
 
     /** Returns the addresses of the clients that have the image open, and were seen recently. */
@@ -125,16 +130,21 @@ RBD_LOCK_BREAK.call(handle, LOCK_MODE_EXCLUSIVE, text(arena, owner));
     public String attribute(String name) {
         try (Arena arena = Arena.ofConfined()) {
             MemorySegment value = arena.allocate(MAX_TEXT + 1);
-            int length = RADOS_GETXATTR.result(pool, header(arena), text(arena, name), value.address(), MAX_TEXT);
+            int length =
+                    RADOS_GETXATTR.result(
+                            pool, header(arena), text(arena, name), value.address(), MAX_TEXT);
             return length < 0 ? "" : value.getString(0);
         }
     }
 
-    /** Sets an attribute. Unlike RBD's metadata, clones do not inherit it, and nobody is notified. */
+    /**
+     * Sets an attribute. Unlike RBD's metadata, clones do not inherit it, and nobody is notified.
+     */
     public void setAttribute(String name, String value) {
         try (Arena arena = Arena.ofConfined()) {
             MemorySegment bytes = arena.allocateFrom(value);
-            RADOS_SETXATTR.call(pool, header(arena), text(arena, name), bytes.address(), bytes.byteSize() - 1);
+            RADOS_SETXATTR.call(
+                    pool, header(arena), text(arena, name), bytes.address(), bytes.byteSize() - 1);
         }
     }
 
@@ -142,6 +152,29 @@ RBD_LOCK_BREAK.call(handle, LOCK_MODE_EXCLUSIVE, text(arena, owner));
         MemorySegment id = arena.allocate(MAX_TEXT);
         RBD_GET_ID.call(handle, id.address(), MAX_TEXT);
         return text(arena, "rbd_header." + id.getString(0));
+    }
+
+    /** Returns a value of the image's metadata, or null. */
+    public @Nullable String metadata(String key) {
+        try (Arena arena = Arena.ofConfined()) {
+            MemorySegment value = arena.allocate(MAX_METADATA);
+            MemorySegment room = arena.allocateFrom(JAVA_LONG, MAX_METADATA);
+            int result =
+                    RBD_METADATA_GET.result(
+                            handle, text(arena, key), value.address(), room.address());
+            if (result == -ENOENT) {
+                return null;
+            }
+            LibcFunction.checked(RBD_METADATA_GET.toString(), result);
+            return value.getString(0);
+        }
+    }
+
+    /** Sets a value of the image's metadata. */
+    public void setMetadata(String key, String value) {
+        try (Arena arena = Arena.ofConfined()) {
+            RBD_METADATA_SET.call(handle, text(arena, key), text(arena, value));
+        }
     }
 
     /** Takes a snapshot; if another client has the lock, that client takes it. */
@@ -162,7 +195,8 @@ RBD_LOCK_BREAK.call(handle, LOCK_MODE_EXCLUSIVE, text(arena, owner));
     public void rollBack(String snapshot, IntConsumer percent) {
         try (Arena arena = Arena.ofConfined();
                 RbdProgress progress = new RbdProgress(percent)) {
-            RBD_SNAP_ROLLBACK_WITH_PROGRESS.call(handle, text(arena, snapshot), RbdProgress.CALLBACK, progress.key);
+            RBD_SNAP_ROLLBACK_WITH_PROGRESS.call(
+                    handle, text(arena, snapshot), RbdProgress.CALLBACK, progress.key);
         }
     }
 
@@ -187,9 +221,13 @@ RBD_LOCK_BREAK.call(handle, LOCK_MODE_EXCLUSIVE, text(arena, owner));
             Map<String, Long> sizes = new LinkedHashMap<>();
             MemorySegment type = arena.allocate(JAVA_INT);
             for (long at = 0; at < (long) count * SNAPSHOT_BYTES; at += SNAPSHOT_BYTES) {
-                if (RBD_SNAP_GET_NAMESPACE_TYPE.result(handle, all.get(JAVA_LONG, at), type.address()) == 0
+                if (RBD_SNAP_GET_NAMESPACE_TYPE.result(
+                                        handle, all.get(JAVA_LONG, at), type.address())
+                                == 0
                         && type.get(JAVA_INT, 0) == NAMESPACE_USER) {
-                    sizes.put(textAt(all, at + SNAPSHOT_NAME), all.get(JAVA_LONG, at + SNAPSHOT_SIZE));
+                    sizes.put(
+                            textAt(all, at + SNAPSHOT_NAME),
+                            all.get(JAVA_LONG, at + SNAPSHOT_SIZE));
                 }
             }
             RBD_SNAP_LIST_END.result(all.address());
@@ -197,7 +235,9 @@ RBD_LOCK_BREAK.call(handle, LOCK_MODE_EXCLUSIVE, text(arena, owner));
         }
     }
 
-    /** Returns what a clone was made from, as {@code POOL/IMAGE@SNAPSHOT}; null for other images. */
+    /**
+     * Returns what a clone was made from, as {@code POOL/IMAGE@SNAPSHOT}; null for other images.
+     */
     public @Nullable String parent() {
         try (Arena arena = Arena.ofConfined()) {
             MemorySegment link = arena.allocate(LINK_BYTES, 8);

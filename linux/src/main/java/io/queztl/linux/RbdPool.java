@@ -41,7 +41,12 @@ public final class RbdPool implements AutoCloseable {
             withOptions(options -> {
                 RBD_IMAGE_OPTIONS_SET_UINT64.call(options, OPTION_CLONE_FORMAT, 2);
                 RBD_CLONE3.call(
-                        parentPool.handle, text(arena, parent), text(arena, snapshot), handle, text(arena, name), options);
+                        parentPool.handle,
+                        text(arena, parent),
+                        text(arena, snapshot),
+                        handle,
+                        text(arena, name),
+                        options);
             });
         }
     }
@@ -54,7 +59,9 @@ public final class RbdPool implements AutoCloseable {
             try {
                 RBD_IMAGE_OPTIONS_SET_UINT64.call(options, OPTION_FORMAT, 2);
                 RBD_IMAGE_OPTIONS_SET_UINT64.call(
-                        options, OPTION_FEATURES_SET, FEATURE_LAYERING | RbdHandle.FEATURE_EXCLUSIVE_LOCK);
+                        options,
+                        OPTION_FEATURES_SET,
+                        FEATURE_LAYERING | RbdHandle.FEATURE_EXCLUSIVE_LOCK);
                 call.accept(options);
             } finally {
                 RBD_IMAGE_OPTIONS_DESTROY.result(options);
@@ -66,7 +73,8 @@ public final class RbdPool implements AutoCloseable {
     public void remove(String name, IntConsumer percent) {
         try (Arena arena = Arena.ofConfined();
                 RbdProgress progress = new RbdProgress(percent)) {
-            RBD_REMOVE_WITH_PROGRESS.call(handle, text(arena, name), RbdProgress.CALLBACK, progress.key);
+            RBD_REMOVE_WITH_PROGRESS.call(
+                    handle, text(arena, name), RbdProgress.CALLBACK, progress.key);
         }
     }
 

@@ -14,7 +14,9 @@ import java.util.function.IntConsumer;
 final class RbdProgress implements AutoCloseable {
     static final long CALLBACK =
             CephFunction.callback(
-                    MethodHandles.lookup(), "report", FunctionDescriptor.of(JAVA_INT, JAVA_LONG, JAVA_LONG, JAVA_LONG));
+                    MethodHandles.lookup(),
+                    "report",
+                    FunctionDescriptor.of(JAVA_INT, JAVA_LONG, JAVA_LONG, JAVA_LONG));
 
     private static final AtomicLong KEYS = new AtomicLong();
     private static final Map<Long, IntConsumer> LISTENERS = new ConcurrentHashMap<>();

@@ -26,20 +26,29 @@ public final class RbdRequest {
     private static final int THICK_PROVISION = 1;
 
     private static final long CALLBACK =
-            CephFunction.callback(MethodHandles.lookup(), "completed", FunctionDescriptor.ofVoid(JAVA_LONG, JAVA_LONG));
+            CephFunction.callback(
+                    MethodHandles.lookup(),
+                    "completed",
+                    FunctionDescriptor.ofVoid(JAVA_LONG, JAVA_LONG));
     private static final AtomicLong KEYS = new AtomicLong();
     private static final Map<Long, RbdRequest> IN_FLIGHT = new ConcurrentHashMap<>();
 
     private final Long key = KEYS.incrementAndGet();
     private final MemorySegment completion = Arena.ofAuto().allocate(JAVA_LONG);
     private MemorySegment vector = MemorySegment.NULL;
-    private MemorySegment memory = MemorySegment.NULL;
+    private volatile MemorySegment memory = MemorySegment.NULL;
     private volatile Thread waiter = Thread.currentThread();
     private volatile long result;
 
     /** Starts to read into, or write from, pieces of a native segment. */
     public void transfer(
-            RbdHandle image, boolean write, long offset, MemorySegment base, long[] offsets, long[] lengths, int count) {
+            RbdHandle image,
+            boolean write,
+            long offset,
+            MemorySegment base,
+            long[] offsets,
+            long[] lengths,
+            int count) {
         if (!base.isNative() || !base.scope().isAlive()) {
             throw new IllegalArgumentException("the memory is not native, or is closed");
         }
@@ -68,7 +77,9 @@ public final class RbdRequest {
 
     /** Starts to write less than 2 GiB of zeroes. */
     public void writeZeroes(RbdHandle image, long offset, long length, boolean mayUnmap) {
-        started(RBD_AIO_WRITE_ZEROES.invoke(image.handle, offset, length, begin(), mayUnmap ? 0 : THICK_PROVISION, 0));
+        started(
+                RBD_AIO_WRITE_ZEROES.invoke(
+                        image.handle, offset, length, begin(), mayUnmap ? 0 : THICK_PROVISION, 0));
     }
 
     private long begin() {
@@ -105,7 +116,9 @@ public final class RbdRequest {
     public boolean await(long nanos) {
         long deadline = System.nanoTime() + nanos;
         boolean interrupted = false;
-        for (long left = nanos; result == PENDING && left > 0; left = deadline - System.nanoTime()) {
+        for (long left = nanos;
+                result == PENDING && left > 0;
+                left = deadline - System.nanoTime()) {
             LockSupport.parkNanos(this, left);
             interrupted |= Thread.interrupted();
         }
@@ -123,8 +136,14 @@ public final class RbdRequest {
     /**
      * Gives up on a request in flight. Its memory must be an automatic arena's or an {@link Mmap},
      * which is then never unmapped.
+     *
+     * @return false if it is not in flight
      */
-    public void abandon() {
+    public boolean abandon() {
+        if (result != PENDING) {
+            return false;
+        }
         Mmap.retain(memory);
+        return true;
     }
 }

@@ -42,6 +42,11 @@ public final class RunEnd {
                             ErrorCode.HOST_FAILURE,
                             "the VM has ended because %s; the guest's last writes are lost."
                                     .formatted(n.reason()));
+            case Outcome.DiskLost d ->
+                    io.fail(
+                            ErrorCode.HOST_FAILURE,
+                            "the VM has ended because %s; the writes that had completed are on the disk."
+                                    .formatted(d.reason()));
             case Outcome.Migrated _ -> ExitStatus.OK;
             case Outcome.MigrationFailed f ->
                     io.fail(

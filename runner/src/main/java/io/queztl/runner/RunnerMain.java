@@ -10,6 +10,7 @@ import io.queztl.base.ErrorCode;
 import io.queztl.base.files.Home;
 import io.queztl.base.process.HostSupport;
 import io.queztl.base.process.Privileges;
+import io.queztl.images.disk.Images;
 import io.queztl.linux.DescriptorSocket;
 import io.queztl.runner.migration.MigrationControl;
 import io.queztl.runner.migration.SourceVm;
@@ -57,6 +58,7 @@ public final class RunnerMain {
                 throw new CommandException(ErrorCode.HOST_FAILURE, problem + ".");
             }
             Privileges.ofCommand(home);
+            Images.setEnvironment(home.environment());
             VmRunner.prepare();
             request = LaunchJson.readRequest(System.in.readNBytes(MAX_REQUEST_BYTES), home);
             if (request.log() == null) {

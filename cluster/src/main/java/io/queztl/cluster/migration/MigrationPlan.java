@@ -277,7 +277,7 @@ final class MigrationPlan {
 
     /** A restored VM has overlays in its folder in place of the disks that it writes. */
     private boolean isUsersFile(DiskConfig disk) {
-        return disk.format() != ImageFormat.NBD
+        return !disk.format().remote()
                 && !(RestoredState.of(vm.folder()).exists()
                         && (disk.location().startsWith("restored/")
                                 || RestoredState.isReplaced(disk)));

@@ -2,7 +2,6 @@ package io.queztl.cluster.scheduler;
 
 import io.queztl.api.spec.Guest;
 import io.queztl.api.spec.VmSpec;
-import io.queztl.images.disk.ImageFormat;
 import io.queztl.store.snapshot.HostAccess;
 import io.queztl.vmm.config.DeviceConfig;
 import io.queztl.vmm.config.DiskConfig;
@@ -55,7 +54,7 @@ public final class HostTies {
             if (device instanceof ShareConfig share) {
                 return "the folder " + share.folder();
             }
-            if (device instanceof DiskConfig disk && disk.format() != ImageFormat.NBD) {
+            if (device instanceof DiskConfig disk && !disk.format().remote()) {
                 return "the disk " + disk.location();
             }
         }

@@ -28,10 +28,23 @@ public final class Ceph {
      *
      * @param size in bytes
      * @param parent what it is a clone of, as {@code POOL/IMAGE@SNAPSHOT}, or null
-     * @param holder who has its lock, in words, or null
+     * @param holder who has its lock, or null
      * @param snapshots names and sizes, the oldest first
      */
-    public record Description(long size, @Nullable String parent, @Nullable String holder, Map<String, Long> snapshots) {}
+    public record Description(
+            long size,
+            @Nullable String parent,
+            @Nullable Holder holder,
+            Map<String, Long> snapshots) {}
+
+    /**
+     * The client that has an image's lock.
+     *
+     * @param address as Ceph names it; no other client ever has the same
+     * @param description for people, such as "process 12 on node1"
+     * @param ended whether it is a process that has ended, or that Ceph has not seen for 30 s
+     */
+    public record Holder(String address, String description, boolean ended) {}
 
     private interface Work<T extends @Nullable Object> {
         T run(CephSession session) throws IOException;
@@ -51,7 +64,8 @@ public final class Ceph {
         this.environment = environment;
     }
 
-    private <T extends @Nullable Object> T call(String verb, RbdName name, Work<T> work) throws IOException {
+    private <T extends @Nullable Object> T call(String verb, RbdName name, Work<T> work)
+            throws IOException {
         try (CephSession session = new CephSession(name, environment)) {
             return session.call(verb, () -> work.run(session));
         }
@@ -64,7 +78,8 @@ public final class Ceph {
     }
 
     /** Opens the image that a name, or its snapshot, belongs to. */
-    private static RbdLock head(CephSession session, RbdName name, boolean readOnly) throws IOException {
+    private static RbdLock head(CephSession session, RbdName name, boolean readOnly)
+            throws IOException {
         RbdName image = name.withSnapshot(null);
         return new RbdLock(session, image, session.open(image, readOnly));
     }
@@ -85,14 +100,18 @@ public final class Ceph {
 
     private static String snapshotOf(RbdName name) throws CephException {
         if (name.snapshot() == null) {
-            throw new CephException(Kind.OTHER, "rbd:%s names no snapshot; add @SNAPSHOT".formatted(name.path()));
+            throw new CephException(
+                    Kind.OTHER, "rbd:%s names no snapshot; add @SNAPSHOT".formatted(name.path()));
         }
         return name.snapshot();
     }
 
     private static String imageOf(RbdName name) throws CephException {
         if (name.snapshot() != null) {
-            throw new CephException(Kind.OTHER, "rbd:%s is a snapshot, which cannot be written; name an image".formatted(name.path()));
+            throw new CephException(
+                    Kind.OTHER,
+                    "rbd:%s is a snapshot, which cannot be written; name an image"
+                            .formatted(name.path()));
         }
         return name.image();
     }
@@ -109,12 +128,21 @@ public final class Ceph {
 
     /** Describes an image or a snapshot, even one that is in use. */
     public Description describe(RbdName name) throws IOException {
-        return call("open", name, session -> {
-            RbdHandle image = session.open(name, true);
-            RbdLock lock = new RbdLock(session, name, image);
-            String owner = name.snapshot() == null ? lock.owner() : null;
-            return new Description(image.size(), image.parent(), owner == null ? null : lock.describe(owner), image.snapshots());
-        });
+        return call(
+                "open",
+                name,
+                session -> {
+                    RbdHandle image = session.open(name, true);
+                    RbdLock lock = new RbdLock(session, name, image);
+                    String owner = name.snapshot() == null ? lock.owner() : null;
+                    return new Description(
+                            image.size(),
+                            image.parent(),
+                            owner == null
+                                    ? null
+                                    : new Holder(owner, lock.describe(owner), lock.isDead(owner)),
+                            image.snapshots());
+                });
     }
 
     /** Whether an image or a snapshot exists. */
@@ -142,10 +170,13 @@ public final class Ceph {
      *
      * @param snapshot a snapshot that the image has from the start, or null
      */
-    public void importFrom(DiskImage source, RbdName name, @Nullable String snapshot, IntConsumer percent) throws IOException {
+    public void importFrom(
+            DiskImage source, RbdName name, @Nullable String snapshot, IntConsumer percent)
+            throws IOException {
         String image = imageOf(name);
         if (exists(name)) {
-            throw new CephException(Kind.EXISTS, "cannot create rbd:%s: that name is taken".formatted(name.path()));
+            throw new CephException(
+                    Kind.EXISTS, "cannot create rbd:%s: that name is taken".formatted(name.path()));
         }
         RbdName partial = name.withImage("queztl-partial-" + UUID.randomUUID());
         create(partial, source.size());
@@ -168,7 +199,8 @@ public final class Ceph {
     }
 
     /** Copies in pieces of Ceph's objects, and leaves out those that are zero. */
-    private static void copy(DiskImage source, DiskImage target, IntConsumer percent) throws IOException {
+    private static void copy(DiskImage source, DiskImage target, IntConsumer percent)
+            throws IOException {
         MemorySegment buffer = Arena.ofAuto().allocate(CHUNK, 4096);
         MemorySegment zeroes = Arena.ofAuto().allocate(CHUNK);
         long size = source.size();
@@ -194,35 +226,50 @@ public final class Ceph {
     /** Takes the snapshot that the name ends with. The image may be in use. */
     public void snapshot(RbdName name) throws IOException {
         String snapshot = snapshotOf(name);
-        change("take the snapshot", name, session -> shared(session, name).createSnapshot(snapshot));
+        change(
+                "take the snapshot",
+                name,
+                session -> shared(session, name).createSnapshot(snapshot));
     }
 
     /** Creates an image that shares the data of a snapshot in the same cluster. */
     public void clone(RbdName snapshot, RbdName name) throws IOException {
         String from = snapshotOf(snapshot);
         String image = imageOf(name);
-        if (!Objects.equals(snapshot.conf(), name.conf()) || !Objects.equals(snapshot.id(), name.id())) {
-            throw new CephException(Kind.OTHER, "a snapshot and its clone need the same id= and conf=");
+        if (!Objects.equals(snapshot.conf(), name.conf())
+                || !Objects.equals(snapshot.id(), name.id())) {
+            throw new CephException(
+                    Kind.OTHER, "a snapshot and its clone need the same id= and conf=");
         }
-        change("clone rbd:%s to".formatted(snapshot.path()), name, session ->
-                session.pool(name).cloneFrom(session.pool(snapshot), snapshot.image(), from, image));
+        change(
+                "clone rbd:%s to".formatted(snapshot.path()),
+                name,
+                session ->
+                        session.pool(name)
+                                .cloneFrom(session.pool(snapshot), snapshot.image(), from, image));
     }
 
     /** Returns an image that is not in use to the snapshot that the name ends with. */
     public void rollBack(RbdName name, IntConsumer percent) throws IOException {
         String snapshot = snapshotOf(name);
-        change("roll back to", name, session -> locked(session, name).rollBack(snapshot, session.progress(percent)));
+        change(
+                "roll back to",
+                name,
+                session -> locked(session, name).rollBack(snapshot, session.progress(percent)));
     }
 
     /** Makes a clone independent of its parent. It may be in use. */
     public void flatten(RbdName name, IntConsumer percent) throws IOException {
         imageOf(name);
-        change("flatten", name, session -> {
-            RbdHandle image = shared(session, name);
-            if (image.parent() != null) {
-                image.flatten(session.progress(percent));
-            }
-        });
+        change(
+                "flatten",
+                name,
+                session -> {
+                    RbdHandle image = shared(session, name);
+                    if (image.parent() != null) {
+                        image.flatten(session.progress(percent));
+                    }
+                });
     }
 
     /** Changes the size of an image that is not in use; a smaller size loses data. */
@@ -238,49 +285,57 @@ public final class Ceph {
      *
      * @param withSnapshots whether an image's snapshots are removed with it, or prevent that
      */
-    public void remove(RbdName name, boolean withSnapshots, IntConsumer percent) throws IOException {
+    public void remove(RbdName name, boolean withSnapshots, IntConsumer percent)
+            throws IOException {
         String snapshot = name.snapshot();
-        change("remove", name, session -> {
-            if (snapshot != null) {
-                shared(session, name).removeSnapshot(snapshot);
-                return;
-            }
-            RbdPool pool = session.pool(name);
-            try (RbdHandle image = pool.open(name.image(), null, false)) {
-                if (image.lockable()) {
-                    new RbdLock(session, name, image).acquire();
-                }
-                for (String each : image.snapshots().keySet()) {
-                    if (!withSnapshots) {
-                        throw session.failure("remove", CephSession.ENOTEMPTY);
+        change(
+                "remove",
+                name,
+                session -> {
+                    if (snapshot != null) {
+                        shared(session, name).removeSnapshot(snapshot);
+                        return;
+                    }
+                    RbdPool pool = session.pool(name);
+                    try (RbdHandle image = pool.open(name.image(), null, false)) {
+                        if (image.lockable()) {
+                            new RbdLock(session, name, image).acquire();
+                        }
+                        for (String each : image.snapshots().keySet()) {
+                            if (!withSnapshots) {
+                                throw session.failure("remove", CephSession.ENOTEMPTY);
+                            }
+                            session.checkWanted();
+                            image.removeSnapshot(each);
+                            session.extend(0);
+                        }
                     }
                     session.checkWanted();
-                    image.removeSnapshot(each);
-                    session.extend(0);
-                }
-            }
-            session.checkWanted();
-            pool.remove(name.image(), session.progress(percent));
-        });
+                    pool.remove(name.image(), session.progress(percent));
+                });
+    }
+
+    /** Returns a value of an image's metadata, or null. A clone starts with its parent's. */
+    public @Nullable String metadata(RbdName name, String key) throws IOException {
+        return this.<@Nullable String>call(
+                "open", name, session -> head(session, name, true).image().metadata(key));
+    }
+
+    /** Sets a value of an image's metadata, of less than 64 KiB. The image may be in use. */
+    public void setMetadata(RbdName name, String key, String value) throws IOException {
+        change("change", name, session -> shared(session, name).setMetadata(key, value));
     }
 
     /**
-     * Fences whoever has an image's lock: when this returns, Ceph has blocklisted that client, and
-     * the image can be locked again. A client that had no lock is not affected.
+     * Fences a client that has an image's lock: when this returns, Ceph has blocklisted it, and the
+     * image can be locked again. Does nothing if that client no longer has the lock.
      *
-     * @return who had the lock, in words; null if nobody had it
+     * @param holder from {@link #describe}
      */
-    public @Nullable String breakLock(RbdName name) throws IOException {
-        imageOf(name);
-        return this.<@Nullable String>call("break the lock of", name, session -> {
-            RbdLock lock = head(session, name, false);
-            String owner = lock.owner();
-            if (owner == null) {
-                return null;
-            }
-            String holder = lock.describe(owner);
-            lock.breakLock(owner);
-            return holder;
-        });
+    public void breakLock(RbdName name, Holder holder) throws IOException {
+        change(
+                "break the lock of",
+                name,
+                session -> head(session, name, false).breakLock(holder.address()));
     }
 }

@@ -56,7 +56,8 @@ final class CephSession implements AutoCloseable {
     private final RbdName name;
     private final CephSettings settings;
     private final ExecutorService thread =
-            Executors.newSingleThreadExecutor(Thread.ofPlatform().daemon().name("queztl-ceph").factory());
+            Executors.newSingleThreadExecutor(
+                    Thread.ofPlatform().daemon().name("queztl-ceph").factory());
     private final Deque<Runnable> closers = new ArrayDeque<>(); // the session's thread only
     private @Nullable RadosClient client; // likewise
     private volatile long deadline;
@@ -111,10 +112,12 @@ final class CephSession implements AutoCloseable {
 
     /** Like {@link #call}, without a result. */
     void run(String verb, Action action) throws IOException {
-        call(verb, () -> {
-            action.run();
-            return true;
-        });
+        call(
+                verb,
+                () -> {
+                    action.run();
+                    return true;
+                });
     }
 
     private void giveUp(Future<?> step) {
@@ -150,7 +153,8 @@ final class CephSession implements AutoCloseable {
                 created = new RadosClient(settings.cluster(), settings.user());
             } catch (UnsatisfiedLinkError e) {
                 throw other(
-                        "RBD disks need librbd of Ceph 16 or later (%s); install the package librbd1".formatted(e.getMessage()));
+                        "RBD disks need librbd of Ceph 16 or later (%s); install the package librbd1"
+                                .formatted(e.getMessage()));
             }
             closers.push(created::close);
             configure(created);
@@ -171,7 +175,9 @@ final class CephSession implements AutoCloseable {
                         "cannot read Ceph's configuration %s: %s"
                                 .formatted(
                                         settings.conf() == null ? "file" : settings.conf(),
-                                        e.errno() == ENOENT ? "it does not exist" : "it is unreadable or malformed"));
+                                        e.errno() == ENOENT
+                                                ? "it does not exist"
+                                                : "it is unreadable or malformed"));
             }
         }
         try {
@@ -181,7 +187,8 @@ final class CephSession implements AutoCloseable {
         }
         if (!found && created.get("mon_host").isEmpty()) {
             throw other(
-                    "found no configuration of Ceph; create /etc/ceph/%s.conf, or set CEPH_CONF".formatted(settings.cluster()));
+                    "found no configuration of Ceph; create /etc/ceph/%s.conf, or set CEPH_CONF"
+                            .formatted(settings.cluster()));
         }
         OVERRIDES.forEach(created::set);
         created.set("client_mount_timeout", Integer.toString(Math.max(1, settings.seconds() / 2)));
@@ -194,18 +201,24 @@ final class CephSession implements AutoCloseable {
             String monitors = created.get("mon_host");
             throw switch (e.errno()) {
                 case EPERM, EACCES ->
-                        other("Ceph refused the key of %s; check the user and the keyring %s"
-                                .formatted(settings.user(), created.get("keyring")));
+                        other(
+                                "Ceph refused the key of %s; check the user and the keyring %s"
+                                        .formatted(settings.user(), created.get("keyring")));
                 case ETIMEDOUT ->
                         new CephException(
                                 Kind.UNREACHABLE,
-                                "no monitor of Ceph answers at %s; check 'ceph status' and the network".formatted(monitors));
+                                "no monitor of Ceph answers at %s; check 'ceph status' and the network"
+                                        .formatted(monitors));
                 default ->
                         other(
                                 monitors.isEmpty()
                                         ? "Ceph's configuration names no monitor; set mon_host in it"
                                         : "cannot connect to Ceph as %s: %s; check mon_host (%s), and that the keyring %s has a valid key of that user"
-                                                .formatted(settings.user(), e.getMessage(), monitors, created.get("keyring")));
+                                                .formatted(
+                                                        settings.user(),
+                                                        e.getMessage(),
+                                                        monitors,
+                                                        created.get("keyring")));
             };
         }
     }
@@ -220,7 +233,9 @@ final class CephSession implements AutoCloseable {
             return pool;
         } catch (LinuxException e) {
             if (e.errno() == ENOENT) {
-                throw other("Ceph has no pool '%s'; 'ceph osd pool ls' lists its pools".formatted(of.pool()));
+                throw other(
+                        "Ceph has no pool '%s'; 'ceph osd pool ls' lists its pools"
+                                .formatted(of.pool()));
             }
             throw e;
         }
@@ -241,17 +256,30 @@ final class CephSession implements AutoCloseable {
             case LinuxException.ENOSPC, LinuxException.EDQUOT ->
                     new NoRoomException(
                             start + "the Ceph pool '%s' is full".formatted(name.pool()),
-                            errno == LinuxException.EDQUOT ? "raise the pool's quota or make room in it" : "make room in Ceph");
+                            errno == LinuxException.EDQUOT
+                                    ? "raise the pool's quota or make room in it"
+                                    : "make room in Ceph");
             case ENOENT -> new CephException(Kind.NOT_FOUND, start + "it does not exist");
             case EEXIST -> new CephException(Kind.EXISTS, start + "that name is taken");
-            case EBUSY, EROFS -> new CephException(Kind.IN_USE, start + "it is in use or protected; 'rbd status' lists its clients");
+            case EBUSY, EROFS ->
+                    new CephException(
+                            Kind.IN_USE,
+                            start + "it is in use or protected; 'rbd status' lists its clients");
             case ENOTEMPTY -> new CephException(Kind.IN_USE, start + "it has snapshots");
-            case EPERM, EACCES -> other(start + "Ceph does not permit it to %s; check 'ceph auth get %<s'".formatted(settings.user()));
-            case ESHUTDOWN -> new CephException(Kind.FENCED, start + "Ceph has blocklisted this client");
+            case EPERM, EACCES ->
+                    other(
+                            start
+                                    + "Ceph does not permit it to %s; check 'ceph auth get %<s'"
+                                            .formatted(settings.user()));
+            case ESHUTDOWN ->
+                    new CephException(Kind.FENCED, start + "Ceph has blocklisted this client");
             case ETIMEDOUT ->
                     new CephException(
-                            Kind.UNREACHABLE, start + "Ceph has not answered for %d s; check 'ceph status'".formatted(seconds()));
-            default -> other(start + new LinuxException("librbd", errno).getMessage().replace("the kernel", "Ceph"));
+                            Kind.UNREACHABLE,
+                            start
+                                    + "Ceph has not answered for %d s; check 'ceph status'"
+                                            .formatted(seconds()));
+            default -> other(start + "librbd reports errno " + errno);
         };
     }
 
@@ -273,7 +301,8 @@ final class CephSession implements AutoCloseable {
         thread.execute(() -> closers.forEach(Runnable::run));
         thread.shutdown();
         try {
-            boolean _ = givenUp || thread.awaitTermination(Math.min(10, seconds()), TimeUnit.SECONDS);
+            boolean _ =
+                    givenUp || thread.awaitTermination(Math.min(10, seconds()), TimeUnit.SECONDS);
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
         }

@@ -15,7 +15,8 @@ import org.jspecify.annotations.Nullable;
  * @param conf null to search Ceph's usual places
  * @param seconds how long Ceph may be silent
  */
-record CephSettings(String cluster, String user, @Nullable String conf, List<String> arguments, int seconds) {
+record CephSettings(
+        String cluster, String user, @Nullable String conf, List<String> arguments, int seconds) {
     static final String TIMEOUT = "QUEZTL_CEPH_TIMEOUT";
 
     private static final String CLIENT = "client.";
@@ -29,7 +30,8 @@ record CephSettings(String cluster, String user, @Nullable String conf, List<Str
         if (!keyring.isEmpty()) {
             rest.add("--keyring=" + keyring);
         }
-        Iterator<String> words = List.of(environment.getOrDefault("CEPH_ARGS", "").strip().split("\\s+")).iterator();
+        Iterator<String> words =
+                List.of(environment.getOrDefault("CEPH_ARGS", "").strip().split("\\s+")).iterator();
         while (words.hasNext()) {
             String word = words.next();
             switch (word.split("=", 2)[0]) {
@@ -46,7 +48,9 @@ record CephSettings(String cluster, String user, @Nullable String conf, List<Str
         }
         String seconds = environment.getOrDefault(TIMEOUT, "30");
         if (!seconds.matches("[1-9][0-9]{0,4}")) {
-            throw invalid("%s must be a number of seconds from 1 to 99999, not '%s'".formatted(TIMEOUT, seconds));
+            throw invalid(
+                    "%s must be a number of seconds from 1 to 99999, not '%s'"
+                            .formatted(TIMEOUT, seconds));
         }
         return new CephSettings(
                 cluster,

@@ -38,7 +38,8 @@ public final class FormatRule {
     }
 
     /**
-     * The format of an image that is there, or what an NBD URI says; null if it has to be stated.
+     * The format of an image that is there, or what a remote name says; null if it has to be
+     * stated.
      *
      * @throws ImageException if name and content differ, so that it has to be stated, too
      */
@@ -64,7 +65,7 @@ public final class FormatRule {
      * @return a message without a final full stop, or null if the format is plausible
      */
     public static @Nullable String doubt(String location, ImageFormat stated, boolean readOnly) {
-        if (stated == ImageFormat.NBD || Images.isNbd(location)) {
+        if (stated.remote() || Images.isNbd(location)) {
             return null;
         }
         Path path = Path.of(location);

@@ -9,7 +9,14 @@ public enum ImageFormat {
     /** QEMU's copy-on-write format, versions 2 and 3. */
     QCOW2,
     /** A network block device: a URI {@code nbd://} or {@code nbd+unix://}. */
-    NBD;
+    NBD,
+    /** An image in Ceph, named by an {@link RbdName}. */
+    RBD;
+
+    /** Whether such an image is on a server, not in a file. */
+    public boolean remote() {
+        return this == NBD || this == RBD;
+    }
 
     /** The format of that name, in any case; {@link IllegalArgumentException} if there is none. */
     public static ImageFormat of(String name) {
@@ -19,7 +26,7 @@ public enum ImageFormat {
             }
         }
         throw new IllegalArgumentException(
-                "unknown image format '" + name + "'; expected raw, qcow2 or nbd");
+                "unknown image format '" + name + "'; expected raw, qcow2, nbd or rbd");
     }
 
     @Override

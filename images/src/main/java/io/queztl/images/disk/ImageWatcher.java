@@ -23,4 +23,11 @@ public interface ImageWatcher {
      * @param message an error message without its full stop
      */
     void deleted(String message);
+
+    /**
+     * The image's server refuses this client for good, since another may have taken over.
+     *
+     * @param message an error message without its full stop
+     */
+    void lost(String message);
 }

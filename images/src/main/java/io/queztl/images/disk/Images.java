@@ -9,6 +9,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import java.nio.file.attribute.UserDefinedFileAttributeView;
+import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /** Opens images of every format. */
@@ -16,7 +17,17 @@ public final class Images {
     /** The extended attribute, in the namespace {@code user}, that records a format. */
     private static final String ATTRIBUTE = "queztl.format";
 
+    private static volatile Map<String, String> environment = Map.of();
+
     private Images() {}
+
+    /**
+     * Sets the variables by which RBD images find Ceph. An entry point passes those of its process,
+     * since librados reads some of them by itself.
+     */
+    public static void setEnvironment(Map<String, String> variables) {
+        environment = variables;
+    }
 
     /**
      * Opens and locks an image of the stated format; an {@link ImageException} says what is wrong.
@@ -27,6 +38,8 @@ public final class Images {
             case RAW -> RawImage.open(path, options);
             case QCOW2 -> Qcow2Image.open(path, options, 0);
             case NBD -> throw new ImageException("an nbd export is named by a URI, not a file");
+            case RBD ->
+                    throw new ImageException("an rbd image is named rbd:POOL/IMAGE, not by a file");
         };
     }
 
@@ -35,15 +48,48 @@ public final class Images {
         return location.startsWith("nbd://") || location.startsWith("nbd+unix://");
     }
 
+    /** Returns the format of a location that names a disk on a server; null for a file. */
+    public static @Nullable ImageFormat remoteFormat(String location) {
+        return isNbd(location)
+                ? ImageFormat.NBD
+                : location.startsWith("rbd:") ? ImageFormat.RBD : null;
+    }
+
     /**
-     * Opens an image by file name or, if the format is {@link ImageFormat#NBD}, by URI; like {@link
+     * Opens an image by file name, NBD URI or {@link RbdName}, as the format says; like {@link
      * #open(Path, ImageFormat, ImageOptions)}.
      */
     public static DiskImage open(String location, ImageFormat format, ImageOptions options)
             throws IOException {
+        if (format == ImageFormat.RBD) {
+            return new Ceph(environment).open(rbdName(location), options.readOnly());
+        }
         return format == ImageFormat.NBD
                 ? openNbd(location, options.readOnly())
                 : open(Path.of(location), format, options);
+    }
+
+    /**
+     * Opens the RBD image of a VM.
+     *
+     * @param watcher is told when Ceph is silent, and when the lock is lost
+     * @param detached for the target of a migration, what the source has announced; otherwise null
+     */
+    public static MigratableImage openRbd(
+            String location,
+            boolean readOnly,
+            ImageWatcher watcher,
+            MigratableImage.@Nullable Geometry detached)
+            throws IOException {
+        return RbdImage.forVm(rbdName(location), environment, readOnly, watcher, detached);
+    }
+
+    private static RbdName rbdName(String location) throws ImageException {
+        try {
+            return RbdName.parse(location);
+        } catch (IllegalArgumentException e) {
+            throw new ImageException(String.valueOf(e.getMessage()));
+        }
     }
 
     /**
@@ -52,7 +98,8 @@ public final class Images {
      * @see #recorded(Path)
      */
     public static @Nullable ImageFormat recorded(String location) {
-        return isNbd(location) ? ImageFormat.NBD : recorded(Path.of(location));
+        ImageFormat remote = remoteFormat(location);
+        return remote != null ? remote : recorded(Path.of(location));
     }
 
     /**
@@ -72,6 +119,8 @@ public final class Images {
             case RAW -> createRaw(path, size);
             case QCOW2 -> createQcow2(path, size, clusterSize, version);
             case NBD -> throw new ImageException("an nbd export cannot be created");
+            case RBD ->
+                    throw new ImageException("an rbd image is named rbd:POOL/IMAGE, not by a file");
         }
     }
 

@@ -20,7 +20,8 @@ import org.jspecify.annotations.Nullable;
  */
 record LockHolder(String address, String host, String scope, long pid, long started) {
     private static final Pattern NOTE =
-            Pattern.compile("(1 ([!-~]+) ([!-~]+) ([!-~]+) ([0-9]{1,18}) ([0-9]{1,18})) ([0-9a-f]{8})");
+            Pattern.compile(
+                    "(1 ([!-~]+) ([!-~]+) ([!-~]+) ([0-9]{1,18}) ([0-9]{1,18})) ([0-9a-f]{8})");
 
     /** The index of {@code starttime} in {@code /proc/PID/stat}, counted from the state. */
     private static final int START_TIME = 19;
@@ -36,12 +37,19 @@ record LockHolder(String address, String host, String scope, long pid, long star
     static @Nullable LockHolder parse(String note) {
         Matcher m = NOTE.matcher(note);
         return m.matches() && checksum(m.group(1)).equals(m.group(7))
-                ? new LockHolder(m.group(2), m.group(3), m.group(4), Long.parseLong(m.group(5)), Long.parseLong(m.group(6)))
+                ? new LockHolder(
+                        m.group(2),
+                        m.group(3),
+                        m.group(4),
+                        Long.parseLong(m.group(5)),
+                        Long.parseLong(m.group(6)))
                 : null;
     }
 
     String note() {
-        String fields = String.join(" ", "1", address, host, scope, Long.toString(pid), Long.toString(started));
+        String fields =
+                String.join(
+                        " ", "1", address, host, scope, Long.toString(pid), Long.toString(started));
         return fields + " " + checksum(fields);
     }
 

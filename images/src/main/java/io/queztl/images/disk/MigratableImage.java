@@ -34,6 +34,13 @@ public final class MigratableImage implements DiskImage {
         DiskImage open() throws IOException;
     }
 
+    /** An image that can give up its lock and stay open, which is quicker than to open it again. */
+    interface Lockable extends DiskImage {
+        void lock() throws IOException;
+
+        void unlock() throws IOException;
+    }
+
     /** What a device must know of an image, even while it is detached. */
     public record Geometry(
             long size, ImageFormat format, boolean readOnly, int allocationUnit, boolean discards) {
@@ -59,6 +66,7 @@ public final class MigratableImage implements DiskImage {
     private final Opener opener;
     private final Object logLock = new Object();
     private volatile @Nullable DiskImage attached;
+    private @Nullable Lockable unlocked; // guarded by this
     private volatile Geometry geometry;
     private volatile @Nullable BitSet log; // changed under logLock
 
@@ -76,13 +84,29 @@ public final class MigratableImage implements DiskImage {
         return opened;
     }
 
+    /** Creates a detached image that is open already, and only lacks its lock. */
+    static MigratableImage awaitingLock(Opener opener, Geometry geometry, Lockable image)
+            throws IOException {
+        checkSize(image, geometry);
+        MigratableImage waiting = new MigratableImage(opener, geometry);
+        waiting.unlocked = image;
+        return waiting;
+    }
+
     /** Flushes and closes the file; no request may be in flight. Requests fail afterwards. */
     public synchronized void detach() throws IOException {
         DiskImage image = attached;
         if (image != null) {
             // If this fails, the image stays open with what it could not write.
             image.flush();
-            close();
+            if (image instanceof Lockable lockable) {
+                geometry = Geometry.of(image);
+                attached = null;
+                unlocked = lockable;
+                lockable.unlock();
+            } else {
+                close();
+            }
         }
     }
 
@@ -91,14 +115,26 @@ public final class MigratableImage implements DiskImage {
         if (attached != null) {
             return;
         }
-        DiskImage image = opener.open();
+        DiskImage image;
+        if (unlocked == null) {
+            image = opener.open();
+        } else {
+            unlocked.lock();
+            image = unlocked;
+            unlocked = null;
+        }
+        checkSize(image, geometry);
+        attached = image;
+    }
+
+    /** Closes an image that is not of the expected size. */
+    private static void checkSize(DiskImage image, Geometry geometry) throws IOException {
         long size = image.size();
         if (size != geometry.size()) {
             image.close();
             throw new ImageException(
                     "the image has %d bytes instead of %d".formatted(size, geometry.size()));
         }
-        attached = image;
     }
 
     /** The open image. */
@@ -250,7 +286,7 @@ public final class MigratableImage implements DiskImage {
 
     @Override
     public boolean remote() {
-        return geometry.format() == ImageFormat.NBD;
+        return geometry.format().remote();
     }
 
     @Override
@@ -333,6 +369,10 @@ public final class MigratableImage implements DiskImage {
 
     @Override
     public synchronized void close() throws IOException {
+        if (unlocked != null) {
+            unlocked.close();
+            unlocked = null;
+        }
         DiskImage image = attached;
         if (image != null) {
             geometry = Geometry.of(image);

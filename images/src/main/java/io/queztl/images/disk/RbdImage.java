@@ -21,7 +21,7 @@ import org.jspecify.annotations.Nullable;
  * write could overwrite a newer one. With an {@link ImageWatcher} it waits while the VM is paused.
  * Once a request is given up, or the lock is lost, all later ones fail.
  */
-final class RbdImage implements DiskImage, MigratableImage.Lockable {
+final class RbdImage implements MigratableImage.Lockable {
     /** Bytes of one request at most, for data and for zeroes. */
     private static final long CHUNK = 4 << 20, RANGE = 1 << 30;
 
@@ -44,11 +44,13 @@ final class RbdImage implements DiskImage, MigratableImage.Lockable {
     private final RbdHandle handle;
     private final RbdLock lock;
     private final boolean readOnly;
+    private final Queue<RbdRequest> requests = new ConcurrentLinkedQueue<>();
     private final Queue<RbdRequest> idle = new ConcurrentLinkedQueue<>();
 
     /** Shared while a request is submitted, so that the handle is not closed under it. */
     private final StampedLock submitting = new StampedLock();
 
+    private boolean locked; // on the session's thread
     private volatile long size;
     private volatile @Nullable ImageWatcher watcher;
     private volatile @Nullable CephException broken;
@@ -67,53 +69,90 @@ final class RbdImage implements DiskImage, MigratableImage.Lockable {
     }
 
     /** Opens an image, and locks it unless it is only read. */
-    static RbdImage open(RbdName name, Map<String, String> environment, boolean readOnly) throws IOException {
-        return open(name, environment, readOnly, image -> {
-            if (!readOnly) {
-                image.acquire();
-            } else if (name.snapshot() == null) {
-                image.lock.checkNoWriter();
-            }
-        });
+    static RbdImage open(RbdName name, Map<String, String> environment, boolean readOnly)
+            throws IOException {
+        return open(
+                name,
+                environment,
+                readOnly,
+                image -> {
+                    if (!readOnly) {
+                        image.acquire();
+                    } else if (name.snapshot() == null) {
+                        image.lock.checkNoWriter();
+                    }
+                });
+    }
+
+    /** See {@link Images#openRbd}. */
+    static MigratableImage forVm(
+            RbdName name,
+            Map<String, String> environment,
+            boolean readOnly,
+            ImageWatcher watcher,
+            MigratableImage.@Nullable Geometry detached)
+            throws IOException {
+        MigratableImage.Opener opener = () -> open(name, environment, readOnly).watchedBy(watcher);
+        if (detached == null) {
+            return MigratableImage.open(opener);
+        }
+        return readOnly
+                ? new MigratableImage(opener, detached)
+                : MigratableImage.awaitingLock(
+                        opener, detached, openUnlocked(name, environment).watchedBy(watcher));
     }
 
     /** Opens an image whose lock the source of a migration still has. */
-    static RbdImage openUnlocked(RbdName name, Map<String, String> environment) throws IOException {
-        return open(name, environment, false, image -> {
-            if (image.lock.owner() == null) {
-                throw new CephException(
-                        Kind.OTHER,
-                        "the VM does not have the lock of rbd:%s; check that both nodes use the same Ceph cluster"
-                                .formatted(name.path()));
-            }
-        });
+    private static RbdImage openUnlocked(RbdName name, Map<String, String> environment)
+            throws IOException {
+        return open(
+                name,
+                environment,
+                false,
+                image -> {
+                    if (image.lock.owner() == null) {
+                        throw new CephException(
+                                Kind.OTHER,
+                                "the VM does not have the lock of rbd:%s; check that both nodes use the same Ceph cluster"
+                                        .formatted(name.path()));
+                    }
+                });
     }
 
-    private static RbdImage open(RbdName name, Map<String, String> environment, boolean readOnly, Check check) throws IOException {
+    private static RbdImage open(
+            RbdName name, Map<String, String> environment, boolean readOnly, Check check)
+            throws IOException {
         if (name.snapshot() != null && !readOnly) {
             throw new CephException(
-                    Kind.OTHER, "rbd:%s is a snapshot, which cannot be written; add 'ro', or clone it".formatted(name.path()));
+                    Kind.OTHER,
+                    "rbd:%s is a snapshot, which cannot be written; add 'ro', or clone it"
+                            .formatted(name.path()));
         }
         CephSession session = new CephSession(name, environment);
         try {
-            return session.call("open", () -> {
-                RbdImage image = new RbdImage(name, session, readOnly);
-                check.run(image);
-                return image;
-            });
+            return session.call(
+                    "open",
+                    () -> {
+                        RbdImage image = new RbdImage(name, session, readOnly);
+                        check.run(image);
+                        return image;
+                    });
         } catch (IOException | RuntimeException e) {
             session.close();
             throw e;
         }
     }
 
-    /** Sets who is told when Ceph is silent, and decides how long requests wait. */
-    void watch(ImageWatcher listener) {
+    private RbdImage watchedBy(ImageWatcher listener) {
         watcher = listener;
+        return this;
     }
 
     private void acquire() throws IOException {
-        lock.acquire();
+        if (!locked) {
+            lock.acquire();
+            locked = true;
+        }
         size = handle.size();
     }
 
@@ -126,7 +165,12 @@ final class RbdImage implements DiskImage, MigratableImage.Lockable {
     @Override
     public synchronized void unlock() throws IOException {
         checkUsable();
-        session.run("unlock", handle::unlock);
+        session.run(
+                "unlock",
+                () -> {
+                    handle.unlock();
+                    locked = false;
+                });
     }
 
     @Override
@@ -242,7 +286,8 @@ final class RbdImage implements DiskImage, MigratableImage.Lockable {
             throw new ImageException("rbd:%s is read-only".formatted(name.path()));
         }
         if (!ImageFile.inside(offset, length, size)) {
-            throw new ImageException("%d bytes at %d are outside rbd:%s".formatted(length, offset, name.path()));
+            throw new ImageException(
+                    "%d bytes at %d are outside rbd:%s".formatted(length, offset, name.path()));
         }
     }
 
@@ -253,10 +298,12 @@ final class RbdImage implements DiskImage, MigratableImage.Lockable {
         }
     }
 
-    private void perform(Operation operation, long offset, long length, ScatterList data) throws IOException {
+    private void perform(Operation operation, long offset, long length, ScatterList data)
+            throws IOException {
         RbdRequest request = idle.poll();
         if (request == null) {
             request = new RbdRequest();
+            requests.add(request);
         }
         long stamp = submitting.readLock();
         try {
@@ -264,10 +311,18 @@ final class RbdImage implements DiskImage, MigratableImage.Lockable {
             switch (operation) {
                 case READ, WRITE ->
                         request.transfer(
-                                handle, operation == Operation.WRITE, offset, data.memory(), data.offsets(), data.lengths(), data.count());
+                                handle,
+                                operation == Operation.WRITE,
+                                offset,
+                                data.memory(),
+                                data.offsets(),
+                                data.lengths(),
+                                data.count());
                 case FLUSH -> request.flush(handle);
                 case DISCARD -> request.discard(handle, offset, length);
-                case ZERO, ZERO_OR_UNMAP -> request.writeZeroes(handle, offset, length, operation == Operation.ZERO_OR_UNMAP);
+                case ZERO, ZERO_OR_UNMAP ->
+                        request.writeZeroes(
+                                handle, offset, length, operation == Operation.ZERO_OR_UNMAP);
             }
         } finally {
             submitting.unlockRead(stamp);
@@ -281,7 +336,8 @@ final class RbdImage implements DiskImage, MigratableImage.Lockable {
             throw failure(operation, (int) -result);
         }
         if (operation == Operation.READ && result != length) {
-            throw new ImageException("rbd:%s has shrunk while it was in use".formatted(name.path()));
+            throw new ImageException(
+                    "rbd:%s has shrunk while it was in use".formatted(name.path()));
         }
     }
 
@@ -294,7 +350,9 @@ final class RbdImage implements DiskImage, MigratableImage.Lockable {
         ImageWatcher listener = watcher;
         if (listener != null) {
             NoRoomException silence =
-                    NoRoomException.stalled("Ceph does not answer for rbd:" + name.path(), "bring Ceph back (see 'ceph status')");
+                    NoRoomException.stalled(
+                            "Ceph does not answer for rbd:" + name.path(),
+                            "bring Ceph back (see 'ceph status')");
             try {
                 while (listener.awaitRoom(silence)) {
                     if (request.await(0)) {
@@ -319,7 +377,9 @@ final class RbdImage implements DiskImage, MigratableImage.Lockable {
         }
         CephException fenced =
                 new CephException(
-                        Kind.FENCED, "the lock of rbd:%s was broken, and Ceph refuses this client".formatted(name.path()));
+                        Kind.FENCED,
+                        "the lock of rbd:%s was broken, and Ceph refuses this client"
+                                .formatted(name.path()));
         broken = fenced;
         ImageWatcher listener = watcher;
         if (listener != null) {
@@ -336,13 +396,17 @@ final class RbdImage implements DiskImage, MigratableImage.Lockable {
     public synchronized void resize(long newSize) throws IOException {
         checkRange(Operation.WRITE, 0, 0);
         checkUsable();
-        session.run("resize", () -> {
-            if (newSize < 0 || newSize >= size && newSize < handle.size()) {
-                throw new ImageException("rbd:%s has %d bytes by now; ask for at least that".formatted(name.path(), handle.size()));
-            }
-            handle.resize(newSize, newSize < size, session.progress(_ -> {}));
-            size = newSize;
-        });
+        session.run(
+                "resize",
+                () -> {
+                    if (newSize < 0 || newSize >= size && newSize < handle.size()) {
+                        throw new ImageException(
+                                "rbd:%s has %d bytes by now; ask for at least that"
+                                        .formatted(name.path(), handle.size()));
+                    }
+                    handle.resize(newSize, newSize < size, session.progress(_ -> {}));
+                    size = newSize;
+                });
     }
 
     @Override
@@ -356,6 +420,11 @@ final class RbdImage implements DiskImage, MigratableImage.Lockable {
         long stamp = submitting.writeLock();
         broken = new CephException(Kind.OTHER, "rbd:%s is closed".formatted(name.path()));
         submitting.unlockWrite(stamp);
+        for (RbdRequest request : requests) {
+            if (request.abandon()) {
+                session.abandon();
+            }
+        }
         session.close();
     }
 }

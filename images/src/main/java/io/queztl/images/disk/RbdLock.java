@@ -65,7 +65,12 @@ record RbdLock(CephSession session, RbdName name, RbdHandle image) {
         session.client().awaitLatestMap();
         owner = image.lockOwner();
         if (owner != null) {
-            image.setAttribute(ATTRIBUTE, LockHolder.self(owner).note());
+            try {
+                image.setAttribute(ATTRIBUTE, LockHolder.self(owner).note());
+            } catch (LinuxException | IOException e) {
+                // Without the note, the lock of a killed process is taken over later, but as
+                // safely.
+            }
         }
     }
 
@@ -95,9 +100,12 @@ record RbdLock(CephSession session, RbdName name, RbdHandle image) {
         return image.lockable() ? image.lockOwner() : null;
     }
 
-    private boolean isDead(String owner) throws IOException {
+    /** Whether an owner has ended, as far as this host or Ceph can tell. */
+    boolean isDead(String owner) throws IOException {
         LockHolder holder = holder(owner);
-        return holder != null && holder.isLocal() ? holder.hasEnded() : !image.watchers().contains(owner);
+        return holder != null && holder.isLocal()
+                ? holder.hasEnded()
+                : !image.watchers().contains(owner);
     }
 
     /** Blocklists an owner and removes its lock, unless it has released it. */
@@ -106,7 +114,7 @@ record RbdLock(CephSession session, RbdName name, RbdHandle image) {
         try {
             image.breakLock(owner);
         } catch (LinuxException e) {
-            if (e.errno() != CephSession.ENOENT) {
+            if (owner.equals(image.lockOwner())) {
                 throw e;
             }
         }

@@ -35,14 +35,16 @@ public record RbdName(
         check(snapshot);
         check(id);
         if (conf != null && !conf.matches("/[^:\\p{Cntrl}]+")) {
-            throw new IllegalArgumentException("conf= needs an absolute path, not '%s'".formatted(conf));
+            throw new IllegalArgumentException(
+                    "conf= needs an absolute path, not '%s'".formatted(conf));
         }
     }
 
     private static void check(@Nullable String part) {
         if (part != null && !part.matches(PART)) {
             throw new IllegalArgumentException(
-                    "invalid name '%s' for Ceph; expected 1 to 200 characters without '/', '@' and ':'".formatted(part));
+                    "invalid name '%s' for Ceph; expected 1 to 200 characters without '/', '@' and ':'"
+                            .formatted(part));
         }
     }
 
@@ -62,7 +64,9 @@ public record RbdName(
         if (!path.matches()) {
             throw new IllegalArgumentException(
                     "invalid RBD name '%s'; expected rbd:%s[:id=USER][:conf=FILE]"
-                            .formatted(parts.length > 2 ? parts[0] + ":" + parts[1] : location, syntax));
+                            .formatted(
+                                    parts.length > 2 ? parts[0] + ":" + parts[1] : location,
+                                    syntax));
         }
         String id = null;
         String conf = null;
@@ -111,6 +115,9 @@ public record RbdName(
     /** Returns the location of a disk, which {@link #parse} reads. */
     @Override
     public String toString() {
-        return PREFIX + path() + (id == null ? "" : ":id=" + id) + (conf == null ? "" : ":conf=" + conf);
+        return PREFIX
+                + path()
+                + (id == null ? "" : ":id=" + id)
+                + (conf == null ? "" : ":conf=" + conf);
     }
 }

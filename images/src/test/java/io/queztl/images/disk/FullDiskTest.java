@@ -98,6 +98,11 @@ class FullDiskTest {
         }
 
         @Override
+        public void lost(String message) {
+            throw new AssertionError(message);
+        }
+
+        @Override
         public void roomAwaited() {
             awaited++;
         }

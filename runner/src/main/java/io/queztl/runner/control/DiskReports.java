@@ -66,8 +66,10 @@ public final class DiskReports {
         }
 
         @Override
-        public void goingOn() {
-            err.println("queztl: there is room again: the VM resumes.");
+        public void goingOn(NoRoomException reason) {
+            err.println(
+                    "queztl: %s again: the VM resumes."
+                            .formatted(reason.isStalled() ? "the disk answers" : "there is room"));
         }
 
         @Override

@@ -10,6 +10,7 @@ import io.queztl.base.QueztlVersion;
 import io.queztl.base.files.Home;
 import io.queztl.devices.virtio.net.VirtioNet;
 import io.queztl.guests.oci.ImageMetadata;
+import io.queztl.images.disk.Images;
 import io.queztl.images.disk.NoRoomException;
 import io.queztl.store.snapshot.CloneIdentity;
 import io.queztl.store.snapshot.DiskChecksums;
@@ -193,8 +194,10 @@ public final class Snapshotter {
         NoRoomException full = machine.peripherals().disks().reason();
         if (full != null) {
             throw new ControlException(
-                    "cannot save VM '%s' while it waits for disk space: %s; free some space, then run 'queztl resume %s'."
-                            .formatted(vm, full.getMessage(), vm));
+                    full.isStalled()
+                            ? "cannot save VM '%s': %s.".formatted(vm, Images.reason(full))
+                            : "cannot save VM '%s' while it waits for disk space: %s; free some space, then run 'queztl resume %s'."
+                                    .formatted(vm, full.getMessage(), vm));
         }
     }
 

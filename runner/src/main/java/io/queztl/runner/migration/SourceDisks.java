@@ -32,7 +32,7 @@ final class SourceDisks {
             @Nullable ImageFormat backingFormat,
             boolean deep) {
         boolean remote() {
-            return config.format() == ImageFormat.NBD;
+            return config.format().remote();
         }
 
         Path file() {
@@ -82,7 +82,7 @@ final class SourceDisks {
 
     private static Disk absolute(MigrationDisk disk) {
         DiskConfig config = disk.config();
-        if (config.format() != ImageFormat.NBD) {
+        if (!config.format().remote()) {
             config = TargetSpec.at(config, Path.of(config.location()).toAbsolutePath());
         }
         List<Path> chain = disk.backingFiles();

@@ -3,7 +3,6 @@ package io.queztl.runner.migration;
 import io.queztl.api.spec.Guest;
 import io.queztl.api.spec.VmSpec;
 import io.queztl.guests.stock.CloudSeed;
-import io.queztl.images.disk.ImageFormat;
 import io.queztl.vmm.config.DeviceConfig;
 import io.queztl.vmm.config.DiskConfig;
 import io.queztl.vmm.config.ShareConfig;
@@ -61,7 +60,7 @@ final class TargetSpec {
         List<DeviceConfig> devices = new ArrayList<>(spec.devices());
         devices.replaceAll(device ->
                 switch (device) {
-                    case DiskConfig disk when disk.format() != ImageFormat.NBD ->
+                    case DiskConfig disk when !disk.format().remote() ->
                             at(disk, map.apply(Path.of(disk.location())));
                     case ShareConfig share -> share.at(map.apply(share.folder()));
                     default -> device;

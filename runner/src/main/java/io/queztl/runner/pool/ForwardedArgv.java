@@ -36,6 +36,10 @@ final class ForwardedArgv {
                     "HTTP_PROXY",
                     "HTTPS_PROXY",
                     "NO_PROXY",
+                    "CEPH_CONF",
+                    "CEPH_ARGS",
+                    "CEPH_KEYRING",
+                    "QUEZTL_CEPH_TIMEOUT",
                     "QUEZTL_SECCOMP",
                     "QUEZTL_AOT");
 

@@ -135,6 +135,12 @@ public final class PoolKey {
         for (String name : List.of("HOME", "XDG_CACHE_HOME", "XDG_DATA_HOME")) {
             parts.add(home.environment().getOrDefault(name, ""));
         }
+        for (String name : List.of("CEPH_CONF", "CEPH_ARGS", "CEPH_KEYRING")) {
+            if (home.environment().get(name) instanceof String value) {
+                // Not the value itself, which may hold a key.
+                parts.add(name + " " + value.hashCode());
+            }
+        }
         parts.add(System.getProperty("java.home", ""));
         parts.add(QueztlProgram.withoutDaemon(System.getProperty("jdk.module.path", "")));
         parts.add(System.getProperty("java.class.path", ""));

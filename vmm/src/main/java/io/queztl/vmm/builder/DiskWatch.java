@@ -10,7 +10,8 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Handles host errors on a VM's disks. A write that runs out of space waits, and the VM is paused
- * until it completes; any other error is passed to the guest and reported to the owner.
+ * until it completes; any other error is passed to the guest and reported to the owner. A request
+ * that Ceph does not answer waits likewise, and a disk whose lock was broken ends the VM.
  *
  * <pre>
  *   running ──a write finds no space──▶ paused ──space, retried each second──▶ running
@@ -25,6 +26,10 @@ public final class DiskWatch implements ImageWatcher {
     public static final long FOR_EVER = Long.MAX_VALUE;
 
     private static final long RETRY_NANOS = TimeUnit.SECONDS.toNanos(1);
+
+    /** How long a stalled request waits where others fail at once. */
+    private static final long STALL_NANOS = TimeUnit.SECONDS.toNanos(300);
+
     private static final long QUIET_NANOS = TimeUnit.SECONDS.toNanos(10);
 
     /** Receives the events to report to the user. */
@@ -32,8 +37,8 @@ public final class DiskWatch implements ImageWatcher {
         /** The VM is paused because a disk is out of space. */
         void standing(NoRoomException reason);
 
-        /** Space is available again, and the VM resumes. */
-        void goingOn();
+        /** The reason for the pause has gone, and the VM resumes. */
+        void goingOn(NoRoomException reason);
 
         /**
          * Reports an error on an image.
@@ -65,7 +70,7 @@ public final class DiskWatch implements ImageWatcher {
                 public void standing(NoRoomException reason) {}
 
                 @Override
-                public void goingOn() {}
+                public void goingOn(NoRoomException reason) {}
 
                 @Override
                 public void failed(String message, long more) {}
@@ -151,7 +156,7 @@ public final class DiskWatch implements ImageWatcher {
     public boolean awaitRoom(NoRoomException e) {
         Machine toEnd;
         synchronized (lock) {
-            if (over || patience == 0 || machine == null) {
+            if (over || patience == 0 && !e.isStalled() || machine == null) {
                 return false;
             }
             long now = System.nanoTime();
@@ -164,7 +169,7 @@ public final class DiskWatch implements ImageWatcher {
                 tended = true;
                 Thread.ofPlatform().daemon().name("queztl-disk-room").start(this::tend);
             }
-            if (now - since < patience) {
+            if (now - since < (patience == 0 ? STALL_NANOS : patience)) {
                 return awaitRound(now + RETRY_NANOS);
             }
             toEnd = machine;
@@ -172,8 +177,27 @@ public final class DiskWatch implements ImageWatcher {
             over = true;
             lock.notifyAll();
         }
-        toEnd.end(new Outcome.NoRoom(String.valueOf(e.getMessage())));
+        toEnd.end(outcome(e));
         return false;
+    }
+
+    /** Returns the outcome of a VM that ends while a request waits. */
+    static Outcome outcome(NoRoomException waiting) {
+        String reason = String.valueOf(waiting.getMessage());
+        return waiting.isStalled() ? new Outcome.DiskLost(reason) : new Outcome.NoRoom(reason);
+    }
+
+    @Override
+    public void lost(String message) {
+        Machine toEnd;
+        synchronized (lock) {
+            toEnd = machine;
+            over = true;
+            lock.notifyAll();
+        }
+        if (toEnd != null) {
+            toEnd.end(new Outcome.DiskLost(message));
+        }
     }
 
     /** Waits until the deadline or until a retry is requested; false if the VM has ended. */
@@ -229,7 +253,7 @@ public final class DiskWatch implements ImageWatcher {
                     return;
                 }
             }
-            listener.goingOn();
+            listener.goingOn(why);
             m.goOn();
         }
     }

@@ -3,6 +3,7 @@ package io.queztl.vmm.builder;
 import io.queztl.devices.virtio.block.VirtioBlock;
 import io.queztl.images.disk.CopyBeforeWrite;
 import io.queztl.images.disk.DiskImage;
+import io.queztl.images.disk.ImageFormat;
 import io.queztl.images.disk.ImageOptions;
 import io.queztl.images.disk.Images;
 import io.queztl.images.disk.MigratableImage;
@@ -82,6 +83,10 @@ final class Disks {
         MigratableImage.Geometry detached =
                 incoming == null ? null : incoming.detachedDisks().get(board.images.size());
         try {
+            if (disk.format() == ImageFormat.RBD) {
+                return Images.openRbd(
+                        disk.location(), disk.readOnly(), board.peripherals.disks(), detached);
+            }
             return detached == null
                     ? MigratableImage.open(opener)
                     : new MigratableImage(opener, detached);

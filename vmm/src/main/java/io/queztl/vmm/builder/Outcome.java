@@ -38,6 +38,13 @@ public sealed interface Outcome {
      */
     record NoRoom(String reason) implements Outcome {}
 
+    /**
+     * The VM was ended because a disk's server refuses it, or did not answer in time.
+     *
+     * @param reason an error message that names the disk, without a final full stop
+     */
+    record DiskLost(String reason) implements Outcome {}
+
     /** The VM runs in another process now, which has all of its state. */
     record Migrated() implements Outcome {}
 

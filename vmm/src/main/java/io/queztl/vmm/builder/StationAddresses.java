@@ -2,6 +2,7 @@ package io.queztl.vmm.builder;
 
 import io.queztl.devices.net.MacAddress;
 import io.queztl.images.disk.ImageFormat;
+import io.queztl.images.disk.RbdName;
 import io.queztl.vmm.config.DiskConfig;
 import io.queztl.vmm.config.VmConfig;
 import java.io.IOException;
@@ -33,6 +34,10 @@ final class StationAddresses {
 
     /** Returns a disk's path qualified by its host, since other hosts may share the network. */
     private static @Nullable String place(DiskConfig disk) {
+        if (disk.format() == ImageFormat.RBD) {
+            // The same from every host.
+            return RbdName.parse(disk.location()).path();
+        }
         try {
             Path file = Path.of(disk.location()).toRealPath();
             String machine =

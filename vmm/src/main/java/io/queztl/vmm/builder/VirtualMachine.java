@@ -450,10 +450,7 @@ public final class VirtualMachine implements AutoCloseable {
     /** Ends the VM as if its plug was pulled; returns at once. */
     public void stop() {
         NoRoomException waiting = peripherals().disks().reason();
-        board.end(
-                waiting == null
-                        ? new Outcome.Stopped()
-                        : new Outcome.NoRoom(String.valueOf(waiting.getMessage())));
+        board.end(waiting == null ? new Outcome.Stopped() : DiskWatch.outcome(waiting));
     }
 
     /** Ends the VM because a thread that the guest waits for has failed. */
@@ -605,7 +602,9 @@ public final class VirtualMachine implements AutoCloseable {
      */
     private boolean stopped() {
         Outcome outcome = board.exit.getNow(null);
-        return outcome instanceof Outcome.Stopped || outcome instanceof Outcome.NoRoom;
+        return outcome instanceof Outcome.Stopped
+                || outcome instanceof Outcome.NoRoom
+                || outcome instanceof Outcome.DiskLost;
     }
 
     /** Waits until the guest's output is written, with a timeout. */

@@ -3,6 +3,7 @@ package io.queztl.vmm.config;
 import io.queztl.images.disk.FormatRule;
 import io.queztl.images.disk.ImageFormat;
 import io.queztl.images.disk.Images;
+import io.queztl.images.disk.RbdName;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
@@ -11,7 +12,7 @@ import org.jspecify.annotations.Nullable;
 /**
  * A disk of a VM.
  *
- * @param location the image file, or the URI of an NBD export
+ * @param location the image file, the URI of an NBD export, or an {@link RbdName}
  * @param format the image format; stated, never guessed from content that a guest can write
  * @param readOnly the guest cannot write it
  * @param serial its serial number for the guest, at most 20 printable ASCII characters
@@ -43,13 +44,37 @@ public record DiskConfig(
                     "a disk's serial number has at most %d printable ASCII characters, not '%s'."
                             .formatted(MAX_SERIAL, serial));
         }
+        if (format == ImageFormat.RBD) {
+            checkRbd(location, readOnly, overlay, snapshot);
+        }
+    }
+
+    private static void checkRbd(
+            String location, boolean readOnly, boolean overlay, boolean snapshot) {
+        RbdName name;
+        try {
+            name = RbdName.parse(location);
+        } catch (IllegalArgumentException e) {
+            throw invalid(e.getMessage() + ".");
+        }
+        if (overlay || snapshot) {
+            throw invalid(
+                    "cannot use '%s' with disk %s; omit it, or use a clone from 'queztl disk clone'."
+                            .formatted(snapshot ? "snapshot" : "backing", location));
+        }
+        if (name.snapshot() != null && !readOnly) {
+            throw invalid(
+                    "disk %s is a snapshot, which cannot be written; add ',ro', or use a clone from 'queztl disk clone'."
+                            .formatted(location));
+        }
     }
 
     /**
      * Reads {@code
      * PATH[,format=raw|qcow2][,ro][,snapshot][,backing][,serial=TEXT][,cache=writeback|writethrough]};
      * a comma in the path is written twice. The format may be left out where it is recorded beside
-     * the image or its name ends with it. In place of a path may be an NBD URI.
+     * the image or its name ends with it. In place of a path may be an NBD URI, or {@code
+     * rbd:POOL/IMAGE}.
      *
      * @throws VmException if it is written differently
      */
@@ -69,6 +94,8 @@ public record DiskConfig(
                 format = ImageFormat.QCOW2;
             } else if (part.equals("format=nbd")) {
                 format = ImageFormat.NBD;
+            } else if (part.equals("format=rbd")) {
+                format = ImageFormat.RBD;
             } else if (part.equals("ro")) {
                 readOnly = true;
             } else if (part.equals("snapshot")) {
@@ -99,6 +126,11 @@ public record DiskConfig(
                     ("disk '%s': an nbd:// or nbd+unix:// URI needs the format nbd, and that"
                                     + " format needs such a URI.")
                             .formatted(location));
+        }
+        if (format != ImageFormat.RBD && Images.remoteFormat(location) == ImageFormat.RBD) {
+            throw invalid(
+                    "a disk named rbd:POOL/IMAGE is in Ceph and takes no format=%s; start the name of a file with ./."
+                            .formatted(format));
         }
         return new DiskConfig(location, format, readOnly, serial, writeThrough, backing, snapshot);
     }

@@ -1,5 +1,6 @@
 package io.queztl.vmm.config;
 
+import io.queztl.images.disk.CephException;
 import io.queztl.images.disk.ImageException;
 import java.io.IOException;
 import java.nio.file.AccessDeniedException;
@@ -25,6 +26,8 @@ public final class FileFailure {
      *     the disk itself
      */
     public static String message(String what, IOException e) {
-        return (e instanceof ImageException ? "" : what + ": ") + reason(e) + ".";
+        return (e instanceof ImageException || e instanceof CephException ? "" : what + ": ")
+                + reason(e)
+                + ".";
     }
 }

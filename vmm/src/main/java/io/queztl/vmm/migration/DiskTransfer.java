@@ -13,7 +13,10 @@ public enum DiskTransfer {
     OVER_BACKING,
     /** It is read-only, and the target opens the same content by itself. */
     NONE,
-    /** The source closes the file or NBD export before GO, and the target opens it after GO. */
+    /**
+     * The source gives up the file, NBD export or RBD image before GO, and the target takes it
+     * after GO.
+     */
     HAND_OVER;
 
     /** What the target's image reads as before the copy; null if the disk is not copied. */

@@ -40,7 +40,7 @@ public record MigrationDisk(
         if (config.readOnly()) {
             return DiskTransfer.NONE;
         }
-        if (config.format() == ImageFormat.NBD) {
+        if (config.format().remote()) {
             return DiskTransfer.HAND_OVER;
         }
         return backingFiles.isEmpty() ? DiskTransfer.WHOLE : DiskTransfer.OVER_BASE;

@@ -1,6 +1,5 @@
 package io.queztl.vmm.snapshot;
 
-import io.queztl.images.disk.ImageFormat;
 import io.queztl.images.disk.Images;
 import io.queztl.linux.HostFile;
 import io.queztl.machine.memory.Backing;
@@ -281,7 +280,7 @@ public final class SavedMachine {
      * there: its guest has changed nothing.
      */
     public static boolean has(DiskConfig disk) {
-        return disk.format() != ImageFormat.NBD || !disk.readOnly();
+        return !disk.format().remote() || !disk.readOnly();
     }
 
     /**

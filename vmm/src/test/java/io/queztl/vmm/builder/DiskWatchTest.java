@@ -101,7 +101,7 @@ class DiskWatchTest implements DiskWatch.Machine, DiskWatch.Listener {
     }
 
     @Override
-    public void goingOn() {
+    public void goingOn(NoRoomException reason) {
         events.add("going on");
     }
 

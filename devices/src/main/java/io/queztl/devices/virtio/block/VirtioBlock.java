@@ -8,6 +8,7 @@ import io.queztl.devices.virtio.VirtioDevice;
 import io.queztl.devices.virtio.Virtqueue;
 import io.queztl.images.disk.DiskImage;
 import io.queztl.images.disk.ImageException;
+import io.queztl.images.disk.ImageFormat;
 import io.queztl.images.disk.ScatterList;
 import io.queztl.machine.memory.GuestMemory;
 import io.queztl.machine.state.Snapshottable;
@@ -38,6 +39,10 @@ public final class VirtioBlock extends VirtioDevice implements Snapshottable<Vir
 
     private static final int MAX_RANGES = 16;
     private static final int THREADS = 8;
+
+    /** Requests in flight at most for an image in Ceph, which serves many at once. */
+    private static final int RBD_THREADS = 64;
+
     private static final int SIGNAL_EVERY = 8;
 
     /** What is read at most on a vCPU that notifies: some ten microseconds. */
@@ -72,13 +77,19 @@ public final class VirtioBlock extends VirtioDevice implements Snapshottable<Vir
             String serial,
             int queues,
             boolean writeBack) {
-        super(name, DEVICE_ID, memory, CONFIG_BYTES, queues * threads(queues), sizes(queues));
+        super(
+                name,
+                DEVICE_ID,
+                memory,
+                CONFIG_BYTES,
+                queues * threads(queues, image),
+                sizes(queues));
         this.image = image;
         this.queues = queues;
         usualWriteBack = writeBack;
         byte[] ascii = serial.getBytes(StandardCharsets.US_ASCII);
         System.arraycopy(ascii, 0, this.serial, 0, Math.min(ascii.length, SERIAL_BYTES));
-        threads = threads(queues);
+        threads = threads(queues, image);
         lanes = new Lane[queues];
         for (int q = 0; q < queues; q++) {
             lanes[q] = new Lane();
@@ -97,8 +108,8 @@ public final class VirtioBlock extends VirtioDevice implements Snapshottable<Vir
     }
 
     /** Threads for each queue; they start when they are needed. */
-    private static int threads(int queues) {
-        return Math.max(2, THREADS / queues);
+    private static int threads(int queues, DiskImage image) {
+        return Math.max(2, (image.format() == ImageFormat.RBD ? RBD_THREADS : THREADS) / queues);
     }
 
     private static int[] sizes(int queues) {
