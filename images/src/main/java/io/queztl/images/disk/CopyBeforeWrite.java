@@ -4,17 +4,28 @@ import java.io.IOException;
 import java.lang.foreign.MemorySegment;
 import java.nio.file.Path;
 import java.util.BitSet;
+import java.util.concurrent.locks.Lock;
+import java.util.concurrent.locks.ReadWriteLock;
+import java.util.concurrent.locks.ReentrantReadWriteLock;
 import org.jspecify.annotations.Nullable;
 
 /**
  * An image that can be copied as of one moment while it is being written. While a {@link
- * MomentCopy} is in progress, a change first saves the old content. Otherwise a change costs one
- * field check and a record of its location, so that a later copy can be incremental. Reads have no
+ * MomentCopy} is in progress, a change first saves the old content. Otherwise a change costs a
+ * shared lock and a record of its location, so that a later copy can be incremental. Reads have no
  * overhead.
  */
 public final class CopyBeforeWrite extends ForwardingImage {
     private final Object resizing = new Object();
     private volatile @Nullable OldContent old;
+
+    /** Each change holds the read lock, so that a {@link FrozenImage} can begin between changes. */
+    private final ReadWriteLock gate = new ReentrantReadWriteLock();
+
+    private final Lock changing = gate.readLock();
+
+    /** Null until the image is first frozen. */
+    private volatile @Nullable ChangeLog log;
 
     private final Object notes = new Object();
 
@@ -101,6 +112,25 @@ public final class CopyBeforeWrite extends ForwardingImage {
         }
     }
 
+    /** Returns the lock that waits for the changes in progress, and holds back new ones. */
+    Lock exclusive() {
+        return gate.writeLock();
+    }
+
+    boolean isLogged() {
+        return log != null;
+    }
+
+    /** Returns the log of changes. The first call starts it, and needs {@link #exclusive}. */
+    ChangeLog log() {
+        ChangeLog started = log;
+        if (started == null) {
+            started = new ChangeLog();
+            log = started;
+        }
+        return started;
+    }
+
     private void change(long offset, long length) {
         long end = Math.min(offset + length, size());
         if (offset < 0 || length <= 0 || offset >= end) {
@@ -115,6 +145,10 @@ public final class CopyBeforeWrite extends ForwardingImage {
                 later.set(first, last + 1);
             }
         }
+        ChangeLog started = log;
+        if (started != null) {
+            started.change(first, last);
+        }
         OldContent content = old;
         if (content != null) {
             content.keep(offset, length);
@@ -123,35 +157,60 @@ public final class CopyBeforeWrite extends ForwardingImage {
 
     @Override
     public void write(long offset, MemorySegment source) throws IOException {
-        change(offset, source.byteSize());
-        image.write(offset, source);
+        changing.lock();
+        try {
+            change(offset, source.byteSize());
+            image.write(offset, source);
+        } finally {
+            changing.unlock();
+        }
     }
 
     @Override
     public void write(long offset, ScatterList source) throws IOException {
-        change(offset, source.bytes());
-        image.write(offset, source);
+        changing.lock();
+        try {
+            change(offset, source.bytes());
+            image.write(offset, source);
+        } finally {
+            changing.unlock();
+        }
     }
 
     @Override
     public void discard(long offset, long length) throws IOException {
-        change(offset, length);
-        image.discard(offset, length);
+        changing.lock();
+        try {
+            change(offset, length);
+            image.discard(offset, length);
+        } finally {
+            changing.unlock();
+        }
     }
 
     @Override
     public void writeZeroes(long offset, long length, boolean mayUnmap) throws IOException {
-        change(offset, length);
-        image.writeZeroes(offset, length, mayUnmap);
+        changing.lock();
+        try {
+            change(offset, length);
+            image.writeZeroes(offset, length, mayUnmap);
+        } finally {
+            changing.unlock();
+        }
     }
 
     @Override
     public void resize(long newSize) throws IOException {
-        synchronized (resizing) {
-            if (newSize >= 0 && newSize < image.size()) {
-                change(newSize, image.size() - newSize);
+        changing.lock();
+        try {
+            synchronized (resizing) {
+                if (newSize >= 0 && newSize < image.size()) {
+                    change(newSize, image.size() - newSize);
+                }
+                image.resize(newSize);
             }
-            image.resize(newSize);
+        } finally {
+            changing.unlock();
         }
     }
 

@@ -44,6 +44,9 @@ final class ImageFile implements Closeable {
 
         int users = 1;
 
+        /** False while all its users are {@link #unlocked}. */
+        boolean locked;
+
         /** Another process has truncated the file regardless, so its content is unknown. */
         volatile boolean cut;
 
@@ -74,8 +77,17 @@ final class ImageFile implements Closeable {
     }
 
     static ImageFile open(Path path, boolean readOnly) throws IOException {
+        return open(path, readOnly, true);
+    }
+
+    /** Opens a file for reading, whatever other processes do with it. */
+    static ImageFile unlocked(Path path) throws IOException {
+        return open(path, true, false);
+    }
+
+    private static ImageFile open(Path path, boolean readOnly, boolean locked) throws IOException {
         try {
-            return lock(path, readOnly);
+            return openShared(path, readOnly, locked);
         } catch (NoSuchFileException e) {
             throw new ImageException("the image " + path + " does not exist");
         } catch (AccessDeniedException e) {
@@ -83,7 +95,8 @@ final class ImageFile implements Closeable {
         }
     }
 
-    private static ImageFile lock(Path path, boolean readOnly) throws IOException {
+    private static ImageFile openShared(Path path, boolean readOnly, boolean locked)
+            throws IOException {
         BasicFileAttributes attributes = Files.readAttributes(path, BasicFileAttributes.class);
         if (attributes.isDirectory()) {
             throw new ImageException("the image " + path + " is a folder");
@@ -96,6 +109,10 @@ final class ImageFile implements Closeable {
                 if (!readOnly || !shared.readOnly) {
                     throw inUse(path, readOnly);
                 }
+                if (locked && !shared.locked) {
+                    lock(path, shared.channel, true);
+                    shared.locked = true;
+                }
                 shared.users++;
                 return new ImageFile(path, key, shared);
             }
@@ -106,20 +123,12 @@ final class ImageFile implements Closeable {
                                     path, StandardOpenOption.READ, StandardOpenOption.WRITE);
             boolean done = false;
             try {
-                FileLock lock;
-                try {
-                    lock =
-                            readOnly
-                                    ? channel.tryLock(QEMU_NO_OTHER_WRITER, 1, true)
-                                    : channel.tryLock();
-                } catch (OverlappingFileLockException e) {
-                    lock = null;
-                }
-                if (lock == null) {
-                    throw inUse(path, readOnly);
+                if (locked) {
+                    lock(path, channel, readOnly);
                 }
                 long length = attributes.isRegularFile() ? channel.size() : 0;
                 shared = new Shared(channel, host(path, key, readOnly), readOnly, length);
+                shared.locked = locked;
                 IN_USE.put(key, shared);
                 done = true;
                 return new ImageFile(path, key, shared);
@@ -128,6 +137,18 @@ final class ImageFile implements Closeable {
                     channel.close();
                 }
             }
+        }
+    }
+
+    private static void lock(Path path, FileChannel channel, boolean readOnly) throws IOException {
+        FileLock lock;
+        try {
+            lock = readOnly ? channel.tryLock(QEMU_NO_OTHER_WRITER, 1, true) : channel.tryLock();
+        } catch (OverlappingFileLockException e) {
+            lock = null;
+        }
+        if (lock == null) {
+            throw inUse(path, readOnly);
         }
     }
 

@@ -26,7 +26,7 @@ final class OldContent {
     /** How long a writer to the image waits for a target disk that accepts no data. */
     private static final long PATIENCE_NANOS = TimeUnit.SECONDS.toNanos(20);
 
-    private static final MemorySegment ZEROES = MemorySegment.ofArray(new byte[UNIT]);
+    static final MemorySegment ZEROES = MemorySegment.ofArray(new byte[UNIT]);
 
     /**
      * A part of it, of whole units.

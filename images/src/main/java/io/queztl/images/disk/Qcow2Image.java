@@ -50,7 +50,12 @@ final class Qcow2Image implements DiskImage {
     }
 
     static Qcow2Image open(Path path, ImageOptions options, int depth) throws IOException {
-        ImageFile file = ImageFile.open(path, options.readOnly());
+        return open(ImageFile.open(path, options.readOnly()), options, depth);
+    }
+
+    /** Takes over an open file, and closes it on failure. */
+    static Qcow2Image open(ImageFile file, ImageOptions options, int depth) throws IOException {
+        Path path = file.path();
         DiskImage backing = null;
         boolean done = false;
         try {

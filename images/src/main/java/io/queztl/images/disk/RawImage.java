@@ -22,7 +22,11 @@ public final class RawImage implements DiskImage {
 
     /** Opens and locks the file. */
     static RawImage open(Path path, ImageOptions options) throws IOException {
-        ImageFile file = ImageFile.open(path, options.readOnly());
+        return open(ImageFile.open(path, options.readOnly()), options);
+    }
+
+    /** Takes over an open file, and closes it on failure. */
+    static RawImage open(ImageFile file, ImageOptions options) throws IOException {
         boolean done = false;
         try {
             if (!options.readOnly()) {

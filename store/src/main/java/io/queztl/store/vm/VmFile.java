@@ -86,7 +86,8 @@ public final class VmFile {
         DurableFiles.writeUnsynced(file, text(record));
     }
 
-    private static String text(Record record) {
+    /** Returns the content of a file for a record. */
+    public static String text(Record record) {
         Map<String, @Nullable Object> members = new LinkedHashMap<>();
         members.put(VERSION_NAME, VERSION);
         members.putAll(members(record));
@@ -102,21 +103,29 @@ public final class VmFile {
         if (Files.size(file) > MAX_READ) {
             throw new FileSystemException(file.toString(), null, "it is too long");
         }
+        return parse(Files.readString(file), file.toString(), type);
+    }
+
+    /**
+     * Reads a record from the content of a file.
+     *
+     * @throws IOException if it is invalid
+     */
+    public static <T> T parse(String text, String file, Class<T> type) throws IOException {
         try {
-            if (!(Json.parse(Files.readString(file)) instanceof Map<?, ?> members)) {
-                throw new FileSystemException(file.toString(), null, "it is not a JSON object");
+            if (!(Json.parse(text) instanceof Map<?, ?> members)) {
+                throw new FileSystemException(file, null, "it is not a JSON object");
             }
             if (!Objects.equals(members.get(VERSION_NAME), VERSION)) {
                 throw new FileSystemException(
-                        file.toString(),
+                        file,
                         null,
                         "it has version %s, and this Queztl reads version %d; use a newer one"
                                 .formatted(members.get(VERSION_NAME), VERSION));
             }
             return JSON.read(type, members);
         } catch (Json.SyntaxException | RecordJson.ShapeException | IllegalArgumentException e) {
-            throw new FileSystemException(
-                    file.toString(), null, "it is invalid: " + e.getMessage());
+            throw new FileSystemException(file, null, "it is invalid: " + e.getMessage());
         }
     }
 }

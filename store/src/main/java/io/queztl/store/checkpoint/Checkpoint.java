@@ -1,0 +1,111 @@
+package io.queztl.store.checkpoint;
+
+import io.queztl.images.disk.DiskUnits;
+import io.queztl.images.disk.ImageFormat;
+import io.queztl.images.disk.MigratableImage;
+import io.queztl.images.disk.UnlockedImage;
+import io.queztl.store.transfer.Content;
+import io.queztl.store.vm.VmMetadata;
+import java.time.Instant;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Map;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Describes one checkpoint: all that is needed to create a VM's folder, except the data.
+ *
+ * @param name the VM's
+ * @param epoch of the VM, when the checkpoint was taken
+ * @param sequence orders the checkpoints of an epoch
+ * @param taken it has all that the guest had written by then
+ * @param spec the VM's description; paths in the VM's folder are relative
+ * @param contents the unchanging files, by their paths in the folder
+ */
+public record Checkpoint(
+        String name,
+        long epoch,
+        long sequence,
+        Instant taken,
+        VmMetadata metadata,
+        String spec,
+        Map<String, Content> contents,
+        List<Part> parts) {
+    /** Puts older checkpoints first. */
+    public static final Comparator<Checkpoint> ORDER =
+            Comparator.comparingLong(Checkpoint::epoch).thenComparingLong(Checkpoint::sequence);
+
+    /** What a part is restored as. */
+    public enum Kind {
+        /** A file in the VM's folder. */
+        FILE,
+        /** A disk in the VM's folder. */
+        DISK,
+        /** The {@code --persist} disk with the part's name. */
+        PERSISTENT_DISK,
+        /** The disk volume with the part's name. */
+        VOLUME
+    }
+
+    /**
+     * A disk or file whose data is kept in units.
+     *
+     * @param name its path in the VM's folder, unless its kind says otherwise
+     * @param backing what the units that are not stored read as, relative to the part; null for
+     *     zeros
+     */
+    public record Target(
+            Kind kind, String name, ImageFormat format, UnlockedImage.@Nullable Backing backing) {
+        /** Returns what identifies a part in successive checkpoints. */
+        public String key() {
+            return kind + ":" + name;
+        }
+    }
+
+    /**
+     * A target as of this checkpoint.
+     *
+     * @param stamp changes with the data; only the VM's node interprets it
+     */
+    public record Part(Target target, long size, String stamp) {
+        /** Checks the size. */
+        public Part {
+            if (size < 0 || size > MigratableImage.MAX_BYTES) {
+                throw new IllegalArgumentException("invalid size " + size);
+            }
+        }
+
+        int units() {
+            return (int) Math.ceilDiv(size, DiskUnits.UNIT);
+        }
+    }
+
+    /** Copies the collections. */
+    public Checkpoint {
+        contents = Map.copyOf(contents);
+        parts = List.copyOf(parts);
+        if (parts.stream().map(part -> part.target().key()).distinct().count() != parts.size()) {
+            throw new IllegalArgumentException("two parts have the same name");
+        }
+    }
+
+    /** Returns the part for a target; null if there is none, or it has another backing file. */
+    public @Nullable Part part(Target target) {
+        return parts.stream().filter(part -> part.target().equals(target)).findAny().orElse(null);
+    }
+
+    /** Returns a copy with the description that another node needs. */
+    public Checkpoint withSpec(String other) {
+        return new Checkpoint(name, epoch, sequence, taken, metadata, other, contents, parts);
+    }
+
+    /** Returns whether another checkpoint restores the same VM, whenever it was taken. */
+    public boolean hasSameContent(Checkpoint other) {
+        return name.equals(other.name)
+                && epoch == other.epoch
+                && metadata.equals(other.metadata)
+                && spec.equals(other.spec)
+                && contents.equals(other.contents)
+                && parts.equals(other.parts);
+    }
+}

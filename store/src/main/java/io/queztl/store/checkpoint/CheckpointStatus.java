@@ -1,0 +1,48 @@
+package io.queztl.store.checkpoint;
+
+import io.queztl.api.CheckpointInfo;
+import io.queztl.linux.DurableFiles;
+import io.queztl.store.vm.StoredVm;
+import io.queztl.store.vm.VmFile;
+import java.io.IOException;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.List;
+import java.util.Objects;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * What the daemon of a VM's node last knew of its checkpoints. It is in the VM's folder, so that
+ * commands can show it without the daemon.
+ *
+ * @param taken each of the nodes has all that the guest had written by then; null if none has
+ * @param problem why a checkpoint cannot be taken or sent
+ */
+public record CheckpointStatus(
+        @Nullable Instant taken, List<String> nodes, @Nullable String problem) {
+    /** Its name in the VM's folder. */
+    public static final String FILE = ".checkpoint.json";
+
+    /** Returns the status of a VM; null if it has none. */
+    public static @Nullable CheckpointStatus read(StoredVm vm) {
+        try {
+            return VmFile.read(vm.folder().resolve(FILE), CheckpointStatus.class);
+        } catch (IOException e) {
+            return null; // the daemon writes it again
+        }
+    }
+
+    /** Replaces the file, without a sync. */
+    public void write(StoredVm vm) throws IOException {
+        DurableFiles.writeUnsynced(vm.folder().resolve(FILE), VmFile.text(this));
+    }
+
+    /** Returns what users see at a time. */
+    public CheckpointInfo info(Instant now) {
+        return new CheckpointInfo(
+                Objects.toString(taken, null),
+                taken == null ? null : Math.max(0, Duration.between(taken, now).toSeconds()),
+                nodes,
+                problem);
+    }
+}
