@@ -158,6 +158,10 @@ public record VmDefinition(
      */
     public void validate() {
         placement.validate();
+        if (placement.hasRules() && (autoRemove || LOCAL.equals(node))) {
+            throw CommandException.usage(
+                    "node labels, affinity and anti-affinity need a VM with a record in the cluster; use -d without --rm and --local.");
+        }
         if (autoRemove && !restart.equals(Restart.NO)) {
             throw CommandException.usage(
                     "an auto-removed VM cannot have a restart policy; leave one of them out.");

@@ -11,8 +11,23 @@ import org.jspecify.annotations.Nullable;
  *
  * @param definition null for a transient or damaged VM
  * @param log the path of its log on its node; null if {@code definition} is
+ * @param scheduling why it is on its node, or why it waits; null without a record in a cluster
  */
-public record VmDetails(VmInfo info, @Nullable VmDefinition definition, @Nullable String log) {
+public record VmDetails(
+        VmInfo info,
+        @Nullable VmDefinition definition,
+        @Nullable String log,
+        @Nullable String scheduling) {
+    /** Creates the details of a VM without a record in a cluster. */
+    public VmDetails(VmInfo info, @Nullable VmDefinition definition, @Nullable String log) {
+        this(info, definition, log, null);
+    }
+
+    /** Returns a copy with another {@link #scheduling}. */
+    public VmDetails explained(@Nullable String other) {
+        return new VmDetails(info, definition, log, other);
+    }
+
     /** Returns the JSON object of {@code queztl inspect} and {@code GET /v1/vms/NAME}. */
     public Map<String, @Nullable Object> members(Home home) {
         Map<String, @Nullable Object> members = RecordJson.PLAIN.write(info);
@@ -24,6 +39,12 @@ public record VmDetails(VmInfo info, @Nullable VmDefinition definition, @Nullabl
             if (definition.health() != null) {
                 members.put("healthCheck", HealthCheckJson.members(definition.health()));
             }
+            if (!definition.placement().isDefault()) {
+                members.put("placement", PlacementJson.members(definition.placement()));
+            }
+        }
+        if (scheduling != null) {
+            members.put("scheduling", scheduling);
         }
         return members;
     }

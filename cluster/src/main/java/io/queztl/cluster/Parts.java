@@ -5,6 +5,7 @@ import io.queztl.api.cluster.MigrationService;
 import io.queztl.cluster.member.Cluster;
 import io.queztl.cluster.member.ClusterPart;
 import io.queztl.cluster.migration.MigrationPart;
+import io.queztl.cluster.migration.RebalancePart;
 import io.queztl.cluster.network.NetworkPart;
 import io.queztl.cluster.view.ViewPart;
 import io.queztl.node.LocalNode;
@@ -42,6 +43,7 @@ record Parts(Node node, MigrationService migrations, List<ClusterPart> all) {
 
         MigrationPart migration = new MigrationPart(cluster);
         all.add(migration);
+        all.add(new RebalancePart(cluster));
 
         return new Parts(node, migration.service(), all);
     }

@@ -34,8 +34,13 @@ final class ClusterRoutes {
         ClusterRoutes all = new ClusterRoutes(node, part, tasks);
         router.add("GET", "/v1/cluster", all::status);
         router.add("POST", "/v1/cluster/tokens", all::token);
+        router.add("GET", "/v1/cluster/settings", all::settings);
+        router.add("GET", "/v1/cluster/settings/{key}", all::setting);
+        router.add("PUT", "/v1/cluster/settings/{key}", all::configure);
+        router.add("DELETE", "/v1/cluster/settings/{key}", all::unset);
         router.add("GET", "/v1/nodes", exchange -> exchange.json(200, json(all.nodes())));
         router.add("GET", "/v1/nodes/{node}", all::inspect);
+        router.add("PATCH", "/v1/nodes/{node}", all::label);
         router.add("POST", "/v1/nodes/{node}/drain", all::drain);
         router.add("POST", "/v1/nodes/{node}/undrain", all::undrain);
         router.add("POST", "/v1/vms/{vm}/migrate", all::migrate);
@@ -88,6 +93,38 @@ final class ClusterRoutes {
         String token = node.cluster().token(validity);
         exchange.header("Cache-Control", "no-store");
         exchange.json(201, Map.of("token", token, "expires", expires.toString()));
+    }
+
+    private void label(Exchange exchange) throws Problem, IOException, InterruptedException {
+        Body body = exchange.body();
+        Map<String, String> set = body.labels();
+        List<String> remove = body.texts("removeLabels");
+        body.finish();
+        node.cluster().label(member(exchange.path("node")).name(), set, remove);
+        inspect(exchange);
+    }
+
+    // ---- settings
+
+    private void settings(Exchange exchange) throws IOException, InterruptedException {
+        exchange.json(200, json(node.cluster().settings()));
+    }
+
+    private void setting(Exchange exchange) throws IOException, InterruptedException {
+        exchange.json(200, RecordJson.PLAIN.write(node.cluster().setting(exchange.path("key"))));
+    }
+
+    private void configure(Exchange exchange) throws Problem, IOException, InterruptedException {
+        Body body = exchange.body();
+        String value = body.requiredText("value");
+        body.finish();
+        exchange.json(
+                200, RecordJson.PLAIN.write(node.cluster().configure(exchange.path("key"), value)));
+    }
+
+    private void unset(Exchange exchange) throws IOException, InterruptedException {
+        node.cluster().configure(exchange.path("key"), null);
+        exchange.noContent();
     }
 
     // ---- migrations

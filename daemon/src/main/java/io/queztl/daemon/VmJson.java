@@ -17,8 +17,8 @@ final class VmJson {
     private VmJson() {}
 
     /**
-     * Reads the body of {@code POST /v1/vms}. The members {@code restart}, {@code health} and
-     * {@code labels} take precedence over those inside {@code spec}.
+     * Reads the body of {@code POST /v1/vms}. The members {@code restart}, {@code health}, {@code
+     * placement} and {@code labels} take precedence over those inside {@code spec}.
      *
      * @param home resolves the names of networks and volumes
      */
@@ -27,6 +27,7 @@ final class VmJson {
         String node = body.text("node");
         Object restart = body.take("restart");
         Object health = body.take("health");
+        Object placement = body.take("placement");
         Map<String, String> labels = body.labels();
         VmDefinition vm = machine(body, home);
         if (restart != null) {
@@ -34,6 +35,9 @@ final class VmJson {
         }
         if (node != null) {
             vm = vm.withNode(node);
+        }
+        if (placement != null) {
+            vm = vm.withPlacement(VmDefinitionJson.readPlacement(placement));
         }
         if (health != null) {
             vm = vm.withHealth(VmDefinitionJson.readHealth(health));

@@ -96,6 +96,27 @@ class ClusterRoutesTest {
     }
 
     @Test
+    void settingsAndLabels_areReadAndChanged() throws Exception {
+        String setting = "{'key':'rebalance','value':'on','defaultValue':'off','meaning':'moves'}";
+        String path = "/v1/cluster/settings/rebalance";
+        assertThat(get("/v1/cluster/settings")).isEqualTo("200 [" + setting + "]");
+        assertThat(get(path)).isEqualTo("200 " + setting);
+        assertThat(send("PUT", path, "{'value':'on'}")).isEqualTo("200 " + setting);
+        assertThat(send("PUT", path, "{'value':true}")).startsWith("400");
+        assertThat(send("DELETE", path, "")).isEqualTo("204");
+        assertThat(send("PATCH", "/v1/nodes/b", "{'labels':{'zone':'a'},'removeLabels':['ssd']}"))
+                .startsWith("200 {'name':'b'");
+        assertThat(send("PATCH", "/v1/nodes/x", "{}")).startsWith("404");
+
+        assertThat(cluster.calls)
+                .containsExactly(
+                        "setting [rebalance]",
+                        "configure [rebalance, on]",
+                        "configure [rebalance, null]",
+                        "label [b, {zone=a}, [ssd]]");
+    }
+
+    @Test
     void migration_isATaskWithProgressAndAResult() throws Exception {
         String body =
                 "{'node':'a','postCopy':true,'lingerSeconds':3,'bytesPerSecond':9,'shared':['v']}";

@@ -8,6 +8,8 @@ import io.queztl.api.cluster.DrainResult;
 import io.queztl.api.cluster.MigrationProgress;
 import io.queztl.api.cluster.MigrationResult;
 import io.queztl.api.cluster.NodeInfo;
+import io.queztl.api.cluster.SettingInfo;
+import io.queztl.api.spec.PlacementSpec;
 import io.queztl.base.files.Home;
 import io.queztl.base.json.Json;
 import io.queztl.node.LocalNode;
@@ -52,6 +54,8 @@ class ContractTest {
         return Stream.of(
                 Arguments.of("Vm", VmInfo.class),
                 Arguments.of("Event", VmEvent.class),
+                Arguments.of("Setting", SettingInfo.class),
+                Arguments.of("Placement", PlacementSpec.class),
                 Arguments.of("Node", NodeInfo.class),
                 Arguments.of("MigrationProgress", MigrationProgress.class),
                 Arguments.of("MigrationResult", MigrationResult.class),

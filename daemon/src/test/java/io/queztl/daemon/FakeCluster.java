@@ -12,10 +12,12 @@ import io.queztl.api.cluster.MigrationProgress;
 import io.queztl.api.cluster.MigrationResult;
 import io.queztl.api.cluster.MigrationService;
 import io.queztl.api.cluster.NodeInfo;
+import io.queztl.api.cluster.SettingInfo;
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
 import io.queztl.base.json.RecordJson;
 import java.lang.reflect.Proxy;
+import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.BlockingQueue;
@@ -27,6 +29,8 @@ import org.jspecify.annotations.Nullable;
 
 /** Three nodes, of which 'c' is silent, with the VM 'web' on 'b' and 'lost' on 'c'. */
 final class FakeCluster implements MigrationService {
+    private static final SettingInfo SETTING = new SettingInfo("rebalance", "on", "off", "moves");
+
     final List<String> calls = new CopyOnWriteArrayList<>();
 
     /** A migration waits for an element: whether it succeeds. */
@@ -65,7 +69,14 @@ final class FakeCluster implements MigrationService {
                 partial(
                         ClusterService.class,
                         (method, arguments) ->
-                                method.equals("token") ? "t-" + arguments[0] : status);
+                                switch (method) {
+                                    case "token" -> "t-" + arguments[0];
+                                    case "settings" -> List.of(SETTING);
+                                    case "setting", "configure" ->
+                                            record(method, arguments, SETTING);
+                                    case "label" -> record(method, arguments, Map.of());
+                                    default -> status;
+                                });
         return partial(
                 Node.class,
                 (method, arguments) ->
@@ -77,6 +88,11 @@ final class FakeCluster implements MigrationService {
                             case "resolve" -> resolve(arguments[0]);
                             default -> throw new CommandException(ErrorCode.UNAVAILABLE, method);
                         });
+    }
+
+    private Object record(String method, Object[] arguments, Object result) {
+        calls.add(method + " " + Arrays.toString(arguments));
+        return result;
     }
 
     private static VmRef resolve(Object vm) {

@@ -107,9 +107,14 @@ public final class DaemonClient {
 
     /** Returns a service of the daemon. Each call starts the daemon unless it is running. */
     public <T> T service(Class<T> type) {
+        return service(type, RPC_TIMEOUT);
+    }
+
+    /** Returns a service whose calls fail after a time without a sign of life from the daemon. */
+    <T> T service(Class<T> type, Duration timeout) {
         RpcClient client = new RpcClient(home, "this node's daemon", _ -> connectRpc());
         client.close(); // keep no idle connections, since callers do not close a service
-        return client.proxy(type, RPC_TIMEOUT);
+        return client.proxy(type, timeout);
     }
 
     private RpcConnection connectRpc() throws IOException, InterruptedException {

@@ -3,14 +3,19 @@ package io.queztl.node;
 import io.queztl.api.Node;
 import io.queztl.api.SnapshotService;
 import io.queztl.api.VmDefinition;
+import io.queztl.api.VmDetails;
 import io.queztl.api.VmEvent;
 import io.queztl.api.VmInfo;
 import io.queztl.api.VmUpdate;
+import io.queztl.api.cluster.ClusterService;
 import io.queztl.api.control.Follower;
 import io.queztl.api.resource.NetworkService;
+import io.queztl.base.CommandException;
+import io.queztl.base.DebugLog;
 import io.queztl.store.cluster.MemberFile;
 import java.io.IOException;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
 import java.util.function.Consumer;
@@ -20,6 +25,8 @@ import java.util.function.Consumer;
  * the calls for other VMs, for lists, and for anything that takes a name in the cluster.
  */
 final class MemberNode extends RoutingNode {
+    private static final Duration EXPLANATION = Duration.ofSeconds(3);
+
     private final LocalNode local;
     private final Node daemon;
     private final String self;
@@ -75,6 +82,26 @@ final class MemberNode extends RoutingNode {
         return change.name() != null
                 ? daemon.update(vm, change)
                 : router().call(vm, (route, key) -> route.named(route.node().update(key, change)));
+    }
+
+    @Override
+    public VmDetails inspect(String vm) {
+        VmDetails details = super.inspect(vm);
+        DaemonClient client = new DaemonClient(local.home());
+        // Inspecting a VM of this node neither starts the daemon nor depends on it.
+        if (details.scheduling() != null || details.info().id() == null || !client.isRunning()) {
+            return details;
+        }
+        try {
+            return details.explained(
+                    client.service(ClusterService.class, EXPLANATION)
+                            .explain(details.info().key()));
+        } catch (CommandException e) {
+            DebugLog.ended(MemberNode.class, "asking why a VM is on its node", e);
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+        }
+        return details;
     }
 
     @Override

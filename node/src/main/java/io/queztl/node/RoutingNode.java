@@ -109,7 +109,10 @@ public abstract class RoutingNode implements Node {
                 (route, key) -> {
                     VmDetails found = route.node().inspect(key);
                     return new VmDetails(
-                            route.named(found.info()), found.definition(), found.log());
+                            route.named(found.info()),
+                            found.definition(),
+                            found.log(),
+                            found.scheduling());
                 });
     }
 

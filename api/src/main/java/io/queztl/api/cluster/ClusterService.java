@@ -2,6 +2,8 @@ package io.queztl.api.cluster;
 
 import io.queztl.base.CommandException;
 import java.time.Duration;
+import java.util.List;
+import java.util.Map;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
@@ -43,6 +45,26 @@ public interface ClusterService {
 
     /** Returns the members, also without a quorum; null if this node is in no cluster. */
     @Nullable ClusterStatus status();
+
+    /** Returns all settings; without a quorum, as this node last knew them. */
+    List<SettingInfo> settings() throws InterruptedException;
+
+    /** Returns one of the {@link #settings}. */
+    SettingInfo setting(String key) throws InterruptedException;
+
+    /**
+     * Changes a setting, and returns it.
+     *
+     * @param value null for its default
+     */
+    SettingInfo configure(String key, @Nullable String value) throws InterruptedException;
+
+    /** Removes labels from a member, sets others, and returns all that it then has. */
+    Map<String, String> label(String node, Map<String, String> set, List<String> remove)
+            throws InterruptedException;
+
+    /** Says why a VM of this node, given by its id, is here; null if it has no record. */
+    @Nullable String explain(String vm) throws InterruptedException;
 
     /** Makes this node the only voter, after a majority was lost for good. All members remain. */
     ClusterStatus recover() throws InterruptedException;

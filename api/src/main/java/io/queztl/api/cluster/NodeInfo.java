@@ -1,5 +1,8 @@
 package io.queztl.api.cluster;
 
+import java.util.Collections;
+import java.util.Map;
+import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -13,6 +16,7 @@ import org.jspecify.annotations.Nullable;
  * @param usedCpus the vCPUs of its running VMs
  * @param freeMemoryBytes the memory that new VMs can have
  * @param vms how many VMs run on it
+ * @param labels those of {@code queztl cluster label}
  */
 public record NodeInfo(
         String name,
@@ -25,4 +29,38 @@ public record NodeInfo(
         int usedCpus,
         long memoryBytes,
         long freeMemoryBytes,
-        int vms) {}
+        int vms,
+        Map<String, String> labels) {
+    /** Sorts the labels. */
+    public NodeInfo {
+        labels = Collections.unmodifiableMap(new TreeMap<>(labels));
+    }
+
+    /** Creates a member without labels. */
+    public NodeInfo(
+            String name,
+            String address,
+            String role,
+            boolean reachable,
+            boolean drained,
+            @Nullable String version,
+            int cpus,
+            int usedCpus,
+            long memoryBytes,
+            long freeMemoryBytes,
+            int vms) {
+        this(
+                name,
+                address,
+                role,
+                reachable,
+                drained,
+                version,
+                cpus,
+                usedCpus,
+                memoryBytes,
+                freeMemoryBytes,
+                vms,
+                Map.of());
+    }
+}

@@ -44,6 +44,8 @@ public final class ClusterCommands extends CommandGroup {
                 .addSubcommand(new Token(home, io))
                 .addSubcommand(new Join(home, io))
                 .addSubcommand(new StatusCommand(home, io))
+                .addSubcommand(new ConfigCommand(home, io))
+                .addSubcommand(new LabelCommand(home, io))
                 .addSubcommand(new DrainCommand(home, io))
                 .addSubcommand(new Leave(home, io))
                 .addSubcommand(new Recover(home, io))

@@ -2,6 +2,7 @@ package io.queztl.cli.cluster;
 
 import io.queztl.api.cluster.ClusterStatus;
 import io.queztl.api.cluster.NodeInfo;
+import io.queztl.api.spec.NodeLabels;
 import io.queztl.base.files.Home;
 import io.queztl.base.json.Json;
 import io.queztl.base.json.RecordJson;
@@ -12,6 +13,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.Callable;
+import java.util.stream.Stream;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 
@@ -53,9 +55,10 @@ final class StatusCommand implements Callable<Integer> {
             io.lines().println(Json.write(RecordJson.PLAIN.write(status)));
             return ExitStatus.OK;
         }
-        List<List<String>> rows = new ArrayList<>(List.of(HEADING));
-        status.nodes().forEach(node -> rows.add(row(node)));
-        print(rows);
+        boolean labelled = status.nodes().stream().anyMatch(node -> !node.labels().isEmpty());
+        List<List<String>> rows = new ArrayList<>(List.of(with(HEADING, labelled ? "LABELS" : "")));
+        status.nodes().forEach(node -> rows.add(with(row(node), NodeLabels.text(node.labels()))));
+        print(io, rows);
         if (!status.quorum()) {
             io.err()
                     .println(
@@ -80,8 +83,13 @@ final class StatusCommand implements Callable<Integer> {
                 Integer.toString(node.vms()));
     }
 
-    private void print(List<List<String>> rows) {
-        int[] widths = new int[HEADING.size()];
+    private static List<String> with(List<String> row, String last) {
+        return Stream.concat(row.stream(), Stream.of(last)).toList();
+    }
+
+    /** Prints rows of equal length in aligned columns. */
+    static void print(HostIo io, List<List<String>> rows) {
+        int[] widths = new int[rows.getFirst().size()];
         for (List<String> row : rows) {
             for (int i = 0; i < widths.length; i++) {
                 widths[i] = Math.max(widths[i], row.get(i).length());

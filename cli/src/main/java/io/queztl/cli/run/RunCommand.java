@@ -92,6 +92,9 @@ public final class RunCommand implements Callable<Integer> {
                     "--restart",
                     "--no-healthcheck",
                     "--node",
+                    "--node-label",
+                    "--affinity",
+                    "--anti-affinity",
                     "--local");
 
     private final Home home;
@@ -245,7 +248,7 @@ public final class RunCommand implements Callable<Integer> {
             names = "--spec",
             paramLabel = "FILE",
             description =
-                    "run the VM that this JSON file describes; only -d, --rm, --restart, --node, --local"
+                    "run the VM that this JSON file describes; only -d, --rm, --restart, the cluster's options"
                             + " and the health options may be added")
     private @Nullable Path specFile;
 
@@ -325,6 +328,11 @@ public final class RunCommand implements Callable<Integer> {
         if (!stored && !printSpec && (!vm.restart().equals(Restart.NO) || !vm.labels().isEmpty())) {
             warn("'restart' and 'labels' have no effect without -d, or with --rm.");
             vm = vm.withRestart(Restart.NO).withLabels(Map.of());
+        }
+        vm = placement.addRules(vm);
+        if (!stored && !printSpec && vm.placement().hasRules()) {
+            throw CommandException.usage(
+                    "node labels, affinity and anti-affinity need -d without --rm: other VMs run where they are started.");
         }
         return vm.withAutoRemove(!stored);
     }

@@ -127,7 +127,9 @@ public final class RunHelp {
                         "--firmware-debug",
                         "--debug-exit",
                         "--debug-console"));
-        groups.put("In a cluster", List.of("--node", "--local"));
+        groups.put(
+                "In a cluster",
+                List.of("--node", "--local", "--node-label", "--affinity", "--anti-affinity"));
         groups.put("For programs that run VMs", List.of("--spec", "--print-spec"));
         return groups;
     }

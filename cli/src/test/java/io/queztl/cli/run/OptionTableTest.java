@@ -53,6 +53,7 @@ class OptionTableTest {
             --security-opt=no-new-privileges; --stop-signal=INT; --user=me; --hostname=box
             --ssh-key=DIR/key; --run=true; --user-data=DIR/data
             --firmware-vars=DIR/vars; --firmware-debug
+            --node-label=zone=a; --affinity=db; --anti-affinity=web
             """;
 
     /** They choose the kind of guest, or concern the run; other tests have them. */
@@ -190,6 +191,25 @@ class OptionTableTest {
         assertThat(run("run", "--node=a").err()).contains("--node needs -d");
         assertThat(print("-d --node=a").err()).contains("a description names no node");
         assertThat(run("run", "-d", "--node=a", "--local").err()).contains("contradict");
+    }
+
+    @Test
+    void placementRules_areInTheDescription_andOptionsAddToThem() throws IOException {
+        Files.writeString(folder.resolve("spec"), print("--node-label=zone=a --affinity=db").out());
+
+        assertThat(print("--spec=DIR/spec --node-label=ssd --anti-affinity=web").out())
+                .contains(
+                        "\"placement\":{\"nodeLabels\":{\"ssd\":\"\",\"zone\":\"a\"},\"affinity\":[\"db\"],\"antiAffinity\":[\"web\"]}");
+        assertThat(print("").out()).doesNotContain("placement");
+    }
+
+    @Test
+    void placementRulesThatCannotApply_areRefused() {
+        assertThat(run("run", "--affinity=db").err()).contains("need -d without --rm");
+        assertThat(run("run", "-d", "--local", "--affinity=db").err()).contains("with a record");
+        assertThat(print("--affinity=db --anti-affinity=db").err()).contains("both affinity");
+        assertThat(print("--node-label=a=1 --node-label=a=2").err()).contains("two values");
+        assertThat(print("--node-label==1").err()).contains("invalid node label");
     }
 
     @Test

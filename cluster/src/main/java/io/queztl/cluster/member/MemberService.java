@@ -3,23 +3,31 @@ package io.queztl.cluster.member;
 import io.queztl.api.cluster.ClusterService;
 import io.queztl.api.cluster.ClusterStatus;
 import io.queztl.api.cluster.NodeAddress;
+import io.queztl.api.cluster.SettingInfo;
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
 import io.queztl.base.files.DataFolder;
 import io.queztl.base.files.Home;
 import io.queztl.base.process.ServiceLoop;
 import io.queztl.cluster.replica.LedgerFormat;
+import io.queztl.cluster.scheduler.Explanations;
+import io.queztl.cluster.state.Change;
 import io.queztl.cluster.state.ClusterState;
 import io.queztl.cluster.state.MemberChange;
+import io.queztl.cluster.state.Setting;
+import io.queztl.cluster.state.SettingChange;
+import io.queztl.cluster.state.Settings;
 import io.queztl.node.LocalNode;
 import io.queztl.store.cluster.MemberFile;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.List;
+import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.Consumer;
 import java.util.function.Function;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /** A daemon's {@link ClusterService}. It runs a {@link RunningMember} while the node has one. */
@@ -335,6 +343,41 @@ public final class MemberService implements ClusterService, AutoCloseable {
         });
         log.accept("the cluster was recovered from this node.");
         return awaitLeader(member);
+    }
+
+    @Override
+    public List<SettingInfo> settings() throws InterruptedException {
+        Settings settings = member().freshState().settings();
+        return Stream.of(Setting.values()).map(settings::info).toList();
+    }
+
+    @Override
+    public SettingInfo setting(String key) throws InterruptedException {
+        Setting setting = Setting.of(key);
+        return member().freshState().settings().info(setting);
+    }
+
+    @Override
+    public SettingInfo configure(String key, @Nullable String value) throws InterruptedException {
+        Setting setting = Setting.of(key);
+        Change change =
+                new SettingChange.Configure(key, value == null ? null : setting.parse(value));
+        return member().store().commit(change).settings().info(setting);
+    }
+
+    @Override
+    public Map<String, String> label(String node, Map<String, String> set, List<String> remove)
+            throws InterruptedException {
+        ClusterState state =
+                set.isEmpty() && remove.isEmpty()
+                        ? member().freshState()
+                        : member().store().commit(new SettingChange.LabelNode(node, set, remove));
+        return state.settings().labels(state.member(node).name());
+    }
+
+    @Override
+    public @Nullable String explain(String vm) throws InterruptedException {
+        return Explanations.of(member().store().current(), vm, true);
     }
 
     /** Stops the membership because the daemon exits. The node remains a member. */

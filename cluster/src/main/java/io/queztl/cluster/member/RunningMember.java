@@ -190,6 +190,12 @@ final class RunningMember implements AutoCloseable {
         return node;
     }
 
+    /** Returns the latest state or, without a quorum, the last known one. */
+    ClusterState freshState() throws InterruptedException {
+        store.confirmLeader(node.scaled(LEADER_MILLIS));
+        return store.current();
+    }
+
     RaftStore store() {
         return store;
     }
@@ -281,7 +287,8 @@ final class RunningMember implements AutoCloseable {
                 sizes.usedCpus(),
                 sizes.memoryBytes(),
                 sizes.freeMemoryBytes(),
-                sizes.vms());
+                sizes.vms(),
+                store.current().settings().labels(member.name()));
     }
 
     @Override

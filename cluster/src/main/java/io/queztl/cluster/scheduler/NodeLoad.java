@@ -46,6 +46,13 @@ public record NodeLoad(
                 freeMemoryBytes);
     }
 
+    /** Returns the larger of the vCPUs for each CPU, and the guest RAM for each byte of memory. */
+    public double ratio() {
+        return Math.max(
+                (double) usedCpus / Math.max(cpus, 1),
+                (double) usedMemoryBytes / Math.max(memoryBytes, 1));
+    }
+
     /** Returns a copy of a node that is drained, or is not. */
     public NodeLoad withDrained(boolean other) {
         return new NodeLoad(

@@ -106,8 +106,12 @@ final class Rules {
             return PlacementRules.repels(other);
         }
         return withAffinity && unmetAffinity(site) instanceof String name
-                ? "has no VM or group member of '%s' (affinity)".formatted(name)
+                ? lacksPartner(name)
                 : null;
+    }
+
+    static String lacksPartner(String name) {
+        return "has no VM or group member of '%s' (affinity)".formatted(name);
     }
 
     /** Returns how well a node suits affinities; less is better. */

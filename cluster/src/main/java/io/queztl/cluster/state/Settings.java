@@ -1,5 +1,6 @@
 package io.queztl.cluster.state;
 
+import io.queztl.api.cluster.SettingInfo;
 import java.util.HashMap;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
@@ -25,6 +26,12 @@ public record Settings(Map<String, String> values, Map<String, Map<String, Strin
     /** Returns the value of a setting, or its default. */
     public String get(Setting setting) {
         return values.getOrDefault(setting.key(), setting.defaultValue());
+    }
+
+    /** Returns a setting as users see it. */
+    public SettingInfo info(Setting setting) {
+        return new SettingInfo(
+                setting.key(), get(setting), setting.defaultValue(), setting.meaning());
     }
 
     /** Returns whether a setting is {@code on}. */

@@ -13,6 +13,7 @@ import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
 import io.queztl.cluster.member.Cluster;
 import io.queztl.cluster.network.ClusterNetworks;
+import io.queztl.cluster.scheduler.Explanations;
 import io.queztl.cluster.state.ClusterState;
 import io.queztl.cluster.state.VmRecord;
 import io.queztl.node.RoutingNode;
@@ -104,6 +105,16 @@ public final class ClusterNode extends RoutingNode {
 
     @Override
     public VmDetails inspect(String vm) {
+        VmDetails details = details(vm);
+        VmInfo info = details.info();
+        return details.explained(
+                Explanations.of(
+                        cluster.store().current(),
+                        info.key(),
+                        !info.state().equals(VmInfo.UNKNOWN)));
+    }
+
+    private VmDetails details(String vm) {
         try {
             return super.inspect(vm);
         } catch (CommandException e) {

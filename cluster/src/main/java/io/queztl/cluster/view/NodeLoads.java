@@ -28,7 +28,8 @@ public final class NodeLoads {
                 .toList();
     }
 
-    List<VmOwner.Report> reports(Collection<String> nodes) throws InterruptedException {
+    /** Returns the reports of those of some members that answer, this one first. */
+    public List<VmOwner.Report> reports(Collection<String> nodes) throws InterruptedException {
         ClusterState state = cluster.store().current();
         List<VmOwner.Report> reports = new ArrayList<>();
         Survey.ask(cluster, nodes, node -> cluster.peers().service(node, VmOwner.class).report())
@@ -37,7 +38,7 @@ public final class NodeLoads {
                     NodeLoad load = report.load().withDrained(member == null || member.drained());
                     reports.add(
                             node.equals(cluster.self()) ? 0 : reports.size(),
-                            new VmOwner.Report(load, report.starting()));
+                            new VmOwner.Report(load, report.starting(), report.running()));
                 });
         return reports;
     }

@@ -25,6 +25,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.function.Consumer;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /** This member's {@link VmOwner}. */
@@ -74,7 +75,9 @@ final class OwnVms implements VmOwner {
         Map<String, Demand> starting = admission.demands();
         List<VmInfo> running = local.list(false, cluster.scaled(VM_ANSWER));
         return new Report(
-                LoadMeter.measure(cluster, running, starting), List.copyOf(starting.keySet()));
+                LoadMeter.measure(cluster, running, starting),
+                List.copyOf(starting.keySet()),
+                running.stream().flatMap(vm -> Stream.ofNullable(vm.id())).toList());
     }
 
     @Override

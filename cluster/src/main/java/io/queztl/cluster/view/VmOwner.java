@@ -24,8 +24,9 @@ public interface VmOwner {
      * The load of a node.
      *
      * @param starting the ids of the new VMs that it counts, although they may not run yet
+     * @param running the ids of its persistent VMs that run; empty from a member of state version 1
      */
-    record Report(NodeLoad load, List<String> starting) {}
+    record Report(NodeLoad load, List<String> starting, List<String> running) {}
 
     /** Returns null unless this node has the VM. */
     @Nullable VmPresence presence(String vm);
