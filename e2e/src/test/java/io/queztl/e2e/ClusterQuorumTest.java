@@ -4,7 +4,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.queztl.api.cluster.ClusterService;
 import io.queztl.api.cluster.ClusterStatus;
-import io.queztl.api.cluster.NodeInfo;
 import io.queztl.node.LocalNode;
 import io.queztl.store.cluster.MemberFile;
 import io.queztl.testkit.LongTest;
@@ -27,7 +26,7 @@ class ClusterQuorumTest {
         return Objects.requireNonNull(service(cluster, node).status());
     }
 
-    /** Waits until all nodes answer, and returns the leader's number. */
+    /** Waits until all nodes can vote, and returns the leader's number. */
     private static int leader(TestCluster cluster) throws Exception {
         ClusterStatus[] seen = new ClusterStatus[1];
         cluster.await(
@@ -35,7 +34,9 @@ class ClusterQuorumTest {
                 () -> {
                     seen[0] = status(cluster, 1);
                     return seen[0].quorum()
-                            && seen[0].nodes().stream().allMatch(NodeInfo::reachable);
+                            && seen[0].nodes().stream()
+                                    .allMatch(node ->
+                                            node.reachable() && !node.role().equals("listener"));
                 });
         return Integer.parseInt(Objects.requireNonNull(seen[0].leader()).replace("node", ""));
     }

@@ -12,6 +12,7 @@ import io.queztl.base.tls.MutualTls;
 import io.queztl.cluster.peer.PeerListener;
 import io.queztl.cluster.peer.TlsPeers;
 import io.queztl.cluster.raft.RaftNode;
+import io.queztl.cluster.raft.RaftReport;
 import io.queztl.cluster.raft.RaftStore;
 import io.queztl.cluster.raft.Replication;
 import io.queztl.cluster.replica.LedgerFile;
@@ -263,12 +264,15 @@ final class RunningMember implements AutoCloseable {
         return new ClusterStatus(node.cluster(), node.name(), leader, leader != null, nodes);
     }
 
-    private static String role(ClusterState state, String name, @Nullable String leader) {
+    /** A voter whose daemon has just started cannot vote until its Raft server runs. */
+    private String role(ClusterState state, String name, @Nullable String leader) {
         if (name.equals(leader)) {
             return "leader";
         }
         return state.roster().seats().get(name) instanceof Seat seat
                         && seat.phase() != Seat.Phase.JOINING
+                        && !(heartbeats.report(name) instanceof RaftReport report
+                                && report.seat() == 0)
                 ? "voter"
                 : "listener";
     }

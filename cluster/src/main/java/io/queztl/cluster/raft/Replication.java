@@ -16,6 +16,9 @@ public interface Replication {
     /** Returns all that was committed before the call, or null unless this is the leader. */
     @Nullable Update read(long position) throws InterruptedException;
 
+    /** Returns Raft's current term, or 0 unless this member's Raft server runs for a seat. */
+    long term(long seat);
+
     /** Returns what this member has, as soon as that is more or the time is over. */
     Update follow(long position, Duration timeout) throws InterruptedException;
 }

@@ -61,6 +61,11 @@ final class ReplicationService implements Replication {
     }
 
     @Override
+    public long term(long seat) {
+        return duty.voter() instanceof Voter voter && voter.seat() == seat ? voter.term() : 0;
+    }
+
+    @Override
     public Update follow(long position, Duration timeout) throws InterruptedException {
         replica.await(ledger -> ledger.position() > position, timeout);
         return replica.since(position);

@@ -21,6 +21,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import org.apache.ratis.proto.RaftProtos.LogEntryProto;
 import org.apache.ratis.protocol.ClientId;
 import org.apache.ratis.protocol.Message;
@@ -143,6 +144,11 @@ final class Voter implements AutoCloseable {
                 : 0;
     }
 
+    /** Returns Raft's term, or 0 if the server has closed. */
+    long term() {
+        return isAlive() ? division.getInfo().getCurrentTerm() : 0;
+    }
+
     /** Returns the member that was last known as the leader. */
     @Nullable String leader() {
         RaftPeerId id = division.getInfo().getLeaderId();
@@ -164,7 +170,25 @@ final class Voter implements AutoCloseable {
 
     /** Waits until a majority has confirmed this leader, and all committed entries are applied. */
     void confirm() throws IOException, InterruptedException {
+        long term = leaderTerm();
+        var configuration = division.getRaftConf();
+        List<Set<LeaderCheck.Id>> sets =
+                Stream.of(configuration.getCurrentPeers(), configuration.getPreviousPeers())
+                        .filter(peers -> !peers.isEmpty())
+                        .map(peers ->
+                                peers.stream()
+                                        .map(peer -> id(peer.getId()))
+                                        .collect(Collectors.toSet()))
+                        .toList();
+        if (term == 0 || !new LeaderCheck(node).confirms(term, sets)) {
+            throw new IOException("a majority has not confirmed this leader");
+        }
         submit(RaftClientRequest.readRequestType(), Message.EMPTY);
+    }
+
+    private static LeaderCheck.Id id(RaftPeerId id) {
+        String name = name(id);
+        return new LeaderCheck.Id(name, Long.parseLong(id.toString().substring(name.length() + 1)));
     }
 
     /** Commits and applies an entry. After an exception it may still be committed. */

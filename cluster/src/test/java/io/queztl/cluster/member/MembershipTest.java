@@ -109,6 +109,25 @@ class MembershipTest extends NodesFixture {
     }
 
     @Test
+    void leaderThatHasJustLostItsMajority_refusesReads() throws Exception {
+        TestNode leader = leader(joined(joined(founder())));
+        await(
+                "the versions",
+                () ->
+                        leader.store().latest().roster().versions().values().stream()
+                                        .filter(each -> each >= 2)
+                                        .count()
+                                == 3);
+        leader.store().latest(); // Ratis remembers that this commit index was confirmed
+        for (TestNode node : nodes) {
+            if (node != leader) {
+                node.stop();
+            }
+        }
+        assertThat(leader.store().service().read(0)).isNull();
+    }
+
+    @Test
     @LongTest
     void leadersLostDuringChanges_eachIsAppliedOnce() throws Exception {
         TestNode a = founder();
