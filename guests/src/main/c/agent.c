@@ -5,11 +5,13 @@
  *   agent [-b FOLDER] [-n] [-p ROWS:COLUMNS] [-u UID:GID[:GROUP...]] [-s SETTINGS] [-t]
  *         [PROGRAM ARGUMENTS...]
  *   agent -a FOLDER BLOCK
+ *   agent -g FOLDER
  *
  *   PROGRAM  is run at once, and its end is the agent's; without one, the agent stays.
  *   -a  sets the extended attributes of what was unpacked in FOLDER from the tar archive that
  *       standard input has from there on, in blocks of 64 KiB
  *   -b  what programs of "queztl exec" find behind those of PATH
+ *   -g  enlarges the ext4 file system at FOLDER to the size of its disk, which is standard input
  *   -n  PROGRAM has no input
  *   -p  PROGRAM has a terminal of its own, which the agent carries
  *   -s  limits, groups and capabilities of PROGRAM
@@ -302,6 +304,17 @@ static void on_terminal(const struct program *program)
     become(program);
 }
 
+/* Enlarges the ext4 file system at a path to the size of its disk, which is standard input. */
+static int grow(const char *path)
+{
+    uint64_t bytes, status[15] /* struct statfs */;
+    int folder = SYS(open, path, O_RDONLY, 0);
+    if (folder < 0 || SYS(fstatfs, folder, status) < 0) return 1;
+    if (SYS(ioctl, 0, 0x80081272 /* BLKGETSIZE64 */, &bytes) < 0) return 1;
+    uint64_t blocks = bytes / status[1] /* f_bsize */;
+    return SYS(ioctl, folder, 0x40086610 /* EXT4_IOC_RESIZE_FS */, &blocks) < 0;
+}
+
 static int begin(int count, char **words)
 {
     static struct user user;
@@ -311,6 +324,7 @@ static int begin(int count, char **words)
     /* Else a stream of a program could have the number of a standard stream. */
     while ((file = SYS(open, "/dev/null", O_RDWR, 0)) >= 0 && file <= 2);
     if (file > 2) SYS(close, file);
+    if (count == 3 && same(words[1], "-g")) return grow(words[2]);
     if (count == 4 && same(words[1], "-a")) {
         const char *block = words[3];
         return !set_attributes(words[2], (long)read_number(&block) << 16);

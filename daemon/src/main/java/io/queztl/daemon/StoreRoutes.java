@@ -12,6 +12,7 @@ import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 
 /** {@code /v1/images}, {@code /v1/networks} and {@code /v1/volumes}. */
 final class StoreRoutes {
@@ -38,6 +39,7 @@ final class StoreRoutes {
         router.add("POST", "/v1/volumes", all::createVolume);
         router.add("GET", "/v1/volumes/{volume}", all::inspectVolume);
         router.add("DELETE", "/v1/volumes/{volume}", all::removeVolume);
+        router.add("POST", "/v1/volumes/{volume}/resize", all::resizeVolume);
     }
 
     // ---- images
@@ -141,15 +143,38 @@ final class StoreRoutes {
         Body body = exchange.body();
         String name = body.requiredText("name");
         Map<String, String> labels = body.labels();
+        boolean disk = body.flag("disk");
+        Long bytes = body.number("sizeBytes");
         body.finish();
+        if (bytes != null && !disk) {
+            throw new Problem(400, "'sizeBytes' needs 'disk': a folder volume has no size.");
+        }
         boolean existed = node.volumes().find(name) != null;
-        VolumeInfo volume = node.volumes().create(name, labels);
+        VolumeInfo volume =
+                disk
+                        ? node.volumes()
+                                .createDisk(
+                                        name,
+                                        labels,
+                                        Objects.requireNonNullElse(
+                                                bytes, VolumeInfo.Disk.DEFAULT_BYTES))
+                        : node.volumes().create(name, labels);
         exchange.header("Location", "/v1/volumes/" + volume.name());
         exchange.json(existed ? 200 : 201, volume.json());
     }
 
     private void inspectVolume(Exchange exchange) throws IOException {
         exchange.json(200, node.volumes().get(exchange.path("volume")).json());
+    }
+
+    private void resizeVolume(Exchange exchange) throws Problem, IOException {
+        Body body = exchange.body();
+        Long bytes = body.number("sizeBytes");
+        body.finish();
+        if (bytes == null) {
+            throw new Problem(400, "'sizeBytes' is missing; add it as a number.");
+        }
+        exchange.json(200, node.volumes().resize(exchange.path("volume"), bytes).json());
     }
 
     private void removeVolume(Exchange exchange) throws IOException {

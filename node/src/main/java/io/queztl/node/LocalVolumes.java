@@ -2,6 +2,7 @@ package io.queztl.node;
 
 import io.queztl.api.resource.VolumeInfo;
 import io.queztl.api.resource.VolumeService;
+import io.queztl.api.spec.DiskVolumes;
 import io.queztl.api.spec.VmSpecJson;
 import io.queztl.api.spec.VolumePaths;
 import io.queztl.base.CommandException;
@@ -10,6 +11,8 @@ import io.queztl.base.files.Home;
 import io.queztl.store.vm.StoredVm;
 import io.queztl.store.vm.VmStore;
 import io.queztl.store.volume.VolumeStore;
+import io.queztl.vmm.config.DeviceConfig;
+import io.queztl.vmm.config.DiskConfig;
 import io.queztl.vmm.config.ShareConfig;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
@@ -38,6 +41,24 @@ final class LocalVolumes implements VolumeService {
     @Override
     public VolumeInfo create(String name, Map<String, String> labels) {
         return volumes.create(name, labels);
+    }
+
+    @Override
+    public VolumeInfo createDisk(String name, Map<String, String> labels, long bytes) {
+        return volumes.createDisk(name, labels, bytes);
+    }
+
+    @Override
+    public VolumeInfo resize(String name, long bytes) {
+        VolumeInfo volume = volumes.get(name);
+        volume.requireDisk().checkGrowth(name, bytes);
+        if (volumes.isLocked(volume)) {
+            throw new CommandException(
+                    ErrorCode.CONFLICT,
+                    "cannot resize volume '%s' while a running VM uses it; stop that VM first."
+                            .formatted(name));
+        }
+        return volumes.resize(name, bytes);
     }
 
     @Override
@@ -99,11 +120,19 @@ final class LocalVolumes implements VolumeService {
             return false;
         }
         try {
-            return VmSpecJson.read(vm.description(), home).devices(ShareConfig.class).stream()
-                    .anyMatch(share -> volume.equals(VolumePaths.nameAround(share.folder())));
+            return VmSpecJson.read(vm.description(), home).devices().stream()
+                    .anyMatch(device -> volume.equals(volumeOf(device)));
         } catch (CommandException e) {
             // A description that is truncated, or of a newer version, still protects what it names.
             return text.contains("/" + volume + "/_data");
         }
+    }
+
+    private @Nullable String volumeOf(DeviceConfig device) {
+        return switch (device) {
+            case ShareConfig share -> VolumePaths.nameAround(share.folder());
+            case DiskConfig disk -> DiskVolumes.name(disk, home);
+            default -> null;
+        };
     }
 }

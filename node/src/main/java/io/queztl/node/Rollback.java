@@ -3,6 +3,7 @@ package io.queztl.node;
 import io.queztl.api.StopOptions;
 import io.queztl.api.VmDefinition;
 import io.queztl.api.VmInfo;
+import io.queztl.api.spec.DiskVolumes;
 import io.queztl.api.spec.Guest;
 import io.queztl.api.spec.PublishedPorts;
 import io.queztl.api.spec.VmSpec;
@@ -89,6 +90,14 @@ final class Rollback {
         String mismatch = CloneSpec.mismatch(definition.spec(), manifest.spec());
         if (mismatch == null && hasAnotherImage()) {
             mismatch = "it has another version of the image";
+        }
+        for (DiskConfig disk : definition.spec().devices(DiskConfig.class)) {
+            if (!disk.readOnly() && DiskVolumes.name(disk, node.home()) instanceof String name) {
+                throw refused(
+                        vm.title(),
+                        "its disk volume '%s' is not rolled back with it; restore the snapshot as a new VM"
+                                .formatted(name));
+            }
         }
         if (mismatch != null) {
             throw refused(

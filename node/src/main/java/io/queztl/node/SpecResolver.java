@@ -2,7 +2,9 @@ package io.queztl.node;
 
 import static io.queztl.base.CommandException.usage;
 
+import io.queztl.api.resource.VolumeInfo;
 import io.queztl.api.spec.Volume;
+import io.queztl.api.spec.VolumePaths;
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
 import io.queztl.base.files.Home;
@@ -65,9 +67,29 @@ public final class SpecResolver {
      */
     public List<Volume> volumes(List<String> texts) {
         List<Volume> volumes =
-                texts.stream().map(text -> Volume.parse(text, this::source)).toList();
+                texts.stream().map(text -> withDisk(Volume.parse(text, this::source))).toList();
         Volume.checkDistinct(volumes);
         return volumes;
+    }
+
+    /** Returns a volume with its disk, if its folder is that of a disk volume. */
+    private Volume withDisk(Volume volume) {
+        String name = VolumePaths.nameAround(volume.folder());
+        VolumeInfo stored = name == null ? null : VolumeStore.of(home).find(name);
+        if (stored == null || !stored.folder().equals(volume.folder())) {
+            return volume;
+        }
+        if (stored.damage() != null
+                && (stored.disk() != null
+                        || Files.exists(stored.folder().resolve(VolumePaths.DISK)))) {
+            throw new CommandException(
+                    ErrorCode.HOST_FAILURE,
+                    "volume '%s' is damaged: %s; repair it, or delete it with 'queztl volume rm %1$s'."
+                            .formatted(name, stored.damage()));
+        }
+        return stored.disk() instanceof VolumeInfo.Disk disk
+                ? volume.onDisk(disk.location())
+                : volume;
     }
 
     /** Translates the syntax of {@code --mount} into that of {@link #volumes}. */

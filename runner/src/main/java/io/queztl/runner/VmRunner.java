@@ -126,8 +126,9 @@ public final class VmRunner {
             throws IOException, InterruptedException {
         StdioMode stdio = StdioMode.of(spec, streams, listener.isDetached());
         HostIo io = stdio.io();
+        boolean resumed = incoming == null && spec.guest() instanceof Guest.Saved;
         // The socket is closed after the VM: a client that waits for it finds the disks closed.
-        try (VolumeLocks _ = VolumeLocks.acquire(spec);
+        try (VolumeLocks _ = VolumeLocks.acquire(spec, home, resumed);
                 ControlSocket socket = new ControlSocket(home, spec.name(), io.err(), !rehearsal)) {
             DiskReports disks = new DiskReports(spec.devices(DiskConfig.class));
             StartContext context =

@@ -10,6 +10,21 @@ public interface VolumeService {
     /** Creates a volume. If it exists, returns it unchanged, as Docker does. */
     VolumeInfo create(String name, Map<String, String> labels);
 
+    /**
+     * Creates a disk volume: an empty ext4 file system on a disk of its own, for one VM at a time.
+     * If it exists, returns it unchanged.
+     *
+     * @throws CommandException if a folder volume has the name
+     */
+    VolumeInfo createDisk(String name, Map<String, String> labels, long bytes);
+
+    /**
+     * Enlarges a disk volume. The next VM that mounts it writable enlarges its file system.
+     *
+     * @throws CommandException if a running VM uses it
+     */
+    VolumeInfo resize(String name, long bytes);
+
     /** All volumes, including damaged ones, sorted by name. */
     List<VolumeInfo> list();
 

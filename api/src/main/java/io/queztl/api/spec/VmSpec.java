@@ -6,6 +6,7 @@ import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
 import io.queztl.vmm.config.BalloonConfig;
 import io.queztl.vmm.config.DeviceConfig;
+import io.queztl.vmm.config.DiskConfig;
 import io.queztl.vmm.config.Limits;
 import io.queztl.vmm.config.Membership;
 import io.queztl.vmm.config.NetConfig;
@@ -174,7 +175,7 @@ public record VmSpec(
                     "'mounts' need a guest with Queztl's init; mount shared folders in the guest.");
         }
         mounts.forEach((tag, path) -> {
-            if (!tags.contains(tag)) {
+            if (!tags.contains(tag) && !hasDiskVolume(devices, tag)) {
                 throw usage(
                         "'mounts' names '%s', but no shared folder has that tag.".formatted(tag));
             }
@@ -184,6 +185,14 @@ public record VmSpec(
                                 .formatted(tag, path));
             }
         });
+    }
+
+    private static boolean hasDiskVolume(List<DeviceConfig> devices, String serial) {
+        return devices.stream()
+                .anyMatch(device ->
+                        device instanceof DiskConfig disk
+                                && disk.serial().equals(serial)
+                                && DiskVolumes.isVolume(disk));
     }
 
     /** Returns a copy with another name, guest and devices. */

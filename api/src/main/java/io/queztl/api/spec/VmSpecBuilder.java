@@ -269,7 +269,7 @@ public final class VmSpecBuilder {
         }
         if (!volumes.isEmpty()) {
             Volume.checkDistinct(volumes);
-            all.addAll(Volume.shares(volumes));
+            all.addAll(Volume.devices(volumes));
             paths.putAll(Volume.paths(volumes));
         }
         if (agent && all.stream().noneMatch(AgentConfig.class::isInstance)) {

@@ -4,6 +4,8 @@ import static io.queztl.base.CommandException.usage;
 
 import io.queztl.base.CommandException;
 import io.queztl.base.process.ByteText;
+import io.queztl.vmm.config.DeviceConfig;
+import io.queztl.vmm.config.DiskConfig;
 import io.queztl.vmm.config.ShareConfig;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -24,9 +26,15 @@ import org.jspecify.annotations.Nullable;
  * @param writable whether the guest may change it
  * @param copy whether an empty volume is filled with the guest's files at the path
  * @param subpath the part of the folder that the guest gets; null for all
+ * @param disk the location of a disk volume, which takes the place of the folder; else null
  */
 public record Volume(
-        Path folder, String path, boolean writable, boolean copy, @Nullable String subpath) {
+        Path folder,
+        String path,
+        boolean writable,
+        boolean copy,
+        @Nullable String subpath,
+        @Nullable String disk) {
     /** Options of Docker and Podman that are the default here, or have no meaning for a VM. */
     private static final Set<String> IGNORED =
             Set.of("", "z", "Z", "cached", "consistent", "delegated", "nocopy", "U");
@@ -36,11 +44,32 @@ public record Volume(
     /** A prefix that users' tags are unlikely to have. */
     private static final String TAG = "queztl-volume-";
 
+    /** Creates one that is not a disk volume. */
+    public Volume(
+            Path folder, String path, boolean writable, boolean copy, @Nullable String subpath) {
+        this(folder, path, writable, copy, subpath, null);
+    }
+
+    /**
+     * Returns a copy that is a disk volume.
+     *
+     * @throws CommandException if it has a subpath
+     */
+    public Volume onDisk(String location) {
+        if (subpath != null) {
+            throw usage(
+                    "--volume: cannot mount a subpath of the disk volume at %s; mount the whole volume."
+                            .formatted(path));
+        }
+        return new Volume(folder, path, writable, copy, null, location);
+    }
+
     /**
      * Returns a copy that mounts only a folder or file beneath, as Docker's {@code volume-subpath}.
      */
     public Volume beneath(String newSubpath) {
-        return new Volume(folder, path, writable, copy, newSubpath.isEmpty() ? null : newSubpath);
+        return new Volume(
+                folder, path, writable, copy, newSubpath.isEmpty() ? null : newSubpath, disk);
     }
 
     /** A folder or file of the host at a path of the guest. */
@@ -60,13 +89,19 @@ public record Volume(
     }
 
     /**
-     * Checks that no two volumes have the same path in the guest.
+     * Checks that no two volumes have the same path in the guest, or the same disk.
      *
      * @throws CommandException if two have
      */
     public static void checkDistinct(List<Volume> volumes) {
         Set<String> paths = new HashSet<>();
+        Set<String> disks = new HashSet<>();
         for (Volume volume : volumes) {
+            if (volume.disk != null && !disks.add(volume.disk)) {
+                throw usage(
+                        "--volume: the disk volume at %s is given twice; mount it once."
+                                .formatted(volume.path));
+            }
             if (!paths.add(volume.path.replaceAll("/+", "/").replaceAll("(.)/$", "$1"))) {
                 throw usage(
                         "--volume: two volumes have the path %s; choose another path for one."
@@ -167,30 +202,52 @@ public record Volume(
         return source + ":" + target + (options.isEmpty() ? "" : ":" + String.join(",", options));
     }
 
-    /** Returns the volumes' devices, in order. */
+    /** Returns the devices of volumes that are all folders or files, in order. */
     public static List<ShareConfig> shares(List<Volume> volumes) {
         List<ShareConfig> shares = new ArrayList<>();
         for (Volume volume : volumes) {
-            shares.add(
-                    new ShareConfig(
-                            volume.folder,
-                            TAG + shares.size(),
-                            volume.writable,
-                            0,
-                            0,
-                            volume.subpath,
-                            volume.copy ? null : ShareConfig.Fill.NEVER,
-                            null));
+            if (volume.disk != null) {
+                throw usage(
+                        "--volume: the disk volume at %s serves one VM at a time; use a folder volume here."
+                                .formatted(volume.path));
+            }
+            shares.add(volume.share(shares.size()));
         }
         return shares;
     }
 
-    /** Returns the volumes' guest paths by the tags of {@link #shares}. */
+    /** Returns the volumes' devices, in order. */
+    public static List<DeviceConfig> devices(List<Volume> volumes) {
+        List<DeviceConfig> devices = new ArrayList<>();
+        for (Volume volume : volumes) {
+            devices.add(
+                    volume.disk == null
+                            ? volume.share(devices.size())
+                            : DiskVolumes.device(volume, volume.disk, devices.size()));
+        }
+        return devices;
+    }
+
+    private ShareConfig share(int index) {
+        return new ShareConfig(
+                folder,
+                TAG + index,
+                writable,
+                0,
+                0,
+                subpath,
+                copy ? null : ShareConfig.Fill.NEVER,
+                null);
+    }
+
+    /** Returns the volumes' guest paths by the tags and serial numbers of {@link #devices}. */
     public static Map<String, String> paths(List<Volume> volumes) {
         Map<String, String> paths = new HashMap<>();
-        List<ShareConfig> shares = shares(volumes);
-        for (int i = 0; i < shares.size(); i++) {
-            paths.put(shares.get(i).tag(), volumes.get(i).path);
+        List<DeviceConfig> devices = devices(volumes);
+        for (int i = 0; i < devices.size(); i++) {
+            paths.put(
+                    devices.get(i) instanceof DiskConfig disk ? disk.serial() : TAG + i,
+                    volumes.get(i).path);
         }
         return paths;
     }

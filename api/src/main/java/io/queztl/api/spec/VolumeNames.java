@@ -11,16 +11,17 @@ import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The member {@code volume} of a share in a VM description. It names the volume, so that the VM
- * finds it after the data folder has moved.
+ * The member {@code volume} of a share or disk in a VM description. It names the volume, so that
+ * the VM finds it after the data folder has moved.
  */
 final class VolumeNames {
     private static final String VOLUME = "volume";
     private static final String FOLDER = "folder";
+    private static final String LOCATION = "location";
 
     private VolumeNames() {}
 
-    /** The JSON of a list of devices, with the name added to each share that is a volume. */
+    /** The JSON of a list of devices, with the name added to each that is a volume. */
     static @Nullable Object added(@Nullable Object devices, Home home) {
         return changed(devices, true, home);
     }
@@ -47,11 +48,26 @@ final class VolumeNames {
                     resolve(share, home);
                 }
                 all.add(share);
+            } else if (device instanceof Map<?, ?> members && "disk".equals(members.get("kind"))) {
+                all.add(changedDisk(members, add, home));
             } else {
                 all.add(device);
             }
         }
         return all;
+    }
+
+    private static Map<Object, Object> changedDisk(Map<?, ?> members, boolean add, Home home) {
+        Map<Object, Object> disk = new LinkedHashMap<>(members);
+        if (add
+                && disk.get(LOCATION) instanceof String location
+                && DiskVolumes.localName(location, home) instanceof String name) {
+            disk.put(VOLUME, name);
+        } else if (!add && disk.get(VOLUME) instanceof String name && VolumePaths.isName(name)) {
+            disk.remove(VOLUME);
+            disk.put(LOCATION, VolumePaths.disk(home, name).toString());
+        }
+        return disk;
     }
 
     private static void addName(Map<Object, Object> share, Home home) {

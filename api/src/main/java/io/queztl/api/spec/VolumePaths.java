@@ -12,6 +12,9 @@ public final class VolumePaths {
     /** The folder of a volume that guests mount. */
     public static final String DATA = "_data";
 
+    /** The image file of a local disk volume, in {@link #DATA}. */
+    public static final String DISK = "disk.raw";
+
     private static final Pattern NAME = Pattern.compile("[A-Za-z0-9][A-Za-z0-9_.-]{0,127}");
 
     private VolumePaths() {}
@@ -29,6 +32,11 @@ public final class VolumePaths {
     /** The folder that guests mount of the volume with this name, which need not exist. */
     public static Path folder(Home home, String name) {
         return root(home).resolve(name).resolve(DATA);
+    }
+
+    /** The image file of the local disk volume with this name, which need not exist. */
+    public static Path disk(Home home, String name) {
+        return folder(home, name).resolve(DISK);
     }
 
     /** The name of the volume that contains a path, in any data folder; null if there is none. */

@@ -2,6 +2,7 @@ package io.queztl.cli.resource;
 
 import io.queztl.api.Node;
 import io.queztl.api.resource.VolumeInfo;
+import io.queztl.base.CommandException;
 import io.queztl.base.json.Json;
 import io.queztl.base.process.HostIo;
 import io.queztl.cli.common.CommandGroup;
@@ -9,6 +10,7 @@ import io.queztl.cli.common.ListCommand;
 import io.queztl.cli.common.RemoveCommand;
 import io.queztl.cli.common.RemoveUnusedCommand;
 import io.queztl.runner.ExitStatus;
+import io.queztl.vmm.config.MemorySize;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -23,7 +25,7 @@ import picocli.CommandLine.Parameters;
 @Command(
         name = "volume",
         description = {
-            "Manages volumes: named folders that outlive the VMs which use them.",
+            "Manages volumes: named folders and disks that outlive the VMs which use them.",
             "'queztl run -v NAME:/PATH' mounts one in a VM."
         },
         mixinStandardHelpOptions = true,
@@ -37,6 +39,7 @@ public final class VolumeCommands extends CommandGroup {
                 .addSubcommand(new Create(io, node))
                 .addSubcommand(new Ls(io, node))
                 .addSubcommand(new Inspect(io, node))
+                .addSubcommand(new Resize(io, node))
                 .addSubcommand(new Rm(io, node))
                 .addSubcommand(new Prune(io, node));
     }
@@ -59,6 +62,18 @@ public final class VolumeCommands extends CommandGroup {
                 description = "set a label; repeatable")
         private Map<String, String> labels = new LinkedHashMap<>();
 
+        @Option(
+                names = "--disk",
+                description =
+                        "create an ext4 file system on a disk of its own, for one VM at a time, instead of a folder")
+        private boolean disk;
+
+        @Option(
+                names = "--size",
+                paramLabel = "SIZE",
+                description = "the size of that disk, such as 512M; default 10G")
+        private @Nullable String size;
+
         Create(HostIo io, Node node) {
             this.io = io;
             this.node = node;
@@ -66,7 +81,22 @@ public final class VolumeCommands extends CommandGroup {
 
         @Override
         public Integer call() {
-            io.lines().println(node.volumes().create(name, labels).name());
+            if (size != null && !disk) {
+                throw CommandException.usage("--size needs --disk: a folder volume has no size.");
+            }
+            long bytes =
+                    size == null ? VolumeInfo.Disk.DEFAULT_BYTES : VolumeInfo.Disk.parseSize(size);
+            VolumeInfo volume =
+                    disk
+                            ? node.volumes().createDisk(name, labels, bytes)
+                            : node.volumes().create(name, labels);
+            if (size != null && volume.requireDisk().bytes() != bytes) {
+                io.err()
+                        .printf(
+                                "queztl: warning: volume '%s' exists and keeps its size of %s; see 'queztl volume resize'.%n",
+                                name, MemorySize.format(volume.requireDisk().bytes()));
+            }
+            io.lines().println(volume.name());
             return ExitStatus.OK;
         }
     }
@@ -94,7 +124,12 @@ public final class VolumeCommands extends CommandGroup {
         }
 
         private static Row row(VolumeInfo volume) {
-            String line = FORMAT.formatted(volume.name(), volume.folder());
+            String place =
+                    volume.disk() instanceof VolumeInfo.Disk disk
+                            ? "%s  disk of %s"
+                                    .formatted(disk.location(), MemorySize.format(disk.bytes()))
+                            : volume.folder().toString();
+            String line = FORMAT.formatted(volume.name(), place);
             String damage = volume.damage() == null ? "" : "  damaged: " + volume.damage();
             return new Row(volume.name(), volume.json(), line + damage);
         }
@@ -125,6 +160,33 @@ public final class VolumeCommands extends CommandGroup {
                                     names.stream()
                                             .map(name -> node.volumes().get(name).json())
                                             .toList()));
+            return ExitStatus.OK;
+        }
+    }
+
+    /** Enlarges a disk volume. */
+    @Command(
+            name = "resize",
+            description = "Enlarges a disk volume that no running VM uses, and prints its name.",
+            mixinStandardHelpOptions = true)
+    static final class Resize implements Callable<Integer> {
+        private final HostIo io;
+        private final Node node;
+
+        @Parameters(index = "0", paramLabel = "NAME", description = "name of a disk volume")
+        private String name = "";
+
+        @Parameters(index = "1", paramLabel = "SIZE", description = "its new size, such as 20G")
+        private String size = "";
+
+        Resize(HostIo io, Node node) {
+            this.io = io;
+            this.node = node;
+        }
+
+        @Override
+        public Integer call() {
+            io.lines().println(node.volumes().resize(name, VolumeInfo.Disk.parseSize(size)).name());
             return ExitStatus.OK;
         }
     }

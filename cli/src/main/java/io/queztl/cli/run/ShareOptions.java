@@ -2,6 +2,7 @@ package io.queztl.cli.run;
 
 import io.queztl.api.spec.Volume;
 import io.queztl.node.SpecResolver;
+import io.queztl.vmm.config.DeviceConfig;
 import io.queztl.vmm.config.ShareConfig;
 import io.queztl.vmm.config.VmException;
 import java.util.ArrayList;
@@ -43,8 +44,8 @@ final class ShareOptions {
     ShareOptions() {}
 
     /** Returns the requested devices. */
-    List<ShareConfig> configs(SpecResolver resolver) {
-        List<ShareConfig> configs = new ArrayList<>();
+    List<DeviceConfig> configs(SpecResolver resolver) {
+        List<DeviceConfig> configs = new ArrayList<>();
         Set<String> tags = new HashSet<>();
         for (String share : shares) {
             ShareConfig config = ShareConfig.parse(share);
@@ -56,7 +57,7 @@ final class ShareOptions {
             }
             configs.add(config);
         }
-        configs.addAll(Volume.shares(volumes(resolver)));
+        configs.addAll(Volume.devices(volumes(resolver)));
         return configs;
     }
 

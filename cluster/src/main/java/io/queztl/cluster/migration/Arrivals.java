@@ -6,6 +6,7 @@ import io.queztl.api.control.VmStream;
 import io.queztl.api.migration.ListenRange;
 import io.queztl.api.migration.ReceiveRequest;
 import io.queztl.api.migration.RunnerDescription;
+import io.queztl.api.spec.DiskVolumes;
 import io.queztl.api.spec.VmSpecJson;
 import io.queztl.api.spec.VolumePaths;
 import io.queztl.base.CommandException;
@@ -168,7 +169,16 @@ final class Arrivals implements MigrationTarget {
                                     .write(draft);
                             content.place(arrival.contents(), draft.folder());
                         });
-        arrival.volumes().forEach(cluster.local().volumes()::create);
+        VolumeStore volumes = VolumeStore.of(cluster.home());
+        List<String> disks = DiskVolumes.localNames(arrival.spec(), cluster.home());
+        arrival.volumes()
+                .forEach((name, labels) -> {
+                    if (disks.contains(name)) {
+                        volumes.createForDisk(name, labels);
+                    } else {
+                        volumes.create(name, labels);
+                    }
+                });
         if (arrival.persistentDisk() instanceof String name) {
             DurableFiles.createFolders(Objects.requireNonNull(persistentFile(name).getParent()));
         }
@@ -254,7 +264,11 @@ final class Arrivals implements MigrationTarget {
                                     ticket,
                                     ports(cluster),
                                     paths,
-                                    belongings.volumes()));
+                                    belongings.volumes().stream()
+                                            .filter(name ->
+                                                    cluster.local().volumes().get(name).disk()
+                                                            == null)
+                                            .toList()));
                 });
     }
 

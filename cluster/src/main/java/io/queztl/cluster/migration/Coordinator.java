@@ -199,16 +199,16 @@ final class Coordinator {
         plan.belongings(migration).write(vm);
         copyFolder(migration, plan, destination);
         reach("daemon-copied");
-        if (runner != null) {
-            send(migration, plan, destination, runner);
-            return;
-        }
-        for (String volume : plan.shares().copied().keySet()) {
+        for (String volume : plan.uploadedVolumes()) {
             Path folder = VolumePaths.folder(cluster.home(), volume);
             meter.expect(TreeSender.allocatedBytes(folder));
             try (TreeSender tree = new TreeSender(folder)) {
                 Upload.send(peer.volume(migration, volume), meter, tree::round);
             }
+        }
+        if (runner != null) {
+            send(migration, plan, destination, runner);
+            return;
         }
         release(migration);
         peer.accept(migration);
@@ -253,7 +253,7 @@ final class Coordinator {
             throws IOException, InterruptedException {
         report("preparing", 0, 0);
         MigrationTicket ticket = MigrationTicket.issue(migration.epoch());
-        List<String> volumes = plan.belongings(migration).volumes();
+        List<String> volumes = plan.folderVolumes();
         int port = peer.receive(migration, ticket, plan.paths(destination));
         reach("daemon-prepared");
         String host = cluster.store().current().member(target).address().host();

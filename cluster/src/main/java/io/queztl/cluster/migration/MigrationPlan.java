@@ -3,6 +3,7 @@ package io.queztl.cluster.migration;
 import io.queztl.api.cluster.MigrationOptions;
 import io.queztl.api.migration.RunnerDescription;
 import io.queztl.api.spec.AcceleratorChoice;
+import io.queztl.api.spec.DiskVolumes;
 import io.queztl.api.spec.Guest;
 import io.queztl.api.spec.VmSpec;
 import io.queztl.api.spec.VmSpecJson;
@@ -46,6 +47,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 import java.util.function.UnaryOperator;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -230,6 +232,9 @@ final class MigrationPlan {
     private void addDevice(DeviceConfig device) throws IOException {
         switch (device) {
             case ShareConfig share -> shares.add(node, vm, share.at(absolute(share.folder())));
+            case DiskConfig disk
+                    when DiskVolumes.localName(disk, node.home()) instanceof String name ->
+                    shares.addDisk(node, vm, name);
             case DiskConfig disk -> addDisk(disk);
             case PortConfig port -> throw tied("the socket " + port.socket());
             case VsockConfig vsock -> throw tied("the socket " + vsock.socket());
@@ -297,13 +302,20 @@ final class MigrationPlan {
                         ? null
                         : RootDisk.persistentFile(persistentDisk, node.home());
         for (String disk : machine.disks()) {
-            if (!Path.of(disk).equals(persistent)) {
+            if (!Path.of(disk).equals(persistent) && !isVolume(disk)) {
                 attach(Path.of(disk), "disk" + attached.size());
             }
         }
         for (String file : machine.files()) {
-            attachIfPresent(Path.of(file), "file" + attached.size());
+            if (!isVolume(file)) {
+                attachIfPresent(Path.of(file), "file" + attached.size());
+            }
         }
+    }
+
+    private boolean isVolume(String file) {
+        return DiskVolumes.localName(file, node.home()) instanceof String name
+                && shares.copied().containsKey(name);
     }
 
     /** A VM runs on without the files that it has booted, so they need not exist. */
@@ -338,6 +350,23 @@ final class MigrationPlan {
 
     SharedFolders shares() {
         return shares;
+    }
+
+    /** Returns the volumes that the daemons copy: of a running VM, only the read-only disks. */
+    List<String> uploadedVolumes() {
+        return runner == null
+                ? List.copyOf(shares.copied().keySet())
+                : spec.devices(DiskConfig.class).stream()
+                        .filter(DiskConfig::readOnly)
+                        .flatMap(
+                                disk -> Stream.ofNullable(DiskVolumes.localName(disk, node.home())))
+                        .toList();
+    }
+
+    /** Returns the volumes that the runners copy file by file. */
+    List<String> folderVolumes() {
+        List<String> disks = DiskVolumes.localNames(spec, node.home());
+        return shares.copied().keySet().stream().filter(name -> !disks.contains(name)).toList();
     }
 
     /** Returns whether the next boot needs the image of the image store. */

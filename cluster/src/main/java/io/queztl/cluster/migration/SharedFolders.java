@@ -60,12 +60,7 @@ final class SharedFolders {
             volumes.add(name);
         } else {
             VolumeInfo volume = node.volumes().get(name);
-            List<String> others = new ArrayList<>(node.volumes().users(name));
-            others.remove(vm.title());
-            if (others.isEmpty()
-                    && VolumeStore.of(node.home()).holders(volume) > (vm.running() ? 1 : 0)) {
-                others.add("a running VM");
-            }
+            List<String> others = otherUsers(node, vm, volume);
             if (!others.isEmpty()) {
                 throw new CommandException(
                         ErrorCode.CONFLICT,
@@ -74,6 +69,38 @@ final class SharedFolders {
             }
             copied.put(name, volume.labels());
         }
+    }
+
+    /**
+     * Adds a local disk volume, which is always copied.
+     *
+     * @throws CommandException if another VM uses it, too
+     */
+    void addDisk(LocalNode node, StoredVm vm, String name) {
+        if (declared.contains(name)) {
+            throw CommandException.usage(
+                    "its disk volume '%s' cannot be shared between nodes; leave '--shared %1$s' out."
+                            .formatted(name));
+        }
+        VolumeInfo volume = node.volumes().get(name);
+        List<String> others = otherUsers(node, vm, volume);
+        if (!others.isEmpty()) {
+            throw new CommandException(
+                    ErrorCode.CONFLICT,
+                    "its disk volume '%s' is also used by %s; delete one of the VMs."
+                            .formatted(name, String.join(", ", others)));
+        }
+        copied.put(name, volume.labels());
+    }
+
+    private static List<String> otherUsers(LocalNode node, StoredVm vm, VolumeInfo volume) {
+        List<String> others = new ArrayList<>(node.volumes().users(volume.name()));
+        others.remove(vm.title());
+        if (others.isEmpty()
+                && VolumeStore.of(node.home()).holders(volume) > (vm.running() ? 1 : 0)) {
+            others.add("a running VM");
+        }
+        return others;
     }
 
     /** Returns the labels of each volume that is copied. */

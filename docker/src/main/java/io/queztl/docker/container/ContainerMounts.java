@@ -1,5 +1,6 @@
 package io.queztl.docker.container;
 
+import io.queztl.api.resource.VolumeInfo;
 import io.queztl.api.spec.Volume;
 import io.queztl.docker.http.DockerException;
 import io.queztl.docker.http.Fields;
@@ -233,12 +234,18 @@ final class ContainerMounts {
                 }
             } else {
                 Map<String, String> own = labels.getOrDefault(point.source(), Map.of());
-                folder =
+                VolumeInfo volume =
                         volumes.service()
                                 .create(
                                         point.source(),
-                                        point.anonymous() ? Volumes.anonymous(own) : own)
-                                .folder();
+                                        point.anonymous() ? Volumes.anonymous(own) : own);
+                if (volume.disk() != null) {
+                    throw new DockerException(
+                            DockerException.NOT_IMPLEMENTED,
+                            "volume '%s' is a disk volume, which containers cannot mount; use 'queztl run -v'."
+                                    .formatted(volume.name()));
+                }
+                folder = volume.folder();
             }
             mounts.add(
                     new Volume(folder, point.target(), point.writable(), point.filled(), null)

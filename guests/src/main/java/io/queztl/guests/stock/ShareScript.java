@@ -1,7 +1,9 @@
 package io.queztl.guests.stock;
 
+import io.queztl.api.spec.DiskVolumes;
 import io.queztl.base.process.ShellText;
 import io.queztl.store.volume.VolumeStore;
+import io.queztl.vmm.config.DiskConfig;
 import io.queztl.vmm.config.ShareConfig;
 import java.io.IOException;
 import java.nio.file.DirectoryIteratorException;
@@ -50,25 +52,70 @@ public final class ShareScript {
      * @param paths mount points by tag; the default is {@code /mnt/TAG}
      */
     public static String lines(List<ShareConfig> shares, Map<String, String> paths) {
-        if (shares.isEmpty()) {
+        return lines(shares, List.of(), paths);
+    }
+
+    /** Returns the script's input for shares and disk volumes. */
+    public static String lines(
+            List<ShareConfig> shares, List<DiskConfig> disks, Map<String, String> paths) {
+        if (shares.isEmpty() && disks.isEmpty()) {
             return "";
         }
-        List<ShareConfig> sorted = new ArrayList<>(shares);
-        sorted.sort(Comparator.comparingInt(share -> depth(path(share, paths))));
+        List<Mount> mounts = new ArrayList<>();
+        for (ShareConfig share : shares) {
+            mounts.add(
+                    new Mount(
+                            share.isFile() ? "file" : "share",
+                            share.protocol() == ShareConfig.Protocol.VIRTIOFS ? "virtiofs" : "9p",
+                            share.tag(),
+                            share.writable(),
+                            path(share.tag(), paths),
+                            share.fill() == ShareConfig.Fill.NOW));
+        }
+        for (DiskConfig disk : disks) {
+            mounts.add(
+                    new Mount(
+                            "disk",
+                            "ext4",
+                            disk.serial(),
+                            !disk.readOnly(),
+                            path(disk.serial(), paths),
+                            DiskVolumes.isFilled(disk)));
+        }
+        mounts.sort(Comparator.comparingInt(mount -> depth(mount.path())));
         List<String> lines = new ArrayList<>();
-        for (ShareConfig share : sorted) {
-            if (share.fill() == ShareConfig.Fill.NOW) {
-                lines.add(line("fill", share, paths));
+        for (Mount mount : mounts) {
+            if (mount.filled()) {
+                lines.add(mount.line("fill"));
             }
         }
-        for (ShareConfig share : sorted) {
-            lines.add(line(share.isFile() ? "file" : "share", share, paths));
+        for (Mount mount : mounts) {
+            lines.add(mount.line(mount.function()));
         }
         return String.join("\n", lines);
     }
 
-    private static String path(ShareConfig share, Map<String, String> paths) {
-        return paths.getOrDefault(share.tag(), "/mnt/" + share.tag());
+    /** The arguments for one of the script's functions. */
+    private record Mount(
+            String function,
+            String type,
+            String tag,
+            boolean writable,
+            String path,
+            boolean filled) {
+        String line(String called) {
+            return String.join(
+                    " ",
+                    called,
+                    type,
+                    ShellText.quoted(tag),
+                    writable ? "rw" : "ro",
+                    ShellText.quoted(path));
+        }
+    }
+
+    private static String path(String tag, Map<String, String> paths) {
+        return paths.getOrDefault(tag, "/mnt/" + tag);
     }
 
     private static int depth(String path) {
@@ -81,15 +128,5 @@ public final class ShareScript {
             }
         }
         return depth;
-    }
-
-    private static String line(String function, ShareConfig share, Map<String, String> paths) {
-        return String.join(
-                " ",
-                function,
-                share.protocol() == ShareConfig.Protocol.VIRTIOFS ? "virtiofs" : "9p",
-                ShellText.quoted(share.tag()),
-                share.writable() ? "rw" : "ro",
-                ShellText.quoted(path(share, paths)));
     }
 }

@@ -2,12 +2,14 @@ package io.queztl.runner.boot;
 
 import io.queztl.api.resource.NetworkInfo;
 import io.queztl.api.spec.ContainerSetup;
+import io.queztl.api.spec.DiskVolumes;
 import io.queztl.api.spec.DnsSettings;
 import io.queztl.base.files.Home;
 import io.queztl.base.process.ShellText;
 import io.queztl.store.network.NetworkStore;
 import io.queztl.store.vm.PendingFiles;
 import io.queztl.vmm.config.DeviceConfig;
+import io.queztl.vmm.config.DiskConfig;
 import io.queztl.vmm.config.NetConfig;
 import io.queztl.vmm.config.ShareConfig;
 import java.util.ArrayList;
@@ -151,7 +153,7 @@ final class ContainerScript {
         boolean mayCover =
                 mounts.size() > 1
                         || !mounts.isEmpty()
-                                && devices.stream().anyMatch(ShareConfig.class::isInstance);
+                                && devices.stream().anyMatch(ContainerScript::isMounted);
         script.append(mayCover ? TMPFS_BELOW : "");
         String mount = mayCover ? "tmpfs_below %s %s" : "mount -t tmpfs -o %s tmpfs %s";
         for (ContainerSetup.Tmpfs tmpfs : mounts) {
@@ -163,6 +165,11 @@ final class ContainerScript {
                     "nosuid,nodev,noexec,mode=1777" + more,
                     tmpfs.path());
         }
+    }
+
+    private static boolean isMounted(DeviceConfig device) {
+        return device instanceof ShareConfig
+                || device instanceof DiskConfig disk && DiskVolumes.isVolume(disk);
     }
 
     private void readOnlyRoot(List<String> volumes) {

@@ -1,5 +1,6 @@
 package io.queztl.runner.boot;
 
+import io.queztl.api.spec.DiskVolumes;
 import io.queztl.api.spec.Guest;
 import io.queztl.api.spec.VmSpec;
 import io.queztl.base.files.CacheFolder;
@@ -192,6 +193,14 @@ public record GuestDevices(
 
     /** The lines of the guest's script {@code shares}. */
     String shares() {
-        return ShareScript.lines(shareConfigs(), mounts);
+        List<DiskConfig> volumes = new ArrayList<>();
+        for (DeviceConfig device : all) {
+            if (device instanceof DiskConfig disk
+                    && mounts.containsKey(disk.serial())
+                    && DiskVolumes.isVolume(disk)) {
+                volumes.add(disk);
+            }
+        }
+        return ShareScript.lines(shareConfigs(), volumes, mounts);
     }
 }

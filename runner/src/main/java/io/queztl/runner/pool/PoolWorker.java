@@ -79,7 +79,7 @@ public final class PoolWorker {
         // Once a guest runs, this process can start no other.
         OutputStream successor = pool.successor();
         VmSpec vm = pool.vm();
-        try (VolumeLocks _ = VolumeLocks.acquire(vm);
+        try (VolumeLocks _ = VolumeLocks.acquire(vm, home, false);
                 Standby standby =
                         vm.guest() instanceof Guest.Image
                                 ? new StandbyVm(home, vm)

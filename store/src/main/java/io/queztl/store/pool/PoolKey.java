@@ -9,6 +9,7 @@ import io.queztl.base.process.ByteText;
 import io.queztl.base.process.QueztlProgram;
 import io.queztl.vmm.config.AgentConfig;
 import io.queztl.vmm.config.DeviceConfig;
+import io.queztl.vmm.config.DiskConfig;
 import io.queztl.vmm.config.NetConfig;
 import io.queztl.vmm.config.ShareConfig;
 import java.io.IOException;
@@ -96,7 +97,8 @@ public final class PoolKey {
      * that the guest has seen by the time it is ready. Null if no such pool can run it.
      */
     public static @Nullable String kind(Home home, VmSpec spec) {
-        if (!(spec.guest() instanceof Guest.Image image)) {
+        if (!(spec.guest() instanceof Guest.Image image)
+                || !spec.devices(DiskConfig.class).isEmpty()) {
             return null;
         }
         List<ShareConfig> shares = spec.devices(ShareConfig.class);

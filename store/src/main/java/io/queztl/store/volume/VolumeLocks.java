@@ -1,9 +1,14 @@
 package io.queztl.store.volume;
 
+import io.queztl.api.spec.DiskVolumes;
 import io.queztl.api.spec.VmSpec;
+import io.queztl.api.spec.VolumePaths;
 import io.queztl.base.CommandException;
+import io.queztl.base.files.Home;
 import io.queztl.base.files.LockFile;
+import io.queztl.vmm.config.DiskConfig;
 import io.queztl.vmm.config.ShareConfig;
+import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 
@@ -16,21 +21,31 @@ public final class VolumeLocks implements AutoCloseable {
     /**
      * Locks the volumes of a VM until the result is closed.
      *
+     * @param resumed whether the VM resumes a snapshot, and so has copies of its disk volumes
      * @throws CommandException if one of them has been deleted
      */
-    public static VolumeLocks acquire(VmSpec spec) {
+    public static VolumeLocks acquire(VmSpec spec, Home home, boolean resumed) {
         VolumeLocks locks = new VolumeLocks();
         try {
             for (ShareConfig share : spec.devices(ShareConfig.class)) {
-                LockFile lock = VolumeStore.use(share.folder());
-                if (lock != null) {
-                    locks.held.add(lock);
+                locks.use(share.folder());
+            }
+            for (DiskConfig disk :
+                    resumed ? List.<DiskConfig>of() : spec.devices(DiskConfig.class)) {
+                if (DiskVolumes.name(disk, home) instanceof String name) {
+                    locks.use(VolumePaths.folder(home, name));
                 }
             }
             return locks;
         } catch (CommandException e) {
             locks.close();
             throw e;
+        }
+    }
+
+    private void use(Path folder) {
+        if (VolumeStore.use(folder) instanceof LockFile lock) {
+            held.add(lock);
         }
     }
 

@@ -10,9 +10,13 @@ import io.queztl.base.files.Home;
 import io.queztl.base.files.LockFile;
 import io.queztl.base.files.WorkFolder;
 import io.queztl.base.json.Json;
+import io.queztl.images.disk.DiskImage;
+import io.queztl.images.disk.ImageFormat;
+import io.queztl.images.disk.ImageOptions;
+import io.queztl.images.disk.Images;
 import io.queztl.linux.DurableFiles;
+import java.io.File;
 import java.io.IOException;
-import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.LinkOption;
 import java.nio.file.NoSuchFileException;
@@ -21,27 +25,22 @@ import java.time.Instant;
 import java.time.format.DateTimeParseException;
 import java.util.ArrayList;
 import java.util.Comparator;
-import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.Objects;
-import java.util.TreeMap;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Named volumes: folders that outlive the VMs which use them, {@code
+ * Named volumes: folders and disks that outlive the VMs which use them, {@code
  * $XDG_DATA_HOME/queztl/volumes/NAME}. A volume is created and deleted atomically.
  */
 public final class VolumeStore {
     private static final String NEW = ".new-";
     private static final String OLD = ".old-";
-    private static final String METADATA = "volume.json";
+    private static final String METADATA = VolumeFile.NAME;
     private static final String LOCK = "lock";
-    private static final long VERSION = 1;
-    private static final int MAX_BYTES = 16 << 20;
 
     private final Path root;
 
@@ -128,30 +127,75 @@ public final class VolumeStore {
      * @throws CommandException if the name is invalid, or the volume cannot be saved
      */
     public VolumeInfo create(String name, Map<String, String> labels) {
+        return create(name, new VolumeFile(Instant.now(), labels, null, 0), 0);
+    }
+
+    /**
+     * Creates a local disk volume. If it exists, returns it unchanged.
+     *
+     * @throws CommandException if a folder volume has the name
+     */
+    public VolumeInfo createDisk(String name, Map<String, String> labels, long bytes) {
+        VolumeInfo.Disk.checkSize(bytes);
+        VolumeInfo volume =
+                create(name, new VolumeFile(Instant.now(), labels, VolumeFile.LOCAL, 0), bytes);
+        volume.requireDisk();
+        return volume;
+    }
+
+    /**
+     * Creates a local disk volume without its image file, which the caller puts at {@link
+     * VolumePaths#disk}. Until then the volume counts as damaged.
+     */
+    public VolumeInfo createForDisk(String name, Map<String, String> labels) {
+        return create(name, new VolumeFile(Instant.now(), labels, VolumeFile.LOCAL, 0), 0);
+    }
+
+    /**
+     * Creates or updates the entry for one of the cluster's volumes on RBD, unless a volume of this
+     * node has the name.
+     */
+    public void mirror(
+            String name, Instant created, Map<String, String> labels, VolumeInfo.Disk disk) {
+        VolumeFile metadata = new VolumeFile(created, labels, disk.location(), disk.bytes());
+        VolumeInfo known = create(name, metadata, 0);
+        if (known.disk() instanceof VolumeInfo.Disk old && old.shared() && !old.equals(disk)) {
+            try {
+                DurableFiles.write(root.resolve(name).resolve(METADATA), metadata.encode(name));
+            } catch (IOException e) {
+                throw DataFolder.refused(root, "cannot update volume '%s'".formatted(name), e);
+            }
+        }
+    }
+
+    /** Rejects an invalid name of a volume. */
+    public static void checkName(String name) {
         if (!VolumePaths.isName(name)) {
             throw new CommandException(
                     ErrorCode.INVALID_ARGUMENT,
                     "invalid volume name '%s'; use at most 128 letters, digits, '.', '_' and '-', starting with a letter or digit."
                             .formatted(name));
         }
+    }
+
+    /**
+     * @param diskBytes the size of the image file to write; 0 for none
+     */
+    private VolumeInfo create(String name, VolumeFile metadata, long diskBytes) {
+        checkName(name);
         VolumeInfo existing = find(name);
         if (existing != null) {
             return existing;
         }
-        Map<String, Object> metadata = new LinkedHashMap<>();
-        metadata.put("version", VERSION);
-        metadata.put("created", Instant.now().toString());
-        metadata.put("labels", new TreeMap<>(labels));
-        byte[] text = (Json.write(metadata) + "\n").getBytes(StandardCharsets.UTF_8);
-        if (text.length > MAX_BYTES) {
-            throw CommandException.usage(
-                    "the labels of the volume '%s' exceed 16 MiB; shorten them.".formatted(name));
-        }
+        byte[] text = metadata.encode(name);
         try {
             Path work = WorkFolder.make(DataFolder.createPrivate(root), NEW);
             try {
                 Path part = Files.createDirectory(work.resolve(name));
-                Files.createDirectory(part.resolve(VolumePaths.DATA));
+                Path data = Files.createDirectory(part.resolve(VolumePaths.DATA));
+                if (diskBytes > 0) {
+                    EmptyDisk.write(data.resolve(VolumePaths.DISK), diskBytes);
+                }
                 Files.createFile(part.resolve(LOCK));
                 Files.write(part.resolve(METADATA), text);
                 DurableFiles.publish(part, root.resolve(name));
@@ -165,6 +209,27 @@ public final class VolumeStore {
                 return concurrent; // another process has just created it
             }
             throw DataFolder.refused(root, "cannot create volume '%s'".formatted(name), e);
+        }
+        return get(name);
+    }
+
+    /**
+     * Enlarges the image file of a local disk volume.
+     *
+     * @throws CommandException if a running VM uses it
+     */
+    public VolumeInfo resize(String name, long bytes) {
+        VolumeInfo.Disk disk = get(name).requireDisk();
+        try (DiskImage image =
+                Images.open(Path.of(disk.location()), ImageFormat.RAW, ImageOptions.WRITABLE)) {
+            // Checked under the image's lock: another command may have enlarged it meanwhile.
+            new VolumeInfo.Disk(disk.location(), image.size()).checkGrowth(name, bytes);
+            image.resize(bytes);
+        } catch (IOException e) {
+            throw new CommandException(
+                    ErrorCode.HOST_FAILURE,
+                    "cannot resize volume '%s': %s.".formatted(name, Images.reason(e)),
+                    e);
         }
         return get(name);
     }
@@ -215,27 +280,32 @@ public final class VolumeStore {
     private @Nullable VolumeInfo read(String name, Path folder)
             throws IOException, Json.SyntaxException {
         Path file = folder.resolve(METADATA);
-        if (Files.size(file) > MAX_BYTES
-                || !(Json.parse(Files.readString(file)) instanceof Map<?, ?> metadata)) {
-            throw new IOException("it does not describe a volume");
-        }
-        if (!Objects.equals(metadata.get("version"), VERSION)) {
-            throw new IOException(
-                    "its version is not %d; a newer Queztl may read it".formatted(VERSION));
-        }
-        if (!(metadata.get("labels") instanceof Map<?, ?> labels)) {
-            throw new IOException("it has no labels");
-        }
-        Map<String, String> texts = new TreeMap<>();
-        labels.forEach((key, value) -> texts.put(String.valueOf(key), String.valueOf(value)));
-        Instant created = Instant.parse(String.valueOf(metadata.get("created")));
+        VolumeFile metadata = VolumeFile.read(file);
+        Instant created = metadata.created();
         if (Files.isDirectory(folder(name))) {
-            return new VolumeInfo(name, folder(name), created, texts, null);
+            return described(name, metadata);
         }
         return Files.exists(file)
                 ? new VolumeInfo(
                         name, folder(name), created, Map.of(), VolumePaths.DATA + " is missing")
                 : null;
+    }
+
+    private VolumeInfo described(String name, VolumeFile metadata) {
+        VolumeInfo.Disk disk = null;
+        String damage = null;
+        if (VolumeFile.LOCAL.equals(metadata.disk())) {
+            File image = folder(name).resolve(VolumePaths.DISK).toFile();
+            disk = new VolumeInfo.Disk(image.toString(), image.length());
+            damage =
+                    image.isFile() && disk.bytes() > 0
+                            ? null
+                            : VolumePaths.DISK + " is missing or empty";
+        } else if (metadata.disk() instanceof String location) {
+            disk = new VolumeInfo.Disk(location, metadata.bytes());
+        }
+        return new VolumeInfo(
+                name, folder(name), metadata.created(), metadata.labels(), damage, disk);
     }
 
     /**

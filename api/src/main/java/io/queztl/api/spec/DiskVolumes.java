@@ -1,0 +1,72 @@
+package io.queztl.api.spec;
+
+import io.queztl.base.files.Home;
+import io.queztl.images.disk.ImageFormat;
+import io.queztl.vmm.config.DiskConfig;
+import java.nio.file.InvalidPathException;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Disk volumes in a {@link VmSpec}. Each is a disk with a serial number of a reserved form. That
+ * number is its key in {@link VmSpec#mounts}, and the guest finds the disk by it.
+ */
+public final class DiskVolumes {
+    private static final String FILLED = "queztl-disk-";
+    private static final String UNFILLED = "queztl-nocopy-";
+
+    private DiskVolumes() {}
+
+    /** Returns the disk of a VM's volume with this index. */
+    static DiskConfig device(Volume volume, String location, int index) {
+        String serial = (volume.copy() ? FILLED : UNFILLED) + index;
+        return new DiskConfig(
+                location, ImageFormat.RAW, !volume.writable(), serial, false, false, false);
+    }
+
+    /**
+     * Whether the guest mounts a disk as a volume. In a restored VM it is a private copy of one.
+     */
+    public static boolean isVolume(DiskConfig disk) {
+        return disk.serial().startsWith(FILLED) || disk.serial().startsWith(UNFILLED);
+    }
+
+    /** Whether the guest copies its files at the mount point into the volume, if that is empty. */
+    public static boolean isFilled(DiskConfig disk) {
+        return !disk.readOnly() && disk.serial().startsWith(FILLED);
+    }
+
+    /** Returns the name of the volume whose file on this node a disk is; null if it is none. */
+    public static @Nullable String localName(DiskConfig disk, Home home) {
+        return localName(disk.location(), home);
+    }
+
+    /** Returns the name of the volume whose file on this node has a location, or null. */
+    public static @Nullable String localName(String location, Home home) {
+        if (!location.endsWith("/" + VolumePaths.DISK)) {
+            return null;
+        }
+        try {
+            String name = VolumePaths.nameAround(Path.of(location));
+            return name != null && VolumePaths.disk(home, name).toString().equals(location)
+                    ? name
+                    : null;
+        } catch (InvalidPathException e) {
+            return null; // opening the disk reports it
+        }
+    }
+
+    /** Returns the names of a VM's disk volumes that are files of this node. */
+    public static List<String> localNames(VmSpec spec, Home home) {
+        return spec.devices(DiskConfig.class).stream()
+                .flatMap(disk -> Stream.ofNullable(localName(disk, home)))
+                .toList();
+    }
+
+    /** Returns the name of the volume that a disk is; null if it is none. */
+    public static @Nullable String name(DiskConfig disk, Home home) {
+        return localName(disk, home);
+    }
+}
