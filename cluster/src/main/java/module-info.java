@@ -4,6 +4,7 @@ import org.jspecify.annotations.NullMarked;
 @NullMarked
 module io.queztl.cluster {
     requires io.queztl.linux;
+    requires io.queztl.images;
     requires io.queztl.devices;
     requires io.queztl.vmm;
     requires io.queztl.base;
@@ -17,6 +18,7 @@ module io.queztl.cluster {
     // Services and their records are reached by reflection, so their packages must be exported.
     exports io.queztl.cluster;
     exports io.queztl.cluster.content;
+    exports io.queztl.cluster.failover;
     exports io.queztl.cluster.member;
     exports io.queztl.cluster.migration;
     exports io.queztl.cluster.network;

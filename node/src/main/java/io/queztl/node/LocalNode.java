@@ -28,6 +28,7 @@ import io.queztl.base.DebugLog;
 import io.queztl.base.ErrorCode;
 import io.queztl.base.files.Home;
 import io.queztl.node.migration.LocalMigrations;
+import io.queztl.store.cluster.MemberFile;
 import io.queztl.store.vm.Restarts;
 import io.queztl.store.vm.RunWatch;
 import io.queztl.store.vm.StoredDefinition;
@@ -175,12 +176,26 @@ public final class LocalNode implements Node {
         return StoredDefinition.create(home, id, definition, filling);
     }
 
-    private static void check(VmDefinition definition) {
+    private void check(VmDefinition definition) {
         definition.validate();
+        if (definition.placement().failsOver()) {
+            requireFailover(definition);
+        }
         if (definition.node() != null && !definition.node().equals(VmDefinition.LOCAL)) {
             throw CommandException.usage(
                     "cannot place the VM on node '%s': this node is in no cluster; see 'queztl cluster --help'."
                             .formatted(definition.node()));
+        }
+    }
+
+    private void requireFailover(VmDefinition definition) {
+        if (!MemberFile.exists(home)) {
+            throw CommandException.usage(
+                    "--ha needs a cluster, and this node is in none; see 'queztl cluster --help'.");
+        }
+        if (definition.autoRemove() || VmDefinition.LOCAL.equals(definition.node())) {
+            throw CommandException.usage(
+                    "a VM with --ha needs a record in the cluster; leave out --rm and --local.");
         }
     }
 
@@ -228,6 +243,9 @@ public final class LocalNode implements Node {
             throw e;
         }
         supervise(definition.restart());
+        if (definition.placement().failsOver()) {
+            WantedRecord.awaitStart(home, vm, progress);
+        }
         return name;
     }
 
@@ -242,7 +260,24 @@ public final class LocalNode implements Node {
     @Override
     public void start(String vm, Consumer<String> progress)
             throws IOException, InterruptedException {
-        startIf(catalog.persistent(vm), current -> true, progress);
+        StoredVm stored = catalog.persistent(vm);
+        boolean leased = needsLease(stored);
+        if (leased) {
+            ensureDaemon();
+        }
+        startIf(stored, current -> true, progress);
+        if (leased) {
+            WantedRecord.awaitStart(home, stored, progress);
+        }
+    }
+
+    /** A damaged VM does not start, and must still be stopped and removed. */
+    private boolean needsLease(StoredVm vm) {
+        try {
+            return MemberFile.exists(home) && StoredDefinition.placement(vm).failsOver();
+        } catch (CommandException e) {
+            return false;
+        }
     }
 
     /**
@@ -250,7 +285,7 @@ public final class LocalNode implements Node {
      *
      * @param due tested right before the launch, when a stop can no longer go unnoticed
      */
-    void startIf(StoredVm stored, Predicate<StoredVm> due, Consumer<String> progress)
+    public void startIf(StoredVm stored, Predicate<StoredVm> due, Consumer<String> progress)
             throws IOException, InterruptedException {
         if (stored.running()) {
             return;
@@ -269,9 +304,12 @@ public final class LocalNode implements Node {
     }
 
     private void supervise(Restart restart) throws IOException, InterruptedException {
-        if (restart.equals(Restart.NO)) {
-            return;
+        if (!restart.equals(Restart.NO)) {
+            ensureDaemon();
         }
+    }
+
+    private void ensureDaemon() throws IOException, InterruptedException {
         if (supervision == null) {
             new DaemonClient(home).ensureRunning();
         } else {
@@ -320,6 +358,14 @@ public final class LocalNode implements Node {
         watch.requireNotLeft();
         // A runner that was still starting has marked the VM as wanted again.
         suppressRestart(vm);
+        if (needsLease(vm)) {
+            try {
+                ensureDaemon();
+                WantedRecord.awaitStop(home, vm);
+            } catch (IOException e) {
+                throw WantedRecord.stopNotRecorded(vm);
+            }
+        }
         return active;
     }
 

@@ -14,6 +14,7 @@ import io.queztl.runner.console.StdioMode;
 import io.queztl.runner.control.ControlSocket;
 import io.queztl.runner.control.DiskReports;
 import io.queztl.runner.control.PortReports;
+import io.queztl.runner.lease.LeaseWatch;
 import io.queztl.runner.migration.IncomingMigration;
 import io.queztl.runner.start.BootCacheSource;
 import io.queztl.runner.start.BuiltVm;
@@ -23,7 +24,10 @@ import io.queztl.runner.start.SnapshotSource;
 import io.queztl.runner.start.StandbySource;
 import io.queztl.runner.start.StartContext;
 import io.queztl.runner.start.VmSource;
+import io.queztl.store.cluster.LeaseCheck;
 import io.queztl.store.snapshot.RestoredState;
+import io.queztl.store.vm.StoredDefinition;
+import io.queztl.store.vm.StoredVm;
 import io.queztl.store.vm.VmLock;
 import io.queztl.store.volume.VolumeLocks;
 import io.queztl.vmm.builder.VirtualMachine;
@@ -126,6 +130,11 @@ public final class VmRunner {
             throws IOException, InterruptedException {
         StdioMode stdio = StdioMode.of(spec, streams, listener.isDetached());
         HostIo io = stdio.io();
+        StoredVm stored = lock == null ? null : lock.vm();
+        LeaseCheck lease =
+                stored != null && StoredDefinition.placement(stored).failsOver()
+                        ? LeaseWatch.acquire(home, stored, listener::progress)
+                        : null;
         boolean resumed = incoming == null && spec.guest() instanceof Guest.Saved;
         // The socket is closed after the VM: a client that waits for it finds the disks closed.
         try (VolumeLocks _ = VolumeLocks.acquire(spec, home, resumed);
@@ -135,6 +144,9 @@ public final class VmRunner {
                     new StartContext(home, spec, stdio, lock, socket, listener::progress);
             BuiltVm built = open(context);
             try (VirtualMachine vm = built.vm()) {
+                if (stored != null && lease != null) {
+                    LeaseWatch.start(stored, lease, vm, io.err());
+                }
                 disks.watch(vm.peripherals().disks(), spec.patience(), io);
                 vm.limit(spec.limits());
                 vm.peripherals().onRefused(line -> io.err().println("queztl: " + line + "."));

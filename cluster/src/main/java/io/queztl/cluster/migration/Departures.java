@@ -18,6 +18,7 @@ import io.queztl.cluster.state.VmRecord;
 import io.queztl.node.migration.MigrationEndpoint;
 import io.queztl.store.vm.Anchors;
 import io.queztl.store.vm.Place;
+import io.queztl.store.vm.StoredDefinition;
 import io.queztl.store.vm.StoredVm;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -200,6 +201,10 @@ final class Departures implements MigrationSource {
         try {
             reconciler.concludeAsSource(migration);
         } catch (CommandException e) {
+            if (StoredDefinition.placement(stored).failsOver()) {
+                // Its target may still have a lease, and may have written to a shared disk.
+                throw MigrationErrors.failsOver(stored.title(), migration);
+            }
             if (!force) {
                 throw MigrationErrors.undecided(stored.title(), migration, e);
             }

@@ -47,6 +47,14 @@ final class MigrationErrors {
                 cause);
     }
 
+    /** Replaces {@link #undecided} for a VM with {@code --ha}. */
+    static CommandException failsOver(String vm, Migration migration) {
+        return new CommandException(
+                ErrorCode.UNAVAILABLE,
+                "VM '%s' may already be running on node '%s', which does not answer; if that node stays silent, the cluster restarts the VM on '%s'."
+                        .formatted(vm, migration.target(), migration.source()));
+    }
+
     static CommandException lost(String vm, String target, @Nullable String reason) {
         return new CommandException(
                 ErrorCode.HOST_FAILURE,

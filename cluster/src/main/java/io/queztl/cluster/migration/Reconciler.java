@@ -13,7 +13,6 @@ import java.util.concurrent.locks.Lock;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
-import org.jspecify.annotations.Nullable;
 
 /**
  * Ends migrations, whichever party has died at whichever step, in two stages.
@@ -90,7 +89,7 @@ final class Reconciler {
         for (Map.Entry<String, Place> copy : copies.places().entrySet()) {
             String vm = copy.getKey();
             try {
-                if (action(self, state.vms().get(vm), copy.getValue()) != Action.NONE) {
+                if (action(self, state, vm, copy.getValue()) != Action.NONE) {
                     done &= !coordinated.test(vm) && follow(vm);
                 }
             } catch (IOException | CommandException e) {
@@ -186,8 +185,9 @@ final class Reconciler {
                     if (place == null || migration == null) {
                         return true;
                     }
-                    VmRecord record = store.latest().vms().get(vm);
-                    Action action = action(self, record, place);
+                    ClusterState state = store.latest();
+                    VmRecord record = state.vms().get(vm);
+                    Action action = action(self, state, vm, place);
                     if (action == Action.NONE) {
                         return true;
                     }
@@ -214,11 +214,16 @@ final class Reconciler {
      * Decides about a copy. A state that is older than the copy, as after a recovery, deletes
      * nothing complete.
      */
-    static Action action(String self, @Nullable VmRecord record, Place place) {
+    static Action action(String self, ClusterState state, String vm, Place place) {
+        VmRecord record = state.vms().get(vm);
         Migration pending = Migration.of(record);
         if (place.migration() == null
                 || pending != null && pending.id().equals(place.migration())) {
             return Action.NONE;
+        }
+        if (record != null && place.epoch() < state.failovers().since(vm)) {
+            // A failover has ended the migration, and decides about the copies that are complete.
+            return place.state() == Place.State.ARRIVING ? Action.DISCARD : Action.NONE;
         }
         boolean known = record != null && record.epoch() >= place.epoch();
         boolean owner = record != null && record.node().equals(self);

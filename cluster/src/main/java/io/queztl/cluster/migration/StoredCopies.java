@@ -10,7 +10,9 @@ import io.queztl.cluster.member.Cluster;
 import io.queztl.guests.oci.RootDisk;
 import io.queztl.linux.DurableFiles;
 import io.queztl.node.migration.MigrationEndpoint;
+import io.queztl.store.vm.AsideStore;
 import io.queztl.store.vm.Place;
+import io.queztl.store.vm.StoredDefinition;
 import io.queztl.store.vm.StoredVm;
 import io.queztl.store.vm.VmLock;
 import io.queztl.store.vm.VmStore;
@@ -18,6 +20,7 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.HashMap;
+import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
@@ -109,7 +112,10 @@ final class StoredCopies implements VmCopies {
         switch (place.state()) {
             case LEAVING -> endpoint.finish(vm, migration, true);
             case ARRIVING -> endpoint.settle(vm, migration);
-            case HERE -> fence(stored, place);
+            case HERE -> {
+                setAside(stored, Belongings.read(stored, migration));
+                return true;
+            }
             case LEFT -> {}
         }
         if (stored.running() || !stored.place().hidden()) {
@@ -124,15 +130,20 @@ final class StoredCopies implements VmCopies {
     }
 
     /** Ends a copy that has run here although the user gave the VM back to its source. */
-    private void fence(StoredVm vm, Place place) throws IOException, InterruptedException {
-        cluster.log()
-                .accept(
-                        "VM '%s' belongs to another node, since its migration was cancelled by force; the copy on this node is stopped and deleted"
-                                .formatted(vm.title()));
-        cluster.local().stop(vm.id(), StopOptions.FORCE);
-        try (VmLock _ = VmLock.take(vm)) {
-            vm.place(place.with(Place.State.LEFT));
+    private void setAside(StoredVm vm, @Nullable Belongings belongings)
+            throws IOException, InterruptedException {
+        if (StoredDefinition.placement(vm).failsOver()) {
+            VmLock.killHolder(vm);
+        } else {
+            cluster.local().stop(vm.id(), StopOptions.FORCE);
         }
+        AsideStore.Copy copy =
+                AsideStore.of(cluster.home())
+                        .put(
+                                vm,
+                                "the VM belongs to another node, since its migration was cancelled by force",
+                                belongings == null ? List.of() : belongings.volumes());
+        cluster.log().accept(copy.notice());
     }
 
     private void delete(Belongings belongings) throws IOException {

@@ -34,6 +34,9 @@ interface VmCopies {
     /** Makes a folder the VM's own, and resumes a guest that waits for the outcome. */
     void keep(String vm, Place place) throws IOException, InterruptedException;
 
-    /** Ends a copy's process and deletes its files; false if that has to be repeated. */
+    /**
+     * Ends a copy's process and deletes its files, or sets them aside if the guest has run from
+     * them; false if that has to be repeated.
+     */
     boolean discard(String vm, Place place) throws IOException, InterruptedException;
 }

@@ -111,6 +111,13 @@ public final class RaftStore implements ClusterStore, AutoCloseable {
     }
 
     @Override
+    public long confirmTerm() throws InterruptedException {
+        long term = duty.report().leaderTerm();
+        boolean confirmed = service.read(replica.ledger().position()) != null;
+        return confirmed && duty.report().leaderTerm() == term ? term : 0;
+    }
+
+    @Override
     public ClusterState latest() throws InterruptedException {
         LeaderCall call = readCall();
         if (run(call, node.scaled(QUORUM_MILLIS)) == null) {

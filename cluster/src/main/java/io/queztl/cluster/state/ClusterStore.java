@@ -36,4 +36,12 @@ public interface ClusterStore {
     default @Nullable Leadership leadership() {
         return null;
     }
+
+    /**
+     * Returns this member's term if a majority confirms it as the leader during the call, or 0.
+     * {@link #current} then includes every change committed before the call.
+     */
+    default long confirmTerm() throws InterruptedException {
+        return 0;
+    }
 }

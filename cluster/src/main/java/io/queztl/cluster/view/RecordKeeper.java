@@ -90,6 +90,7 @@ final class RecordKeeper {
     private boolean isAtRestHere(VmRecord record) {
         return record.node().equals(cluster.self())
                 && record.migration() == null
+                && !cluster.store().current().failovers().isPending(record.id())
                 && !isBeingCreated.test(record.id());
     }
 
@@ -167,10 +168,17 @@ final class RecordKeeper {
                     && vm.metadata().created().isBefore(joined)
                     && vm.place().state() == Place.State.HERE
                     && !isContainer(vm)) {
-                attempt(vm.title(), () -> register(vm));
+                attempt(vm.title(), () -> registerUnlessFailsOver(vm));
             }
         }
         earlierVmsRegistered = true;
+    }
+
+    /** Such a VM is from an earlier membership, and may have run elsewhere since. */
+    private void registerUnlessFailsOver(StoredVm vm) throws InterruptedException {
+        if (!StoredDefinition.placement(vm).failsOver()) {
+            register(vm);
+        }
     }
 
     private static boolean isContainer(StoredVm vm) {

@@ -40,7 +40,9 @@ final class VmLists {
             }
             VmRecord.Migration migration = record.migration();
             VmRecord earlier = before.vms().getOrDefault(record.id(), record);
-            if (!answers.containsKey(record.node())
+            if (after.failovers().explain(record) instanceof String progress) {
+                persistent.put(record.id(), VmRecords.failingOver(record, progress));
+            } else if (!answers.containsKey(record.node())
                     || migration != null && !answers.containsKey(migration.target())) {
                 persistent.put(record.id(), VmRecords.unknown(record));
             } else if (migration != null || !earlier.node().equals(record.node())) {

@@ -83,6 +83,11 @@ public final class VmLocator implements Route.Locator {
             if (route != null || record == null) {
                 return route;
             }
+            if (cluster.store().current().failovers().explain(record) instanceof String progress) {
+                throw new CommandException(
+                        ErrorCode.UNAVAILABLE,
+                        "cannot reach VM '%s': it is %s.".formatted(record.name(), progress));
+            }
             for (String node : likely) {
                 if (!answers.containsKey(node)) {
                     throw silent(record.name(), node);

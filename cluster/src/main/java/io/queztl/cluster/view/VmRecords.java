@@ -11,7 +11,7 @@ import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /** Converts between a VM's record and the types of the API. */
-final class VmRecords {
+public final class VmRecords {
     /** Every member holds every record in memory, so a longer definition is only in its folder. */
     private static final int MAX_DEFINITION_CHARS = 1 << 16;
 
@@ -39,7 +39,7 @@ final class VmRecords {
     }
 
     /** Returns the definition in a record; null if there is none that this version can read. */
-    static @Nullable VmDefinition definition(VmRecord vm, Home home) {
+    public static @Nullable VmDefinition definition(VmRecord vm, Home home) {
         try {
             return Json.parse(vm.definition()) instanceof Map<?, ?> members
                     ? VmDefinitionJson.readDescription(members, "the cluster's record", home)
@@ -52,6 +52,11 @@ final class VmRecords {
     /** Returns what is known of a VM whose node does not answer. */
     static VmInfo unknown(VmRecord vm) {
         return info(vm, VmInfo.UNKNOWN, "its node does not answer");
+    }
+
+    /** Returns what is known of a VM that has lost its node, and is to be started on another. */
+    static VmInfo failingOver(VmRecord vm, String progress) {
+        return info(vm, VmInfo.UNKNOWN, progress);
     }
 
     /** Returns what is known of a VM that is between two nodes. */

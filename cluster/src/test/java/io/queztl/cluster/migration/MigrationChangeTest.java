@@ -67,20 +67,24 @@ final class MigrationChangeTest {
 
     @Test
     void stateOlderThanTheFolder_deletesNoCopyThatMayBeTheOnlyOne() {
-        VmRecord old = TestStates.record(store.current());
+        ClusterState old = store.current();
         for (Place.State state : List.of(Place.State.HERE, Place.State.LEAVING)) {
             Place place = new Place(5, state, "m5");
-            assertThat(Reconciler.action("b", old, place)).isEqualTo(Reconciler.Action.NONE);
-            assertThat(Reconciler.action("b", null, place)).isEqualTo(Reconciler.Action.NONE);
+            assertThat(Reconciler.action("b", old, TestStates.VM, place))
+                    .isEqualTo(Reconciler.Action.NONE);
+            assertThat(Reconciler.action("b", ClusterState.EMPTY, TestStates.VM, place))
+                    .isEqualTo(Reconciler.Action.NONE);
         }
-        assertThat(Reconciler.action("a", old, new Place(5, Place.State.ARRIVING, "m5")))
+        assertThat(
+                        Reconciler.action(
+                                "a", old, TestStates.VM, new Place(5, Place.State.ARRIVING, "m5")))
                 .isEqualTo(Reconciler.Action.DISCARD);
     }
 
     @Test
     void unreadablePlace_isLeftAlone() {
         Place damaged = Place.FIRST.with(Place.State.LEAVING);
-        assertThat(Reconciler.action("b", TestStates.record(store.current()), damaged))
+        assertThat(Reconciler.action("b", store.current(), TestStates.VM, damaged))
                 .isEqualTo(Reconciler.Action.NONE);
     }
 }

@@ -7,6 +7,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.BooleanSupplier;
 
 /**
  * A rate-limited network. A guest that sends too much is blocked; a backend that delivers too much
@@ -16,6 +17,7 @@ import java.util.concurrent.atomic.AtomicLong;
 public final class LimitedNetwork extends DelegatingNetwork {
     private final TokenBucket out;
     private final TokenBucket in;
+    private final BooleanSupplier permitted;
     private final TrafficMeter sent;
     private final TrafficMeter received;
 
@@ -30,6 +32,7 @@ public final class LimitedNetwork extends DelegatingNetwork {
      *
      * @param out limits the bytes of frames that the guest sends
      * @param in limits the bytes of frames that the guest receives
+     * @param permitted while it is false, what the guest sends is dropped
      * @param sent counts what it sends
      * @param received counts what it receives
      */
@@ -37,11 +40,13 @@ public final class LimitedNetwork extends DelegatingNetwork {
             NetworkBackend inner,
             TokenBucket out,
             TokenBucket in,
+            BooleanSupplier permitted,
             TrafficMeter sent,
             TrafficMeter received) {
         super(inner);
         this.out = out;
         this.in = in;
+        this.permitted = permitted;
         this.sent = sent;
         this.received = received;
     }
@@ -97,8 +102,10 @@ public final class LimitedNetwork extends DelegatingNetwork {
         long start = System.nanoTime();
         int length = packet.remaining() - HEADER_BYTES;
         out.take(length);
-        inner.send(queue, packet);
-        sent.add(start, length);
+        if (permitted.getAsBoolean()) {
+            inner.send(queue, packet);
+            sent.add(start, length);
+        }
     }
 
     @Override

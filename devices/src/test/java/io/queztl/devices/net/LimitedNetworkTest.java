@@ -21,7 +21,9 @@ class LimitedNetworkTest {
     private final GuestEnd guest = new GuestEnd();
     private final TrafficMeter sent = new TrafficMeter();
     private final TrafficMeter received = new TrafficMeter();
-    private final LimitedNetwork network = new LimitedNetwork(outside, out, in, sent, received);
+    private boolean permitted = true;
+    private final LimitedNetwork network =
+            new LimitedNetwork(outside, out, in, () -> permitted, sent, received);
 
     private TokenBucket bucket() {
         return new TokenBucket(() -> now, nanos -> now += nanos);

@@ -32,6 +32,8 @@ public final class RunningVm {
     /** How long a request waits for the guest to receive its command. */
     private static final int START_SECONDS = 30;
 
+    private static final String NO_LEASE = "its node's lease has run out";
+
     private final Home home;
     private final ControlSocket socket;
     private final @Nullable VmLock lock;
@@ -98,7 +100,10 @@ public final class RunningVm {
         if (full != null) {
             return String.valueOf(full.getMessage());
         }
-        return pausedByMigration ? "the target of its migration does not answer" : null;
+        if (pausedByMigration) {
+            return "the target of its migration does not answer";
+        }
+        return machine.isPermitted() ? null : NO_LEASE;
     }
 
     /** Whether the guest has received its command or settings. */
@@ -135,11 +140,20 @@ public final class RunningVm {
             throw new ControlException(
                     "VM '%s' is paused: %s; %s.".formatted(name, full.getMessage(), full.remedy()));
         }
+        requirePermit();
         if (agent == null) {
             throw new ControlException(
                     "VM '%s' has no agent; start it with 'queztl run --agent'.".formatted(name));
         }
         return agent;
+    }
+
+    private void requirePermit() throws ControlException {
+        if (!machine.isPermitted()) {
+            throw new ControlException(
+                    "VM '%s' is paused: %s; see 'queztl cluster status'."
+                            .formatted(name, NO_LEASE));
+        }
     }
 
     /** Stops the vCPUs and the guest's clock. */
@@ -163,6 +177,7 @@ public final class RunningVm {
                 init.syncClock();
             }
         }
+        requirePermit();
         NoRoomException full = machine.peripherals().disks().retry(RETRY_MILLIS);
         if (full != null) {
             throw new ControlException(
@@ -197,6 +212,7 @@ public final class RunningVm {
                     "VM '%s' is paused and cannot see its power button; resume it, or use --force."
                             .formatted(name));
         }
+        requirePermit();
         machine.powerButton();
         // Queztl's own init does not handle ACPI events.
         init.stop(settings.stopSignal());

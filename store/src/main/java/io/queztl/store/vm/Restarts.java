@@ -29,6 +29,23 @@ public record Restarts(long run, int count) {
         }
     }
 
+    /** Whether a VM has ended although neither its guest nor a user has ended it. */
+    public static boolean wasInterrupted(StoredVm vm) {
+        return vm.run() instanceof VmRun last && last.wasInterrupted() && vm.metadata().wanted();
+    }
+
+    /** Whether a VM that fails over is running, or is to be started again. */
+    public static boolean isWanted(StoredVm vm) {
+        // The run is read first: a stop clears 'wanted' before it ends the run.
+        VmRun last = vm.run();
+        VmMetadata metadata = vm.metadata();
+        return last != null
+                && metadata.wanted()
+                && (last.status() == null
+                        || last.wasInterrupted()
+                        || metadata.restart().applies(last.status(), false, last.failures()));
+    }
+
     /** The count for a VM's last run; 0 if a user has started that. */
     public static int count(StoredVm vm) {
         try {

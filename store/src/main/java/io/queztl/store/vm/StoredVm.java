@@ -108,6 +108,12 @@ public record StoredVm(String id, @Nullable String name, Path folder) {
         }
     }
 
+    /** Returns whether it was started or stopped, or its metadata written, in the last moments. */
+    public boolean changedWithin(long millis) {
+        return System.currentTimeMillis() - folder.resolve(METADATA).toFile().lastModified()
+                < millis;
+    }
+
     /** Replaces the metadata; the caller excludes concurrent writers. */
     void metadata(VmMetadata metadata) throws IOException {
         String damage = metadataDamage();

@@ -82,7 +82,7 @@ public final class VmFile {
     }
 
     /** Replaces the file without syncing it, for data that is useless after a host crash. */
-    static void writeUnsynced(Path file, Record record) throws IOException {
+    public static void writeUnsynced(Path file, Record record) throws IOException {
         DurableFiles.writeUnsynced(file, text(record));
     }
 

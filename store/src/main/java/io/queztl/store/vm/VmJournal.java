@@ -41,6 +41,11 @@ public final class VmJournal {
         this.root = root;
     }
 
+    /** Records an event that has no exit status. */
+    public void note(String event, StoredVm vm) {
+        note(event, vm, null);
+    }
+
     /** Records an event. A failure is ignored, so that it does not fail the operation. */
     void note(String event, StoredVm vm, @Nullable Integer status) {
         note(event, vm, status, attributes(vm));

@@ -182,6 +182,28 @@ public final class VmLock implements AutoCloseable {
         }
     }
 
+    /**
+     * Kills the other processes that have a VM, even if they are frozen.
+     *
+     * @throws IOException if the VM is still locked after some seconds
+     */
+    public static void killHolder(StoredVm vm) throws IOException, InterruptedException {
+        for (int attempt = 0; vm.running(); attempt++) {
+            if (attempt == ENDING_ATTEMPTS) {
+                throw new IOException("the process of VM '%s' does not end".formatted(vm.title()));
+            }
+            if (IncomingLock.holder(vm) instanceof IncomingLock.Holder holder) {
+                holder.process().destroyForcibly();
+            }
+            if (vm.run() instanceof VmRun run && run.pid() != ProcessHandle.current().pid()) {
+                ProcessHandle.of(run.pid())
+                        .filter(process -> isOpenIn(process, vm))
+                        .ifPresent(ProcessHandle::destroyForcibly);
+            }
+            TimeUnit.MILLISECONDS.sleep(RETRY_MILLIS);
+        }
+    }
+
     /** Whether a process is the one that holds a VM: it has the lock file open. */
     public static boolean isOpenIn(ProcessHandle process, StoredVm vm) {
         return isOpenIn(process, vm.folder().resolve(LOCK));

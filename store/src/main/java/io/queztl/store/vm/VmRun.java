@@ -1,6 +1,7 @@
 package io.queztl.store.vm;
 
 import java.time.Instant;
+import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -29,6 +30,15 @@ public record VmRun(
 
     /** The status that Docker and shells report for a killed process. */
     private static final int KILLED = 137;
+
+    private static final String KILLED_OUTCOME = "its process was killed";
+
+    /** Returns whether it has ended for a reason outside the guest. */
+    boolean wasInterrupted() {
+        return outcome != null
+                && List.of(KILLED_OUTCOME, "stopped", "post-copy failed", "lost a disk")
+                        .contains(outcome);
+    }
 
     /** The run after an earlier one. */
     static VmRun after(@Nullable VmRun earlier) {
@@ -64,6 +74,6 @@ public record VmRun(
 
     /** Returns this run as killed, unless its process recorded an end. */
     VmRun killed() {
-        return ended == null ? ended(KILLED, "its process was killed", false) : this;
+        return ended == null ? ended(KILLED, KILLED_OUTCOME, false) : this;
     }
 }

@@ -505,6 +505,10 @@ public final class VmStore {
 
     private void delete(StoredVm vm) throws IOException {
         WorkFolder.discard(vm.folder(), OLD);
+        deleteNames(vm);
+    }
+
+    void deleteNames(StoredVm vm) throws IOException {
         for (Path link : entries(root.resolve(NAMES))) {
             if (vm.id().equals(idOf(link))) {
                 DurableFiles.delete(link);
@@ -592,6 +596,27 @@ public final class VmStore {
             delete(vm);
         } catch (IOException e) {
             throw failed("cannot delete VM '%s'".formatted(vm.title()), e);
+        }
+    }
+
+    // ---- failover
+
+    /**
+     * Makes a folder the VM's own again, whatever its place.
+     *
+     * @throws CommandException if a process has it
+     */
+    public void reclaim(StoredVm vm, long epoch) throws IOException {
+        try (VmLock _ = VmLock.takeAnywhere(vm)) {
+            vm.place(new Place(epoch, Place.State.HERE, null));
+        }
+    }
+
+    /** Records whether a failover has interrupted a VM, which its folder may be too old to show. */
+    public void interrupted(StoredVm vm, boolean wasRunning) throws IOException {
+        change(vm, metadata -> metadata.wanted(wasRunning));
+        if (wasRunning && !Restarts.wasInterrupted(vm)) {
+            vm.run(VmRun.after(vm.run()));
         }
     }
 }

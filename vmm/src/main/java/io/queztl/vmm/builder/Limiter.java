@@ -12,9 +12,14 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
+import java.util.function.BooleanSupplier;
+import org.jspecify.annotations.Nullable;
 
-/** Keeps a VM within its {@link Limits}, which may change at any moment. */
-final class Limiter {
+/**
+ * Keeps a VM within its {@link Limits}, which may change at any moment, and within its {@link
+ * Permit}. As a supplier, it tells whether the VM has that.
+ */
+final class Limiter implements BooleanSupplier {
     private static final Path SELF = Path.of("/proc/self/stat");
 
     /** Linux counts time for programs in hundredths of a second, whatever it does inside. */
@@ -33,7 +38,24 @@ final class Limiter {
     final TokenBucket netIn = new TokenBucket();
 
     private volatile Limits limits = Limits.NONE;
+    private volatile @Nullable Permit permit;
     private boolean watched; // guarded by this
+
+    void permit(Permit needed) {
+        permit = needed;
+    }
+
+    @Override
+    public boolean getAsBoolean() {
+        Permit needed = permit;
+        return needed == null || needed.holds();
+    }
+
+    /** Waits until the VM may write; false if it has ended without its permit. */
+    boolean awaitPermit() {
+        Permit needed = permit;
+        return needed == null || needed.await();
+    }
 
     Limits limits() {
         return limits;

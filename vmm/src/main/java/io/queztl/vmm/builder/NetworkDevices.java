@@ -49,6 +49,7 @@ final class NetworkDevices {
                                     capture == null ? network : capturing(network, capture),
                                     board.limiter.netOut,
                                     board.limiter.netIn,
+                                    board.limiter,
                                     board.meters.of(name, "send"),
                                     board.meters.of(name, "receive")));
         } catch (IOException e) {

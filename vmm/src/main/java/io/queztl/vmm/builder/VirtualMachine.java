@@ -523,6 +523,16 @@ public final class VirtualMachine implements AutoCloseable {
         board.limiter.set(limits, vcpus);
     }
 
+    /** Makes disk writes wait, and drops packets, while the VM does not have a permit. */
+    public void permit(Permit permit) {
+        board.limiter.permit(permit);
+    }
+
+    /** Returns whether it has its permit, or needs none. */
+    public boolean isPermitted() {
+        return board.limiter.getAsBoolean();
+    }
+
     /** True once an outcome is known. */
     public boolean ended() {
         return board.exit.isDone();
