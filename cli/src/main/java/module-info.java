@@ -25,6 +25,8 @@ module io.queztl.cli {
             info.picocli;
     opens io.queztl.cli.common to
             info.picocli;
+    opens io.queztl.cli.group to
+            info.picocli;
     opens io.queztl.cli.help to
             info.picocli;
     opens io.queztl.cli.image to

@@ -19,6 +19,7 @@ module io.queztl.cluster {
     exports io.queztl.cluster;
     exports io.queztl.cluster.content;
     exports io.queztl.cluster.failover;
+    exports io.queztl.cluster.group;
     exports io.queztl.cluster.member;
     exports io.queztl.cluster.migration;
     exports io.queztl.cluster.network;

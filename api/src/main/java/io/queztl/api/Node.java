@@ -1,7 +1,9 @@
 package io.queztl.api;
 
 import io.queztl.api.cluster.ClusterService;
+import io.queztl.api.cluster.GroupService;
 import io.queztl.api.cluster.MigrationService;
+import io.queztl.api.cluster.NoGroups;
 import io.queztl.api.control.ExecClient;
 import io.queztl.api.control.Follower;
 import io.queztl.api.control.Operation;
@@ -170,4 +172,9 @@ public interface Node {
 
     /** Returns the ways to migrate VMs. */
     MigrationService migrations();
+
+    /** Returns the groups of VMs; only a cluster has any. */
+    default GroupService groups() {
+        return new NoGroups();
+    }
 }

@@ -4,15 +4,17 @@ import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /**
- * An event of a persistent VM. The components are the JSON keys of {@code queztl events --json}.
+ * An event of a persistent VM or of a group. The components are the JSON keys of {@code queztl
+ * events --json}.
  *
  * @param time in UTC, as {@link java.time.Instant} writes it
  * @param event {@code create}, {@code start}, {@code end}, {@code rename}, {@code remove}, {@code
- *     migrate}, or the VM's new health status
+ *     migrate}, or the VM's new health status; for a group, {@link #GROUP} and a word
  * @param status the exit status, for {@code end}
  * @param labels the VM's labels at that time; null in events of earlier versions
  * @param image the name of its image, if it has one
  * @param node the cluster member on which it happened; null without a cluster
+ * @param message what has happened to a group, and why
  */
 public record VmEvent(
         String time,
@@ -22,9 +24,13 @@ public record VmEvent(
         @Nullable Integer status,
         @Nullable Map<String, String> labels,
         @Nullable String image,
-        @Nullable String node) {
+        @Nullable String node,
+        @Nullable String message) {
+    /** What the events of groups begin with. */
+    public static final String GROUP = "group-";
+
     /** Returns a copy that names its node. */
     public VmEvent on(String other) {
-        return new VmEvent(time, event, id, name, status, labels, image, other);
+        return new VmEvent(time, event, id, name, status, labels, image, other, message);
     }
 }

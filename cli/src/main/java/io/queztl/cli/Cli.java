@@ -9,6 +9,7 @@ import io.queztl.cli.cluster.ClusterCommands;
 import io.queztl.cli.common.CommandGroup;
 import io.queztl.cli.common.Suggestion;
 import io.queztl.cli.common.Version;
+import io.queztl.cli.group.GroupCommands;
 import io.queztl.cli.help.CommandList;
 import io.queztl.cli.image.ImageCommand;
 import io.queztl.cli.image.ImageStoreCommands;
@@ -126,6 +127,7 @@ public final class Cli extends CommandGroup {
             case "web" -> new CommandLine(new WebCommand(home, io));
             case "docker" -> new CommandLine(new DockerCommand(home, io));
             case "cluster" -> ClusterCommands.line(home, io);
+            case "group" -> GroupCommands.line(home, io);
             case "migrate" -> new CommandLine(new MigrateCommand(home, io));
             default -> VmCommands.create(name, home, io);
         };
@@ -222,6 +224,10 @@ public final class Cli extends CommandGroup {
     }
 
     private static String[] arranged(CommandLine line, String... arguments) {
+        CommandLine group = line.getSubcommands().get("group");
+        if (group != null && arguments.length > 1 && arguments[0].equals("group")) {
+            return GroupCommands.arranged(group, arguments);
+        }
         CommandLine run = line.getSubcommands().get(RUN);
         if (run == null || arguments.length == 0 || !arguments[0].equals(RUN)) {
             return arguments;

@@ -2,6 +2,7 @@ package io.queztl.cluster;
 
 import io.queztl.api.Node;
 import io.queztl.api.cluster.ClusterService;
+import io.queztl.api.cluster.GroupService;
 import io.queztl.api.cluster.MigrationService;
 import io.queztl.api.rpc.RpcServer;
 import io.queztl.cluster.member.Cluster;
@@ -74,6 +75,9 @@ public final class ClusterHost implements AutoCloseable {
         }
         if (method.getReturnType() == MigrationService.class) {
             return parts.migrations();
+        }
+        if (method.getReturnType() == GroupService.class) {
+            return parts.groups();
         }
         // Not Method.invoke: under Queztl's JVM options it is a native frame, which pins a virtual
         // thread to its carrier. A few event streams would then block all other requests.

@@ -1,7 +1,11 @@
 package io.queztl.cluster;
 
 import io.queztl.api.Node;
+import io.queztl.api.cluster.GroupService;
 import io.queztl.api.cluster.MigrationService;
+import io.queztl.api.cluster.NoGroups;
+import io.queztl.cluster.group.GroupLeader;
+import io.queztl.cluster.group.GroupPart;
 import io.queztl.cluster.member.Cluster;
 import io.queztl.cluster.member.ClusterPart;
 import io.queztl.cluster.migration.MigrationPart;
@@ -20,7 +24,7 @@ import java.util.List;
  * @param node reaches every VM that this daemon's clients can see
  * @param all what runs in the background
  */
-record Parts(Node node, MigrationService migrations, List<ClusterPart> all) {
+record Parts(Node node, MigrationService migrations, GroupService groups, List<ClusterPart> all) {
     /** Returns those of a node that is in no cluster. */
     static Parts alone(LocalNode local) {
         MigrationService migrations =
@@ -29,7 +33,7 @@ record Parts(Node node, MigrationService migrations, List<ClusterPart> all) {
                         () -> {
                             throw MemberFile.notAMember();
                         });
-        return new Parts(local, migrations, List.of());
+        return new Parts(local, migrations, new NoGroups(), List.of());
     }
 
     /** Builds those of a member. */
@@ -45,6 +49,10 @@ record Parts(Node node, MigrationService migrations, List<ClusterPart> all) {
         all.add(migration);
         all.add(new RebalancePart(cluster));
 
-        return new Parts(node, migration.service(), all);
+        GroupPart groups = new GroupPart(cluster, view::registry);
+        all.add(groups);
+        all.add(new GroupLeader(cluster));
+
+        return new Parts(node, migration.service(), groups.service(), all);
     }
 }

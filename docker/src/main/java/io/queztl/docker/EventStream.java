@@ -81,6 +81,9 @@ final class EventStream {
     /** Converts an event; null if the filters exclude it. */
     private @Nullable Map<String, Object> convert(VmEvent event, Instant time, Filters filters)
             throws DockerException {
+        if (event.event().startsWith(VmEvent.GROUP)) {
+            return null;
+        }
         String action =
                 switch (event.event()) {
                     case "end" -> "die";

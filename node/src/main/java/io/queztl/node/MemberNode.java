@@ -8,6 +8,7 @@ import io.queztl.api.VmEvent;
 import io.queztl.api.VmInfo;
 import io.queztl.api.VmUpdate;
 import io.queztl.api.cluster.ClusterService;
+import io.queztl.api.cluster.GroupService;
 import io.queztl.api.control.Follower;
 import io.queztl.api.resource.NetworkService;
 import io.queztl.base.CommandException;
@@ -123,5 +124,10 @@ final class MemberNode extends RoutingNode {
     @Override
     public NetworkService networks() {
         return daemon.networks();
+    }
+
+    @Override
+    public GroupService groups() {
+        return new DaemonClient(local.home()).service(GroupService.class);
     }
 }

@@ -25,6 +25,7 @@ public final class CommandList {
               rename    rename a VM
               cluster   join nodes into a cluster; list, drain and remove them
               migrate   move a VM to another node while it runs
+              group     run VMs of one image, as many as their load needs
               wait      wait for a VM to exit, and print its exit status
             Snapshots and clones:
               snapshot  save a running VM; list, export and delete snapshots

@@ -32,6 +32,7 @@ public final class RunArguments {
     private final List<String> arguments;
     private final List<String> result = new ArrayList<>();
     private int next;
+    private boolean nameExpected;
     private boolean imageNamed;
     private boolean entryPointNamed;
 
@@ -48,6 +49,13 @@ public final class RunArguments {
      */
     public static List<String> arrange(CommandSpec options, List<String> arguments) {
         return new RunArguments(options, arguments).arrange();
+    }
+
+    /** Like {@link #arrange}, for a command that takes a name before the image. */
+    public static List<String> arrangeAfterName(CommandSpec options, List<String> arguments) {
+        RunArguments split = new RunArguments(options, arguments);
+        split.nameExpected = true;
+        return split.arrange();
     }
 
     /**
@@ -75,6 +83,9 @@ public final class RunArguments {
                 longOption(argument);
             } else if (argument.startsWith("-") && argument.length() > 1) {
                 shortOptions(argument);
+            } else if (nameExpected) {
+                nameExpected = false;
+                result.add(argument);
             } else if (imageNamed) {
                 result.add(END);
                 return rest(next - 1);

@@ -16,8 +16,8 @@ import picocli.CommandLine.Option;
 @Command(
         name = "events",
         description = {
-            "Prints a line whenever a persistent VM is created, starts, ends, migrates, is renamed, migrated or deleted, or"
-                    + " becomes healthy or unhealthy."
+            "Prints a line whenever a persistent VM is created, starts, ends, migrates, is renamed or deleted, or"
+                    + " becomes healthy or unhealthy, and whenever a group changes."
         },
         mixinStandardHelpOptions = true)
 final class EventsCommand extends NodeCommand {
@@ -53,6 +53,8 @@ final class EventsCommand extends NodeCommand {
         }
         String status = event.status() == null ? "" : "  status " + event.status();
         String node = event.node() == null ? "" : "  on " + event.node();
-        return "%s  %-7s %s%s%s".formatted(event.time(), event.event(), event.name(), status, node);
+        String message = event.message() == null ? "" : "  " + event.message();
+        return "%s  %-7s %s%s%s%s"
+                .formatted(event.time(), event.event(), event.name(), status, node, message);
     }
 }

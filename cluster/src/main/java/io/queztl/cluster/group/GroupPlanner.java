@@ -169,6 +169,8 @@ final class GroupPlanner {
             if (condition == Condition.ABSENT || isLost(member)) {
                 members.remove(member.id());
             }
+        } else if (member.phase() == Phase.STARTING && (isEvicted(member) || isOutdated(member))) {
+            drain(member); // its node abandons the start, which is no failure
         } else if (condition == Condition.FAILED) {
             fail(member, seen.detail());
         } else if (member.phase() == Phase.STARTING) {
@@ -321,27 +323,35 @@ final class GroupPlanner {
             staying.remove(surplus);
             drain(surplus);
         }
-        List<GroupMember> serving = serving(active());
-        serving.stream()
-                .filter(this::isOutgoing)
-                .sorted(Comparator.comparing(member -> !isEvicted(member)))
-                .limit(Math.max(0, serving.size() - desired))
-                .forEach(member -> {
-                    if (isEvicted(member)) {
-                        note(
-                                "replace",
-                                "%s has left the drained node '%s'"
-                                        .formatted(group.nameOf(member), around.nodeOf(member)));
-                    }
-                    drain(member);
-                });
+        for (int extra = serving(active()).size() - desired; extra > 0; extra--) {
+            List<GroupMember> serving = serving(active());
+            Map<String, Long> crowds = crowds(serving);
+            // Since no more than the desired number stay, the extra ones are outgoing.
+            GroupMember next =
+                    serving.stream()
+                            .filter(this::isOutgoing)
+                            .max(
+                                    Comparator.comparing(this::isEvicted)
+                                            .thenComparingLong(member ->
+                                                    crowds.getOrDefault(around.nodeOf(member), 0L)))
+                            .orElseThrow();
+            if (isEvicted(next)) {
+                note(
+                        "replace",
+                        "%s leaves the drained node '%s'"
+                                .formatted(group.nameOf(next), around.nodeOf(next)));
+            }
+            drain(next);
+        }
+    }
+
+    private Map<String, Long> crowds(List<GroupMember> among) {
+        return among.stream().collect(Collectors.groupingBy(around::nodeOf, Collectors.counting()));
     }
 
     /** Prefers one that does not serve, then one on the most crowded node, then the youngest. */
     private GroupMember mostDispensable(List<GroupMember> among) {
-        Map<String, Long> crowds =
-                among.stream()
-                        .collect(Collectors.groupingBy(around::nodeOf, Collectors.counting()));
+        Map<String, Long> crowds = crowds(among);
         return Collections.max(
                 among,
                 Comparator.comparing((GroupMember member) -> member.phase() == Phase.STARTING)

@@ -1,6 +1,8 @@
 package io.queztl.cluster.migration;
 
+import io.queztl.api.StopOptions;
 import io.queztl.api.cluster.DrainResult;
+import io.queztl.api.cluster.GroupPolicy;
 import io.queztl.api.cluster.MigrationOptions;
 import io.queztl.api.cluster.MigrationProgress;
 import io.queztl.api.cluster.MigrationResult;
@@ -10,21 +12,30 @@ import io.queztl.cluster.scheduler.Decision;
 import io.queztl.cluster.scheduler.NodeLoad;
 import io.queztl.cluster.scheduler.Scheduler;
 import io.queztl.cluster.scheduler.Workload;
+import io.queztl.cluster.state.ClusterState;
 import io.queztl.cluster.state.ClusterStore;
+import io.queztl.cluster.state.Group;
+import io.queztl.cluster.state.Groups;
 import io.queztl.cluster.state.VmRecord;
 import io.queztl.cluster.view.Reasons;
 import java.io.IOException;
+import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
 import java.util.TreeMap;
+import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 
 /** Migrates the VMs of a node, one at a time, each to the best node that passes its check. */
 final class Drain {
+    /** How long to wait for a group that has a problem, and starts no member. */
+    private static final long STUCK_SECONDS = 10;
+
     private final String node;
     private final MigrationSource source;
     private final ClusterStore store;
@@ -64,7 +75,14 @@ final class Drain {
             List<MigrationSource.Resident> residents = source.residents();
             failed.keySet()
                     .retainAll(residents.stream().map(MigrationSource.Resident::name).toList());
-            for (MigrationSource.Resident vm : residents) {
+            // Members of groups come last, since their replacements start meanwhile.
+            Groups groups = store.current().groups();
+            for (MigrationSource.Resident vm :
+                    residents.stream()
+                            .sorted(
+                                    Comparator.comparing(each ->
+                                            each.id() != null && groups.groupOf(each.id()) != null))
+                            .toList()) {
                 if (seen.add(Objects.requireNonNullElse(vm.id(), vm.name()))) {
                     found = true;
                     migrate(vm);
@@ -80,6 +98,8 @@ final class Drain {
             failed.put(vm.name(), "it is not persistent; stop it, or wait for its end.");
         } else if (cancelled) {
             failed.put(vm.name(), "the drain was cancelled.");
+        } else if (store.current().groups().groupOf(id) instanceof Group group) {
+            awaitReplacement(vm.name(), id, group.policy());
         } else {
             try {
                 VmRecord record = store.current().vms().get(id);
@@ -103,6 +123,32 @@ final class Drain {
             } catch (CommandException e) {
                 failed.put(vm.name(), String.valueOf(e.getMessage()));
                 cancelled = MigrationErrors.isCancellation(e, vm.name());
+            }
+        }
+    }
+
+    /** A member is not migrated: its group starts another, and then deletes it. */
+    private void awaitReplacement(String name, String id, GroupPolicy policy)
+            throws InterruptedException {
+        long begun = System.nanoTime();
+        // Both the template and the member may use the start timeout.
+        long limit =
+                2L * policy.startTimeoutSeconds()
+                        + policy.drainTimeoutSeconds()
+                        + StopOptions.DEFAULT_GRACE_SECONDS;
+        for (ClusterState state = store.current();
+                state.groups().groupOf(id) instanceof Group group;
+                state = store.await(state.index(), Duration.ofSeconds(1))) {
+            long waited = TimeUnit.NANOSECONDS.toSeconds(System.nanoTime() - begun);
+            boolean stuck =
+                    group.status().problem() != null
+                            && group.serving().size() == group.status().members().size();
+            if (waited > (stuck ? STUCK_SECONDS : limit)) {
+                failed.put(
+                        name,
+                        "no other member serves in its place yet; see 'queztl group inspect %s'."
+                                .formatted(group.name()));
+                return;
             }
         }
     }

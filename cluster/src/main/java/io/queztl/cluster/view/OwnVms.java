@@ -25,6 +25,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.function.Consumer;
+import java.util.function.Supplier;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
@@ -151,21 +152,29 @@ final class OwnVms implements VmOwner {
     }
 
     private SnapshotService snapshots(String origin) {
-        return local.snapshots(
-                new VmRegistry() {
-                    @Override
-                    public String run(VmDefinition vm, Consumer<String> progress, Creation creation)
-                            throws IOException, InterruptedException {
-                        return admission.admit(
-                                new VmAdmission.Request(VmStore.newId(), vm, origin, true),
-                                progress,
-                                creation);
-                    }
+        return local.snapshots(registry(VmStore::newId, origin, true));
+    }
 
-                    @Override
-                    public Set<String> namesElsewhere() throws InterruptedException {
-                        return ClusterNames.gather(cluster).elsewhere();
-                    }
-                });
+    /**
+     * Returns the registry for VMs that start from a saved state.
+     *
+     * @param displace take the name from a stopped VM
+     */
+    VmRegistry registry(Supplier<String> ids, String origin, boolean displace) {
+        return new VmRegistry() {
+            @Override
+            public String run(VmDefinition vm, Consumer<String> progress, Creation creation)
+                    throws IOException, InterruptedException {
+                return admission.admit(
+                        new VmAdmission.Request(ids.get(), vm, origin, displace),
+                        progress,
+                        creation);
+            }
+
+            @Override
+            public Set<String> namesElsewhere() throws InterruptedException {
+                return ClusterNames.gather(cluster).elsewhere();
+            }
+        };
     }
 }

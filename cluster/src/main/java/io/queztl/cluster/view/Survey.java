@@ -17,7 +17,7 @@ import java.util.concurrent.TimeoutException;
 import java.util.function.Function;
 
 /** One question to several members at once. A member that fails or is late has no answer. */
-final class Survey<T> {
+public final class Survey<T> {
     /**
      * How long a list waits for a sign of life, and any question for a member without heartbeats.
      */
@@ -32,7 +32,8 @@ final class Survey<T> {
 
     /** A remote call. */
     @FunctionalInterface
-    interface Question<T> {
+    public interface Question<T> {
+        /** Asks one member. */
         T ask(String node) throws IOException, InterruptedException;
     }
 
@@ -57,7 +58,7 @@ final class Survey<T> {
     }
 
     /** Asks, and waits for each member as long as its heartbeats justify. */
-    static <T> SortedMap<String, T> ask(
+    public static <T> SortedMap<String, T> ask(
             Cluster cluster, Collection<String> nodes, Question<T> question)
             throws InterruptedException {
         return start(nodes, node -> limit(cluster, node), question).answers();

@@ -4,6 +4,7 @@ import io.queztl.api.Node;
 import io.queztl.cluster.member.Cluster;
 import io.queztl.cluster.member.ClusterPart;
 import io.queztl.cluster.state.ClusterState;
+import io.queztl.node.VmRegistry;
 import io.queztl.store.cluster.MemberFile;
 import java.nio.file.Path;
 import java.time.Instant;
@@ -32,6 +33,14 @@ public final class ViewPart implements ClusterPart {
     /** Returns the node that reaches all VMs of the cluster. */
     public Node node() {
         return node;
+    }
+
+    /**
+     * Returns what gives one new VM of this node its record, under an id that the caller has
+     * chosen.
+     */
+    public VmRegistry registry(String id) {
+        return own.registry(() -> id, cluster.self(), false);
     }
 
     @Override

@@ -16,4 +16,17 @@ public record PublishedPort(boolean udp, InetSocketAddress host, int guestPort) 
                 && guestPort == requestedGuestPort
                 && (hostPort == 0 || hostPort == host.getPort());
     }
+
+    /** Returns the host's end as {@code ADDRESS:PORT}. */
+    public String address() {
+        String address = host.getAddress().getHostAddress().replaceFirst("(^|:)(0(:|$)){2,}", "::");
+        return "%s:%d"
+                .formatted(
+                        address.indexOf(':') < 0 ? address : "[" + address + "]", host.getPort());
+    }
+
+    /** Returns the port in the format of {@code docker ps}. */
+    public String text() {
+        return "%s->%d/%s".formatted(address(), guestPort, udp ? "udp" : "tcp");
+    }
 }

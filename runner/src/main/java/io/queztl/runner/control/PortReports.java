@@ -19,10 +19,7 @@ public final class PortReports {
     static @Nullable List<String> list(VirtualMachine vm) {
         List<String> ports = new ArrayList<>();
         for (PublishedPort port : published(vm)) {
-            ports.add(
-                    "%s->%d/%s"
-                            .formatted(
-                                    address(port), port.guestPort(), port.udp() ? "udp" : "tcp"));
+            ports.add(port.text());
         }
         return ports.isEmpty() ? null : ports;
     }
@@ -39,7 +36,7 @@ public final class PortReports {
             if (port != null && request.host().getPort() == 0) {
                 err.printf(
                         "queztl: port %d%s of the guest is %s.%n",
-                        port.guestPort(), port.udp() ? "/udp" : "", address(port));
+                        port.guestPort(), port.udp() ? "/udp" : "", port.address());
             }
         }
     }
@@ -60,14 +57,5 @@ public final class PortReports {
         }
         ports.addAll(vm.networks().clusterPorts());
         return ports;
-    }
-
-    private static String address(PublishedPort port) {
-        String address =
-                port.host().getAddress().getHostAddress().replaceFirst("(^|:)(0(:|$)){2,}", "::");
-        return "%s:%d"
-                .formatted(
-                        address.indexOf(':') < 0 ? address : "[" + address + "]",
-                        port.host().getPort());
     }
 }

@@ -91,6 +91,26 @@ public final class VmJournal {
             members.put("status", status);
         }
         members.putAll(attributes);
+        append(members);
+    }
+
+    /** Records an event of a group. */
+    public void noteGroup(String event, String id, String name, String message) {
+        append(
+                RecordJson.PLAIN.write(
+                        new VmEvent(
+                                Instant.now().toString(),
+                                VmEvent.GROUP + event,
+                                id,
+                                name,
+                                null,
+                                null,
+                                null,
+                                null,
+                                message)));
+    }
+
+    private void append(Map<String, ?> members) {
         Path file = root.resolve(FILE);
         try {
             if (Files.exists(file) && Files.size(file) > LONG) {
