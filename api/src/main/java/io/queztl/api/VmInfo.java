@@ -21,6 +21,7 @@ import org.jspecify.annotations.Nullable;
  * @param restart its restart policy
  * @param health {@code starting}, {@code healthy} or {@code unhealthy}, if it has a health check
  * @param node the cluster member that it is on; null without a cluster
+ * @param checkpoint null unless it fails over
  */
 public record VmInfo(
         String name,
@@ -39,7 +40,8 @@ public record VmInfo(
         @Nullable String outcome,
         @Nullable String restart,
         @Nullable String health,
-        @Nullable String node) {
+        @Nullable String node,
+        @Nullable CheckpointInfo checkpoint) {
     /** The state of a VM that has never been started. */
     public static final String CREATED = "created";
 
@@ -61,6 +63,46 @@ public record VmInfo(
     /** The state of a VM that has left one node, and is not listed by the next yet. */
     public static final String MIGRATING = "migrating";
 
+    /** Creates the state of a VM without checkpoints. */
+    public VmInfo(
+            String name,
+            @Nullable Long pid,
+            String state,
+            @Nullable String reason,
+            @Nullable Long cpus,
+            @Nullable Long memoryBytes,
+            @Nullable Long uptimeSeconds,
+            @Nullable List<String> ports,
+            @Nullable String id,
+            @Nullable String created,
+            @Nullable String started,
+            @Nullable String ended,
+            @Nullable Integer status,
+            @Nullable String outcome,
+            @Nullable String restart,
+            @Nullable String health,
+            @Nullable String node) {
+        this(
+                name,
+                pid,
+                state,
+                reason,
+                cpus,
+                memoryBytes,
+                uptimeSeconds,
+                ports,
+                id,
+                created,
+                started,
+                ended,
+                status,
+                outcome,
+                restart,
+                health,
+                node,
+                null);
+    }
+
     /** Returns a copy that names its node. */
     public VmInfo on(String other) {
         return new VmInfo(
@@ -80,7 +122,8 @@ public record VmInfo(
                 outcome,
                 restart,
                 health,
-                other);
+                other,
+                checkpoint);
     }
 
     /** Returns whether the VM has a runner process. */

@@ -9,6 +9,7 @@ import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
 import io.queztl.base.files.Home;
 import io.queztl.base.files.RuntimeFolder;
+import io.queztl.store.checkpoint.CheckpointStatus;
 import io.queztl.store.vm.Health;
 import io.queztl.store.vm.Place;
 import io.queztl.store.vm.StoredVm;
@@ -224,7 +225,8 @@ final class VmCatalog {
                 over == null ? null : over.outcome(),
                 metadata == null ? null : metadata.restart().toString(),
                 runs ? health(vm, stored) : null,
-                null);
+                null,
+                stored == null ? null : CheckpointStatus.info(stored));
     }
 
     /** For a VM that does not answer, the store may have the last result. */

@@ -464,6 +464,42 @@ public sealed interface Operation<R extends Record> {
     record MigrationFinish(String migration, boolean ran) implements Plain {}
 
     /**
+     * Freezes disks at one instant while the guest runs. After the answer, the client reads them
+     * over the connection ({@code docs/formats/checkpoints.md}), and closing it releases them.
+     */
+    record Checkpoint(List<CheckpointFile> files) implements Operation<Frozen> {
+        /** The first one reads the tables of all disks. */
+        @Override
+        public int seconds() {
+            return 20 * ANSWER_SECONDS;
+        }
+
+        @Override
+        public Class<Frozen> result() {
+            return Frozen.class;
+        }
+    }
+
+    /**
+     * A file to freeze, if the VM writes it.
+     *
+     * @param since the stamp of an earlier {@link FrozenFile}; null if there is none
+     * @param overBacking leave out what its backing file has
+     */
+    record CheckpointFile(String file, @Nullable String since, boolean overBacking) {}
+
+    /** The answer to {@link Checkpoint}. */
+    record Frozen(List<FrozenFile> files) {}
+
+    /**
+     * A frozen disk, or the firmware's variables.
+     *
+     * @param stamp changes with the content
+     * @param incremental whether only the units that were written since the given stamp are offered
+     */
+    record FrozenFile(String file, long size, String stamp, boolean incremental) {}
+
+    /**
      * The answer to {@link Exec}.
      *
      * @param session names the program in {@link ResumeExec}; null from a runner that cannot

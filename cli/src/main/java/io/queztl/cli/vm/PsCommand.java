@@ -1,5 +1,6 @@
 package io.queztl.cli.vm;
 
+import io.queztl.api.CheckpointInfo;
 import io.queztl.api.VmInfo;
 import io.queztl.base.files.Home;
 import io.queztl.base.json.Json;
@@ -28,7 +29,7 @@ import picocli.CommandLine.Option;
                 "Lists this user's running virtual machines; in a cluster, those of all nodes.",
         mixinStandardHelpOptions = true)
 final class PsCommand extends NodeCommand {
-    private static final String FORMAT = "%-20s %s%8s %-8s %5s %8s %10s%s%n";
+    private static final String FORMAT = "%-20s %s%8s %-8s %5s %8s %10s%s%s%n";
 
     @Option(
             names = {"-a", "--all"},
@@ -54,7 +55,19 @@ final class PsCommand extends NodeCommand {
             return 0;
         }
         NodeColumn nodes = NodeColumn.of(home, vms.stream().map(VmInfo::node).toList());
-        out.printf(FORMAT, "NAME", nodes.heading(), "PID", "STATE", "CPUS", "MEMORY", "UPTIME", "");
+        // The column exists only if a VM fails over.
+        String checkpoints = vms.stream().anyMatch(vm -> vm.checkpoint() != null) ? " %10s" : "";
+        out.printf(
+                FORMAT,
+                "NAME",
+                nodes.heading(),
+                "PID",
+                "STATE",
+                "CPUS",
+                "MEMORY",
+                "UPTIME",
+                checkpoints.formatted("CHECKPOINT"),
+                "");
         for (VmInfo vm : vms) {
             out.printf(
                     FORMAT,
@@ -65,9 +78,18 @@ final class PsCommand extends NodeCommand {
                     text(vm.cpus()),
                     vm.memoryBytes() == null ? "-" : MemorySize.format(vm.memoryBytes()),
                     vm.uptimeSeconds() == null ? "-" : uptime(vm.uptimeSeconds()),
+                    checkpoints.formatted(age(vm.checkpoint())),
                     remark(vm));
         }
         return 0;
+    }
+
+    private static String age(@Nullable CheckpointInfo checkpoint) {
+        if (checkpoint == null) {
+            return "-";
+        }
+        String age = checkpoint.ageSeconds() == null ? "none" : uptime(checkpoint.ageSeconds());
+        return checkpoint.problem() == null ? age : age + "!";
     }
 
     private static String remark(VmInfo vm) {

@@ -5,6 +5,7 @@ import io.queztl.api.control.VmStream;
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
 import io.queztl.store.transfer.TreeReceiver;
+import io.queztl.store.transfer.TreeSink;
 import java.io.IOException;
 import java.io.InterruptedIOException;
 import java.util.Arrays;
@@ -15,13 +16,13 @@ import org.jspecify.annotations.Nullable;
  * failure is a {@link CommandException}.
  */
 public final class Download implements VmStream {
-    /** A frame with one message for the {@link TreeReceiver}. */
+    /** A frame with one message for the receiver. */
     static final int MESSAGE = 0;
 
     /** The last frame, in each direction. */
     static final int END = 1;
 
-    private final TreeReceiver receiver;
+    private final TreeSink receiver;
     private final Completion completion;
     private final Runnable release;
     private boolean received;
@@ -40,6 +41,20 @@ public final class Download implements VmStream {
      * @param release runs once, when the stream is closed
      */
     public Download(TreeReceiver receiver, Completion completion, Runnable release) {
+        this(
+                receiver::receive,
+                () -> {
+                    receiver.sync();
+                    completion.run();
+                },
+                () -> {
+                    receiver.close();
+                    release.run();
+                });
+    }
+
+    /** Creates one for other messages than files; its completion makes them durable. */
+    public Download(TreeSink receiver, Completion completion, Runnable release) {
         this.receiver = receiver;
         this.completion = completion;
         this.release = release;
@@ -52,7 +67,7 @@ public final class Download implements VmStream {
         }
         try {
             if (kind == MESSAGE) {
-                receiver.receive(length == bytes.length ? bytes : Arrays.copyOf(bytes, length));
+                receiver.send(length == bytes.length ? bytes : Arrays.copyOf(bytes, length));
                 return;
             }
         } catch (IOException e) {
@@ -75,7 +90,6 @@ public final class Download implements VmStream {
             if (failure != null) {
                 throw failure;
             }
-            receiver.sync();
             completion.run();
             return new ExecFrames.Frame(END, new byte[0]);
         } catch (InterruptedException e) {
@@ -90,7 +104,6 @@ public final class Download implements VmStream {
     public synchronized void close() {
         if (!closed) {
             closed = true;
-            receiver.close();
             release.run();
             notifyAll();
         }

@@ -75,6 +75,9 @@ final class MigrationPlan {
     /** The paths in the target's folder of the user's files. */
     private final Map<Path, String> attached = new HashMap<>();
 
+    /** Null unless the plan is for a {@link FolderSurvey}. */
+    private final @Nullable Map<String, FolderSurvey.Disk> surveyed;
+
     private @Nullable String persistentDisk;
     private long otherBytes;
 
@@ -88,6 +91,30 @@ final class MigrationPlan {
             @Nullable RunnerDescription runner,
             MigrationOptions options)
             throws IOException {
+        this(node, vm, runner, options, null);
+    }
+
+    /** See {@link FolderSurvey#of}. */
+    static FolderSurvey survey(LocalNode node, StoredVm vm) throws IOException {
+        Map<String, FolderSurvey.Disk> disks = new TreeMap<>();
+        MigrationPlan plan = new MigrationPlan(node, vm, null, MigrationOptions.DEFAULT, disks);
+        return new FolderSurvey(
+                plan.specAt(Path.of("")),
+                plan.metadata,
+                plan.needsImage(),
+                plan.contents,
+                plan.files,
+                disks);
+    }
+
+    private MigrationPlan(
+            LocalNode node,
+            StoredVm vm,
+            @Nullable RunnerDescription runner,
+            MigrationOptions options,
+            @Nullable Map<String, FolderSurvey.Disk> surveyed)
+            throws IOException {
+        this.surveyed = surveyed;
         this.node = node;
         this.vm = vm;
         this.runner = runner;
@@ -215,22 +242,32 @@ final class MigrationPlan {
             }
         }
         persistentDisk = name;
-        addWritable(FolderFiles.PERSISTENT_DISK, file, ImageFormat.QCOW2);
+        addWritable(
+                FolderFiles.PERSISTENT_DISK,
+                file,
+                new FolderSurvey.Disk(ImageFormat.QCOW2, false, name));
     }
 
     /** The runners copy the disks of a running VM. */
-    private void addWritable(String name, Path file, ImageFormat format) throws IOException {
+    private void addWritable(String name, Path file, FolderSurvey.Disk disk) throws IOException {
         if (runner != null) {
             otherBytes += ContentStore.allocatedBytes(file);
             return;
         }
-        // Opening it fails if another VM is writing it.
-        Images.open(file, format, ImageOptions.READ_ONLY).close();
+        if (surveyed == null) {
+            // Opening it fails if another VM is writing it.
+            Images.open(file, disk.format(), ImageOptions.READ_ONLY).close();
+        } else {
+            surveyed.put(name, disk);
+        }
         addFile(name, file);
     }
 
     private void addDevice(DeviceConfig device) throws IOException {
         switch (device) {
+            case ShareConfig _ when surveyed != null -> {}
+            case DiskConfig disk
+                    when surveyed != null && DiskVolumes.localName(disk, node.home()) != null -> {}
             case ShareConfig share -> shares.add(node, vm, share.at(absolute(share.folder())));
             case DiskConfig disk
                     when DiskVolumes.localName(disk, node.home()) instanceof String name ->
@@ -262,7 +299,7 @@ final class MigrationPlan {
         if (!written && shares.covers(file)) {
             return;
         }
-        if ((runner == null || !written)
+        if ((runner == null && surveyed == null || !written)
                 && disk.format() == ImageFormat.QCOW2
                 && hasBacking(file)) {
             throw new CommandException(
@@ -273,7 +310,7 @@ final class MigrationPlan {
         if (attach(file, "disk%d.%s".formatted(attached.size(), disk.format()))
                 instanceof String name) {
             if (written) {
-                addWritable(name, file, disk.format());
+                addWritable(name, file, new FolderSurvey.Disk(disk.format(), disk.overlay(), null));
             } else {
                 contents.put(name, file);
             }

@@ -114,6 +114,10 @@ public final class ControlService implements ControlServer.Handler {
                     throw new ControlException(
                             "VM '%s' cannot be migrated: only persistent VMs in the background can."
                                     .formatted(vm.name()));
+            case Operation.Checkpoint _ ->
+                    throw new ControlException(
+                            "VM '%s' has no checkpoints: only persistent VMs in the background do."
+                                    .formatted(vm.name()));
             case Operation.Exec _, Operation.ResumeExec _, Operation.Attach _ ->
                     throw new IllegalStateException("streaming operations have no single result");
         }

@@ -16,6 +16,7 @@ import io.queztl.base.files.CacheFolder;
 import io.queztl.base.files.RuntimeFolder;
 import io.queztl.base.json.RecordJson;
 import io.queztl.runner.anchor.AnchorProcess;
+import io.queztl.runner.checkpoint.CheckpointExport;
 import io.queztl.runner.control.ControlService;
 import io.queztl.vmm.config.VmException;
 import java.io.IOException;
@@ -102,6 +103,11 @@ public final class MigrationControl implements ControlServer.Handler {
             case Operation.MigrationCancel cancel ->
                     answer(connection, new Operation.Cancellation(cancel(cancel.migration())));
             case Operation.MigrationFinish finish -> answer(connection, finish(finish));
+            case Operation.Checkpoint request -> {
+                awaitArrival();
+                new CheckpointExport(vm.machine(), vm.disks().configs(), vm.lock().vm().folder())
+                        .serve(request, connection);
+            }
             case Operation.Stop stop -> stop(operation, stop.force(), connection);
             case Operation.Shutdown _ -> stop(operation, false, connection);
             case Operation.Pause _,

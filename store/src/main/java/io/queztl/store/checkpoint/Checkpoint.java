@@ -20,6 +20,7 @@ import org.jspecify.annotations.Nullable;
  * @param sequence orders the checkpoints of an epoch
  * @param taken it has all that the guest had written by then
  * @param spec the VM's description; paths in the VM's folder are relative
+ * @param needsImage whether its boot needs the image of the image store
  * @param contents the unchanging files, by their paths in the folder
  */
 public record Checkpoint(
@@ -29,6 +30,7 @@ public record Checkpoint(
         Instant taken,
         VmMetadata metadata,
         String spec,
+        boolean needsImage,
         Map<String, Content> contents,
         List<Part> parts) {
     /** Puts older checkpoints first. */
@@ -53,9 +55,14 @@ public record Checkpoint(
      * @param name its path in the VM's folder, unless its kind says otherwise
      * @param backing what the units that are not stored read as, relative to the part; null for
      *     zeros
+     * @param labels those of a volume
      */
     public record Target(
-            Kind kind, String name, ImageFormat format, UnlockedImage.@Nullable Backing backing) {
+            Kind kind,
+            String name,
+            ImageFormat format,
+            UnlockedImage.@Nullable Backing backing,
+            Map<String, String> labels) {
         /** Returns what identifies a part in successive checkpoints. */
         public String key() {
             return kind + ":" + name;
@@ -96,7 +103,8 @@ public record Checkpoint(
 
     /** Returns a copy with the description that another node needs. */
     public Checkpoint withSpec(String other) {
-        return new Checkpoint(name, epoch, sequence, taken, metadata, other, contents, parts);
+        return new Checkpoint(
+                name, epoch, sequence, taken, metadata, other, needsImage, contents, parts);
     }
 
     /** Returns whether another checkpoint restores the same VM, whenever it was taken. */
@@ -105,6 +113,7 @@ public record Checkpoint(
                 && epoch == other.epoch
                 && metadata.equals(other.metadata)
                 && spec.equals(other.spec)
+                && needsImage == other.needsImage
                 && contents.equals(other.contents)
                 && parts.equals(other.parts);
     }

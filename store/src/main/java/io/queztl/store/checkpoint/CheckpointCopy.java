@@ -285,7 +285,7 @@ public final class CheckpointCopy implements AutoCloseable {
         }
     }
 
-    private final class StoredUnits implements DiskUnits {
+    private final class StoredUnits implements HashedUnits {
         private final long sequence;
         private final Checkpoint.Part part;
         private final Map<Integer, CopyRoot.Index> indexes = new HashMap<>();
@@ -322,6 +322,11 @@ public final class CheckpointCopy implements AutoCloseable {
                 indexAt(each).addUnits(each, units);
             }
             return units;
+        }
+
+        @Override
+        public byte[] hash(int unit) throws IOException {
+            return indexAt(unit / UnitIndex.UNITS).hash(unit);
         }
 
         @Override

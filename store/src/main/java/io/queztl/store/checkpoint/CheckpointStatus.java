@@ -1,7 +1,9 @@
 package io.queztl.store.checkpoint;
 
 import io.queztl.api.CheckpointInfo;
+import io.queztl.base.CommandException;
 import io.queztl.linux.DurableFiles;
+import io.queztl.store.vm.StoredDefinition;
 import io.queztl.store.vm.StoredVm;
 import io.queztl.store.vm.VmFile;
 import java.io.IOException;
@@ -20,8 +22,7 @@ import org.jspecify.annotations.Nullable;
  */
 public record CheckpointStatus(
         @Nullable Instant taken, List<String> nodes, @Nullable String problem) {
-    /** Its name in the VM's folder. */
-    public static final String FILE = ".checkpoint.json";
+    private static final String FILE = ".checkpoint.json";
 
     /** Returns the status of a VM; null if it has none. */
     public static @Nullable CheckpointStatus read(StoredVm vm) {
@@ -37,8 +38,21 @@ public record CheckpointStatus(
         DurableFiles.writeUnsynced(vm.folder().resolve(FILE), VmFile.text(this));
     }
 
-    /** Returns what users see at a time. */
-    public CheckpointInfo info(Instant now) {
+    /** Returns what users see of a VM; null unless it fails over. */
+    public static @Nullable CheckpointInfo info(StoredVm vm) {
+        try {
+            if (!StoredDefinition.placement(vm).failsOver()) {
+                return null;
+            }
+        } catch (CommandException e) {
+            return null; // a start reports the damage
+        }
+        return read(vm) instanceof CheckpointStatus status
+                ? status.info(Instant.now())
+                : CheckpointInfo.NONE;
+    }
+
+    private CheckpointInfo info(Instant now) {
         return new CheckpointInfo(
                 Objects.toString(taken, null),
                 taken == null ? null : Math.max(0, Duration.between(taken, now).toSeconds()),

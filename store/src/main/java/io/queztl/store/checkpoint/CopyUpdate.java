@@ -151,11 +151,24 @@ public final class CopyUpdate implements AutoCloseable {
         return lastSlot;
     }
 
-    /** Makes this the copy's checkpoint, atomically and durably. */
-    public void commit() throws IOException {
+    /** Work that no other update may come between. */
+    @FunctionalInterface
+    public interface Step {
+        /** Does it. */
+        void run() throws IOException;
+    }
+
+    /**
+     * Makes this the copy's checkpoint, atomically and durably.
+     *
+     * @param before creates the other files that it needs
+     * @param after deletes those that only its predecessor needed
+     */
+    public void commit(Step before, Step after) throws IOException {
         synchronized (copy) {
             try {
                 copy.requireCurrent(this);
+                before.run();
                 writeIndex();
                 Map<String, List<CopyRoot.Index>> all = new TreeMap<>();
                 for (int i = 0; i < indexes.size(); i++) {
@@ -164,6 +177,7 @@ public final class CopyUpdate implements AutoCloseable {
                             List.copyOf(indexes.get(i).values()));
                 }
                 copy.commit(new CopyRoot(next, all), slots);
+                after.run();
             } finally {
                 close();
             }

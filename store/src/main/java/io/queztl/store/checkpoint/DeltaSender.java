@@ -89,7 +89,9 @@ public final class DeltaSender {
             int first = number * UnitIndex.UNITS;
             for (int unit = first; unit < first + UnitIndex.UNITS; unit++) {
                 if (selected.get(unit)) {
-                    sendIfDifferent(read(position, source, unit), theirs);
+                    if (!isKnownEqual(source, unit, theirs)) {
+                        sendIfDifferent(read(position, source, unit), theirs);
+                    }
                 } else if (theirs.slot(unit) != UnitIndex.ABSENT) {
                     out.send(
                             UnitMessage.withoutData(UnitMessage.Kind.ABSENT, position, unit)
@@ -125,6 +127,13 @@ public final class DeltaSender {
 
     private static IOException invalidHashes() {
         return new IOException("the holder has sent invalid hashes");
+    }
+
+    private static boolean isKnownEqual(Source source, int unit, UnitIndex theirs)
+            throws IOException {
+        return source.units() instanceof HashedUnits stored
+                && theirs.slot(unit) > 0
+                && Arrays.equals(stored.hash(unit), theirs.hash(unit));
     }
 
     private void sendIfDifferent(UnitMessage message, UnitIndex theirs) throws IOException {

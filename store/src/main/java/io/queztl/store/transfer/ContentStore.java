@@ -144,6 +144,28 @@ public final class ContentStore {
         }
     }
 
+    /**
+     * Keeps content from being collected, by a durable link elsewhere in the data folder. An entry
+     * that is missing is restored from that link.
+     *
+     * @throws IOException if neither has the content
+     */
+    public void keep(Content content, Path link) throws IOException {
+        Path entry = DataFolder.createPrivate(root).resolve(content.digest());
+        offer(link, content);
+        if (!has(content)) {
+            throw new IOException(
+                    "the file with the SHA-256 %.12s is missing or damaged"
+                            .formatted(content.digest()));
+        }
+        if (!Files.exists(link) || !Files.isSameFile(link, entry)) {
+            Path folder = DurableFiles.createFolders(Objects.requireNonNull(link.getParent()));
+            Files.deleteIfExists(link);
+            Files.createLink(link, entry);
+            DurableFiles.syncFolder(folder);
+        }
+    }
+
     /** Creates a folder for {@link #add}; the caller deletes it with {@link CacheFolder#delete}. */
     public Path workFolder() throws IOException {
         return WorkFolder.make(DataFolder.createPrivate(root), NEW);

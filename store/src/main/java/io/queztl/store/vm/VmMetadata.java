@@ -49,6 +49,11 @@ public record VmMetadata(
         return new VmMetadata(created, folder, restart, now, labels, health);
     }
 
+    /** Returns a copy whose relative paths start in another folder. */
+    public VmMetadata in(Path other) {
+        return new VmMetadata(created, other, restart, wanted, labels, health);
+    }
+
     /** Returns a copy with another health check. */
     public VmMetadata with(@Nullable HealthCheck check) {
         return new VmMetadata(created, folder, restart, wanted, labels, check);

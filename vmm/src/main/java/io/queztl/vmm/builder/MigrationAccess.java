@@ -1,6 +1,7 @@
 package io.queztl.vmm.builder;
 
 import io.queztl.devices.power.GenerationId;
+import io.queztl.images.disk.CopyBeforeWrite;
 import io.queztl.images.disk.MigratableImage;
 import io.queztl.linux.HostFile;
 import io.queztl.machine.cpu.Accelerator;
@@ -18,7 +19,8 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * The internals of a machine for the package {@code vmm.migration}, which is the only intended user
- * besides tests. One thread drives a migration, from {@link #begin} to {@link #allowClose}.
+ * besides checkpoints and tests. One thread drives a migration, from {@link #begin} to {@link
+ * #allowClose}.
  */
 public final class MigrationAccess {
     private final VirtualMachine machine;
@@ -70,6 +72,16 @@ public final class MigrationAccess {
     /** The disks, in the order of the configuration. */
     public List<MigratableImage> disks() {
         return List.copyOf(board.images);
+    }
+
+    /** A disk as the guest writes it, for a checkpoint. */
+    public CopyBeforeWrite writtenDisk(int index) {
+        return board.disks.get(index).image();
+    }
+
+    /** The firmware's variables, for a checkpoint; empty if there are none. */
+    public byte[] variables() {
+        return board.variables == null ? new byte[0] : board.variables.content();
     }
 
     /** The device that holds the generation ID. */

@@ -1,0 +1,217 @@
+package io.queztl.cluster.checkpoint;
+
+import io.queztl.api.control.ControlClient;
+import io.queztl.api.control.Operation;
+import io.queztl.api.control.Operations;
+import io.queztl.base.CommandException;
+import io.queztl.base.files.RuntimeFolder;
+import io.queztl.cluster.migration.FolderSurvey;
+import io.queztl.images.disk.DiskUnits;
+import io.queztl.images.disk.ImageOptions;
+import io.queztl.images.disk.Images;
+import io.queztl.images.disk.MigratableImage;
+import io.queztl.images.disk.UnlockedImage;
+import io.queztl.node.LocalNode;
+import io.queztl.store.checkpoint.Checkpoint;
+import io.queztl.store.checkpoint.DeltaSender;
+import io.queztl.store.checkpoint.UnitStream;
+import io.queztl.store.vm.OutputLog;
+import io.queztl.store.vm.StoredVm;
+import java.io.IOException;
+import java.nio.file.NoSuchFileException;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.BitSet;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * One checkpoint on the VM's own node. The disks of a running VM are frozen by its process, at one
+ * instant. Other files are read without a lock, so that the VM can start meanwhile; {@link
+ * #confirm} then fails.
+ */
+final class Capture implements AutoCloseable {
+    /** How much of the end of a log is kept, in whole blocks of its format. */
+    private static final int LOG_BLOCKS = 4;
+
+    private static final int LOG_BLOCK = 1 << 20;
+
+    private final StoredVm vm;
+    private final Instant taken = Instant.now();
+    private final @Nullable ControlClient runner;
+    private final CheckpointPlan plan;
+    private final List<DeltaSender.Source> sources = new ArrayList<>();
+
+    /** The disks that no process has frozen. */
+    private final List<CheckpointPlan.Stamped> resting = new ArrayList<>();
+
+    /** The checkpoint cannot be taken, whichever node is to receive it. */
+    static final class Failure extends IOException {
+        private static final long serialVersionUID = 1L;
+
+        private Failure(Exception cause) {
+            super(
+                    cause instanceof NoSuchFileException
+                            ? cause.getMessage() + " is missing"
+                            : cause.getMessage(),
+                    cause);
+        }
+    }
+
+    Capture(LocalNode node, StoredVm vm) throws Failure {
+        this.vm = vm;
+        ControlClient client = null;
+        try {
+            if (vm.running()) {
+                client = ControlClient.connect(RuntimeFolder.of(node.home()), vm.title());
+                // A process that answers has created its disks, so the plan will list them all.
+                Operations.ask(client, new Operation.Info());
+            }
+            plan = CheckpointPlan.of(node, vm);
+        } catch (IOException | CommandException e) {
+            if (client != null) {
+                client.close();
+            }
+            throw new Failure(e);
+        }
+        runner = client;
+    }
+
+    CheckpointPlan plan() {
+        return plan;
+    }
+
+    /** The checkpoint has all that the guest had written by then. */
+    Instant taken() {
+        return taken;
+    }
+
+    /**
+     * Fixes the checkpoint's instant, and returns its parts.
+     *
+     * @param parent the holder's checkpoint; null if it has none
+     */
+    List<DeltaSender.Source> freeze(@Nullable Checkpoint parent) throws Failure {
+        try {
+            List<Operation.FrozenFile> frozen =
+                    runner == null ? List.of() : Operations.ask(runner, request(parent)).files();
+            List<String> files = frozen.stream().map(Operation.FrozenFile::file).toList();
+            for (CheckpointPlan.Item item : plan.items()) {
+                int position = files.indexOf(item.file().toString());
+                if (runner == null || position < 0) {
+                    sources.add(fromFile(item));
+                    continue;
+                }
+                Operation.FrozenFile disk = frozen.get(position);
+                sources.add(
+                        new DeltaSender.Source(
+                                new Checkpoint.Part(item.target(), disk.size(), disk.stamp()),
+                                UnitStream.remote(runner.connection(), position, disk.size()),
+                                disk.incremental()));
+            }
+            return sources;
+        } catch (IOException | CommandException e) {
+            throw new Failure(e);
+        }
+    }
+
+    private Operation.Checkpoint request(@Nullable Checkpoint parent) {
+        List<Operation.CheckpointFile> files = new ArrayList<>();
+        for (CheckpointPlan.Item item : plan.items()) {
+            if (item.target().kind() != Checkpoint.Kind.FILE || isAttached(item)) {
+                Checkpoint.Part old = parent == null ? null : parent.part(item.target());
+                files.add(
+                        new Operation.CheckpointFile(
+                                item.file().toString(),
+                                old == null ? null : old.stamp(),
+                                item.target().backing() != null));
+            }
+        }
+        return new Operation.Checkpoint(files);
+    }
+
+    /** Such a file has the firmware's variables. */
+    private static boolean isAttached(CheckpointPlan.Item item) {
+        return item.target().name().startsWith(FolderSurvey.ATTACHED);
+    }
+
+    private DeltaSender.Source fromFile(CheckpointPlan.Item item) throws IOException {
+        Checkpoint.Target target = item.target();
+        CheckpointPlan.Stamped file = CheckpointPlan.Stamped.of(item.file());
+        boolean disk = target.kind() != Checkpoint.Kind.FILE;
+        if (disk) {
+            resting.add(file);
+        }
+        if (disk && runner != null) {
+            // Opening it fails if a process is writing it after all.
+            Images.open(item.file(), target.format(), new ImageOptions(true, item.overlay()))
+                    .close();
+        }
+        UnlockedImage image =
+                new UnlockedImage(
+                        item.file(),
+                        target.format(),
+                        item.overlay(),
+                        target.backing() == null
+                                ? MigratableImage.Baseline.ZEROES
+                                : MigratableImage.Baseline.BACKING);
+        boolean log = item.file().equals(vm.log()) || item.file().equals(OutputLog.file(vm));
+        return new DeltaSender.Source(
+                new Checkpoint.Part(target, image.size(), file.stamp()),
+                log ? new LogEnd(image) : image,
+                false);
+    }
+
+    /** Checks that what has been read was all of one instant. */
+    void confirm() throws Failure {
+        try {
+            if (runner == null && vm.running()) {
+                throw new IOException("the VM has started during the checkpoint");
+            }
+            for (CheckpointPlan.Stamped file : resting) {
+                file.requireUnchanged();
+            }
+            for (CheckpointPlan.Stamped file : plan.contents().values()) {
+                file.requireUnchanged();
+            }
+        } catch (IOException e) {
+            throw new Failure(e);
+        }
+    }
+
+    @Override
+    public void close() throws IOException {
+        if (runner != null) {
+            runner.close();
+        }
+        for (DeltaSender.Source source : sources) {
+            source.units().close();
+        }
+    }
+
+    /** Selects only the end of a log, whose beginning may be a hole anyway. */
+    private record LogEnd(DiskUnits log) implements DiskUnits {
+        @Override
+        public long size() {
+            return log.size();
+        }
+
+        @Override
+        public BitSet units() throws IOException {
+            BitSet units = log.units();
+            long dropped = Math.max(0, size() / LOG_BLOCK - LOG_BLOCKS);
+            units.clear(0, (int) (dropped * LOG_BLOCK / UNIT));
+            return units;
+        }
+
+        @Override
+        public boolean read(int unit, byte[] target) throws IOException {
+            return log.read(unit, target);
+        }
+
+        @Override
+        public void close() throws IOException {
+            log.close();
+        }
+    }
+}

@@ -1,0 +1,138 @@
+package io.queztl.cluster.checkpoint;
+
+import io.queztl.api.spec.DiskVolumes;
+import io.queztl.api.spec.VmSpec;
+import io.queztl.api.spec.VolumePaths;
+import io.queztl.cluster.migration.FolderSurvey;
+import io.queztl.images.disk.ImageFormat;
+import io.queztl.images.disk.UnlockedImage;
+import io.queztl.node.LocalNode;
+import io.queztl.store.checkpoint.Checkpoint;
+import io.queztl.store.snapshot.RestoredState;
+import io.queztl.store.vm.StoredVm;
+import io.queztl.store.vm.VmMetadata;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.attribute.BasicFileAttributes;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.TreeMap;
+
+/**
+ * What a checkpoint of one VM consists of. Making a plan only reads.
+ *
+ * @param spec with paths relative to the restored folder
+ * @param contents the unchanging files, by their paths in that folder
+ */
+record CheckpointPlan(
+        VmSpec spec,
+        VmMetadata metadata,
+        boolean needsImage,
+        Map<String, Stamped> contents,
+        List<Item> items) {
+    /** A file, and a text that changes when it is written or replaced. */
+    record Stamped(Path file, String stamp) {
+        static Stamped of(Path file) throws IOException {
+            BasicFileAttributes status = Files.readAttributes(file, BasicFileAttributes.class);
+            return new Stamped(
+                    file,
+                    "%s %d %s"
+                            .formatted(status.fileKey(), status.size(), status.lastModifiedTime()));
+        }
+
+        void requireUnchanged() throws IOException {
+            if (!equals(of(file))) {
+                throw new IOException(file + " has changed during the checkpoint");
+            }
+        }
+    }
+
+    /**
+     * The file that a part is read from.
+     *
+     * @param overlay whether its backing file is followed
+     */
+    record Item(Checkpoint.Target target, Path file, boolean overlay) {}
+
+    static CheckpointPlan of(LocalNode node, StoredVm vm) throws IOException {
+        FolderSurvey survey = FolderSurvey.of(node, vm);
+        // A restored VM boots, so it needs neither saved memory nor the order to resume it.
+        List<Path> memory = RestoredState.of(vm.folder()).memoryFiles();
+        Map<String, Stamped> contents = new TreeMap<>();
+        for (Map.Entry<String, Path> file : survey.contents().entrySet()) {
+            if (!memory.contains(file.getValue())) {
+                contents.put(file.getKey(), Stamped.of(file.getValue()));
+            }
+        }
+        List<Item> items = new ArrayList<>();
+        for (Map.Entry<String, Path> file : survey.files().entrySet()) {
+            if (isKept(file.getKey(), survey)) {
+                items.add(item(file.getKey(), file.getValue(), survey));
+            }
+        }
+        for (String name : DiskVolumes.localNames(survey.spec(), node.home())) {
+            Map<String, String> labels = node.volumes().get(name).labels();
+            items.add(
+                    new Item(
+                            new Checkpoint.Target(
+                                    Checkpoint.Kind.VOLUME, name, ImageFormat.RAW, null, labels),
+                            VolumePaths.disk(node.home(), name),
+                            false));
+        }
+        return new CheckpointPlan(
+                survey.spec(),
+                survey.metadata().in(Path.of("/")),
+                survey.needsImage(),
+                contents,
+                items.stream().distinct().toList());
+    }
+
+    private static boolean isKept(String name, FolderSurvey survey) {
+        return switch (name) {
+            case "restored/resume.json", "health.json" -> false;
+            case "root.qcow2" -> !survey.files().containsKey("restored/root.qcow2");
+            default -> true;
+        };
+    }
+
+    private static Item item(String name, Path file, FolderSurvey survey) throws IOException {
+        if (survey.disks().get(name) instanceof FolderSurvey.Disk disk) {
+            Checkpoint.Kind kind =
+                    disk.persistent() == null
+                            ? Checkpoint.Kind.DISK
+                            : Checkpoint.Kind.PERSISTENT_DISK;
+            String called = Objects.requireNonNullElse(disk.persistent(), name);
+            return new Item(
+                    new Checkpoint.Target(kind, called, disk.format(), null, Map.of()),
+                    file,
+                    disk.overlay());
+        }
+        if (!name.endsWith(".qcow2")) {
+            return new Item(
+                    new Checkpoint.Target(
+                            Checkpoint.Kind.FILE, name, ImageFormat.RAW, null, Map.of()),
+                    file,
+                    false);
+        }
+        // An overlay of the VM's own stays one if its backing file travels, too.
+        UnlockedImage.Backing backing = UnlockedImage.backing(file);
+        boolean kept = backing != null && survey.contents().containsKey(backingPath(name, backing));
+        return new Item(
+                new Checkpoint.Target(
+                        Checkpoint.Kind.DISK,
+                        name,
+                        ImageFormat.QCOW2,
+                        kept ? backing : null,
+                        Map.of()),
+                file,
+                true);
+    }
+
+    /** Returns the path of a backing file within the VM's folder, from that of its overlay. */
+    static String backingPath(String overlay, UnlockedImage.Backing backing) {
+        return Path.of(overlay).resolveSibling(backing.name()).toString();
+    }
+}

@@ -1,0 +1,279 @@
+package io.queztl.cluster.checkpoint;
+
+import io.queztl.api.resource.VolumeInfo;
+import io.queztl.api.spec.VmSpec;
+import io.queztl.api.spec.VmSpecJson;
+import io.queztl.api.spec.VolumePaths;
+import io.queztl.base.CommandException;
+import io.queztl.base.DebugLog;
+import io.queztl.base.ErrorCode;
+import io.queztl.base.files.CacheFolder;
+import io.queztl.base.files.Home;
+import io.queztl.base.json.Json;
+import io.queztl.cluster.content.ContentReceiver;
+import io.queztl.cluster.migration.FolderSurvey;
+import io.queztl.guests.oci.RootDisk;
+import io.queztl.images.disk.DiskImage;
+import io.queztl.images.disk.DiskUnits;
+import io.queztl.images.disk.ImageFormat;
+import io.queztl.images.disk.ImageOptions;
+import io.queztl.images.disk.Images;
+import io.queztl.images.disk.UnlockedImage;
+import io.queztl.linux.DurableFiles;
+import io.queztl.store.checkpoint.Checkpoint;
+import io.queztl.store.checkpoint.CheckpointCopy;
+import io.queztl.store.vm.Place;
+import io.queztl.store.vm.StoredVm;
+import io.queztl.store.vm.VmFile;
+import io.queztl.store.vm.VmStore;
+import io.queztl.store.volume.VolumeStore;
+import java.io.IOException;
+import java.lang.foreign.MemorySegment;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.attribute.PosixFilePermissions;
+import java.util.BitSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+
+/**
+ * Creates a VM's folder from a checkpoint. The folder appears in one step, as {@code ARRIVING},
+ * with the disks that belong outside it in {@code .restoring/KIND/NAME/disk}. Those are then moved
+ * into place, and the folder becomes {@code HERE}. A later call continues after a crash.
+ */
+final class FolderRestore {
+    private static final String STAGE = ".restoring";
+    private static final String DISK = "disk";
+    private static final String LABELS = "labels.json";
+    private static final List<Checkpoint.Kind> OUTSIDE =
+            List.of(Checkpoint.Kind.PERSISTENT_DISK, Checkpoint.Kind.VOLUME);
+
+    private final Home home;
+    private final VmStore vms;
+    private final VolumeStore volumes;
+
+    FolderRestore(Home home) {
+        this.home = home;
+        vms = VmStore.of(home);
+        volumes = VolumeStore.of(home);
+    }
+
+    /** Refuses a checkpoint that could not be restored, or that names files outside its VM. */
+    static void check(Checkpoint checkpoint, Home home) {
+        spec(checkpoint, home);
+        boolean valid = checkpoint.contents().keySet().stream().allMatch(FolderSurvey::isCopied);
+        for (Checkpoint.Part part : checkpoint.parts()) {
+            Checkpoint.Target target = part.target();
+            valid &=
+                    OUTSIDE.contains(target.kind())
+                            ? VolumePaths.isName(target.name()) && target.backing() == null
+                            : FolderSurvey.isCopied(target.name())
+                                    && hasBacking(checkpoint, target);
+            valid &= target.format() == ImageFormat.RAW || target.format() == ImageFormat.QCOW2;
+        }
+        if (!valid) {
+            throw CommandException.usage(
+                    "the checkpoint has a file with an invalid name or format.");
+        }
+    }
+
+    private static boolean hasBacking(Checkpoint checkpoint, Checkpoint.Target target) {
+        return target.backing() == null
+                || checkpoint
+                        .contents()
+                        .containsKey(CheckpointPlan.backingPath(target.name(), target.backing()));
+    }
+
+    static VmSpec spec(Checkpoint checkpoint, Home home) {
+        try {
+            if (Json.parse(checkpoint.spec()) instanceof Map<?, ?> members) {
+                return VmSpecJson.read(members, "the checkpoint", home);
+            }
+        } catch (Json.SyntaxException e) {
+            DebugLog.ended(FolderRestore.class, "the description in a checkpoint", e);
+        }
+        throw CommandException.usage("the checkpoint has an invalid description of its VM.");
+    }
+
+    static boolean isUnfinished(StoredVm vm) {
+        return Files.isDirectory(vm.folder().resolve(STAGE))
+                && vm.place().state() == Place.State.ARRIVING;
+    }
+
+    List<StoredVm> unfinished() {
+        return vms.folders().stream().filter(FolderRestore::isUnfinished).toList();
+    }
+
+    /**
+     * Continues an earlier restore of the same epoch.
+     *
+     * @return false if there was none
+     * @throws CommandException if the node has another folder of the VM
+     */
+    boolean resume(String id, String name, long epoch) throws IOException {
+        StoredVm vm = vms.folder(id);
+        if (vm == null) {
+            return false;
+        }
+        Place place = vm.place();
+        if (isUnfinished(vm) && place.epoch() < epoch) {
+            discard(vm);
+            return false;
+        }
+        if (place.epoch() != epoch || !isUnfinished(vm) && !vm.isHere()) {
+            throw conflict("this node has another copy of the VM in %s", vm.folder());
+        }
+        if (isUnfinished(vm)) {
+            finish(vm, name);
+        }
+        return true;
+    }
+
+    private static CommandException conflict(String format, Object what) {
+        return new CommandException(
+                ErrorCode.CONFLICT, "cannot restore the VM: " + format.formatted(what) + ".");
+    }
+
+    /** Creates the stopped VM. The content store has the checkpoint's unchanging files. */
+    void create(String id, String name, long epoch, Checkpoint checkpoint, CheckpointCopy copy)
+            throws IOException {
+        if (vms.hasFolderNamed(name)) {
+            throw conflict("this node has another VM '%s'; rename it", name);
+        }
+        for (Checkpoint.Part part : checkpoint.parts()) {
+            requireFree(part.target().kind(), part.target().name());
+        }
+        StoredVm vm =
+                vms.create(
+                        id,
+                        checkpoint.metadata().in(vms.path(id)),
+                        checkpoint.spec(),
+                        draft -> {
+                            draft.place(new Place(epoch, Place.State.ARRIVING, null));
+                            Files.createDirectory(draft.folder().resolve(STAGE));
+                            new ContentReceiver(home).place(checkpoint.contents(), draft.folder());
+                            for (Checkpoint.Part part : checkpoint.parts()) {
+                                write(part.target(), copy.read(checkpoint.sequence(), part), draft);
+                            }
+                        });
+        finish(vm, name);
+    }
+
+    private Path outside(Checkpoint.Kind kind, String name) {
+        return kind == Checkpoint.Kind.VOLUME
+                ? VolumePaths.disk(home, name)
+                : RootDisk.persistentFile(name, home);
+    }
+
+    private void requireFree(Checkpoint.Kind kind, String name) {
+        if (kind == Checkpoint.Kind.VOLUME && volumes.find(name) != null) {
+            throw conflict("this node has a volume '%s' of its own; delete it", name);
+        }
+        if (kind == Checkpoint.Kind.PERSISTENT_DISK && Files.exists(outside(kind, name))) {
+            throw conflict(
+                    "this node has a persistent disk of its own in %s; delete it",
+                    outside(kind, name));
+        }
+    }
+
+    private static Path stage(StoredVm vm, Checkpoint.Kind kind) {
+        return vm.folder().resolve(STAGE).resolve(kind.name());
+    }
+
+    private static List<String> staged(StoredVm vm, Checkpoint.Kind kind) {
+        String[] names = stage(vm, kind).toFile().list();
+        return names == null ? List.of() : List.of(names);
+    }
+
+    private static void write(Checkpoint.Target target, DiskUnits units, StoredVm draft)
+            throws IOException {
+        Path file =
+                OUTSIDE.contains(target.kind())
+                        ? stage(draft, target.kind()).resolve(target.name()).resolve(DISK)
+                        : draft.folder().resolve(target.name());
+        Files.createDirectories(Objects.requireNonNull(file.getParent()));
+        if (target.kind() == Checkpoint.Kind.VOLUME) {
+            VmFile.write(file.resolveSibling(LABELS), target);
+        }
+        if (target.backing() instanceof UnlockedImage.Backing backing) {
+            Images.createOverlay(file, file.resolveSibling(backing.name()), backing.format());
+            Images.rebase(file, backing.name());
+        } else {
+            Images.create(file, target.format(), units.size(), DiskUnits.UNIT, 3);
+        }
+        Files.setPosixFilePermissions(file, PosixFilePermissions.fromString("rw-------"));
+        if (target.kind() != Checkpoint.Kind.FILE) {
+            Images.record(file, target.format());
+        }
+        try (DiskImage image =
+                Images.open(
+                        file, target.format(), new ImageOptions(false, target.backing() != null))) {
+            if (image.size() != units.size()) {
+                image.resize(units.size());
+            }
+            copy(units, image);
+        }
+    }
+
+    private static void copy(DiskUnits from, DiskImage to) throws IOException {
+        byte[] buffer = new byte[DiskUnits.UNIT];
+        BitSet units = from.units();
+        for (int unit = units.nextSetBit(0); unit >= 0; unit = units.nextSetBit(unit + 1)) {
+            long offset = (long) unit * DiskUnits.UNIT;
+            long length = Math.min(DiskUnits.UNIT, from.size() - offset);
+            if (from.read(unit, buffer)) {
+                to.write(offset, MemorySegment.ofArray(buffer).asSlice(0, length));
+            } else {
+                to.writeZeroes(offset, length, true);
+            }
+        }
+    }
+
+    private void finish(StoredVm vm, String name) throws IOException {
+        for (Checkpoint.Kind kind : OUTSIDE) {
+            for (String disk : staged(vm, kind)) {
+                Path file = stage(vm, kind).resolve(disk).resolve(DISK);
+                if (!Files.exists(file)) {
+                    continue; // moved before a crash
+                }
+                if (kind == Checkpoint.Kind.VOLUME) {
+                    volumes.createForDisk(
+                            disk,
+                            VmFile.read(file.resolveSibling(LABELS), Checkpoint.Target.class)
+                                    .labels());
+                }
+                DurableFiles.createFolders(Objects.requireNonNull(outside(kind, disk).getParent()));
+                DurableFiles.move(file, outside(kind, disk));
+                DurableFiles.sync(
+                        outside(kind, disk)); // it was copied if that is another file system
+            }
+        }
+        vms.adopt(vm, name);
+        vm.place(vm.place().with(Place.State.HERE));
+        CacheFolder.delete(vm.folder().resolve(STAGE));
+    }
+
+    /**
+     * Deletes an unfinished folder, and the disks that it has put outside. No guest has run on
+     * them.
+     */
+    void discard(StoredVm vm) throws IOException {
+        for (Checkpoint.Kind kind : OUTSIDE) {
+            for (String disk : staged(vm, kind)) {
+                Path staged = stage(vm, kind).resolve(disk);
+                if (!Files.exists(staged.resolve(DISK))) {
+                    DurableFiles.delete(outside(kind, disk));
+                }
+                if (kind == Checkpoint.Kind.VOLUME
+                        && volumes.find(disk) instanceof VolumeInfo volume
+                        && volume.disk() instanceof VolumeInfo.Disk empty
+                        && !empty.shared()
+                        && !Files.exists(outside(kind, disk))) {
+                    volumes.remove(volume);
+                }
+            }
+        }
+        vms.discard(vm);
+    }
+}

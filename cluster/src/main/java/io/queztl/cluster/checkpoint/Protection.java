@@ -1,0 +1,230 @@
+package io.queztl.cluster.checkpoint;
+
+import io.queztl.base.DebugLog;
+import io.queztl.cluster.member.Cluster;
+import io.queztl.cluster.state.CheckpointHolders.Holders;
+import io.queztl.cluster.state.ClusterState;
+import io.queztl.cluster.state.Member;
+import io.queztl.cluster.state.Setting;
+import io.queztl.cluster.state.VmRecord;
+import io.queztl.store.checkpoint.CheckpointStatus;
+import io.queztl.store.vm.Place;
+import io.queztl.store.vm.StoredVm;
+import java.io.IOException;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.Comparator;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
+import java.util.TreeMap;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Protects one VM of this node: runs a {@link Feed} for each holder, keeps the list of holders in
+ * the cluster's state, and records for {@code ps} how old the checkpoint is.
+ */
+final class Protection implements Feed.Listener, AutoCloseable {
+    /** How many intervals a holder may be behind the other, and still restore the VM. */
+    private static final int LAG_INTERVALS = 2;
+
+    /** After how many intervals of failures a holder is replaced. */
+    private static final int FAILING_INTERVALS = 4;
+
+    /** How long a replaced holder is avoided. */
+    private static final Duration AVOIDED = Duration.ofMinutes(10);
+
+    /** A shorter failure, as while the VM starts, is not reported. */
+    private static final Duration PASSING = Duration.ofSeconds(3);
+
+    private final Cluster cluster;
+    private final StoredVm vm;
+    private final Instant started = Instant.now();
+
+    // guarded by this
+    private final Map<String, Feed> feeds = new HashMap<>();
+    private final Map<String, Instant> confirmed = new HashMap<>();
+    private final Map<String, Trouble> troubles = new TreeMap<>();
+    private long sequence;
+    private @Nullable Object phase;
+    private @Nullable CheckpointStatus published;
+
+    /** Failures in a row; the times are those of {@link System#nanoTime}. */
+    private record Trouble(String problem, boolean ofHolder, long first, long last) {
+        boolean outlasts(Duration time) {
+            return last - first >= time.toNanos();
+        }
+    }
+
+    Protection(Cluster cluster, StoredVm vm) {
+        this.cluster = cluster;
+        this.vm = vm;
+        // What the holders had before the daemon's restart is still there.
+        if (CheckpointStatus.read(vm) instanceof CheckpointStatus last
+                && last.taken() instanceof Instant taken) {
+            last.nodes().forEach(node -> confirmed.put(node, taken));
+        }
+    }
+
+    static Duration interval(ClusterState state) {
+        return Duration.ofSeconds((long) state.settings().number(Setting.CHECKPOINT_INTERVAL));
+    }
+
+    /** Returns the folder of a VM that this node has to protect; otherwise null. */
+    static @Nullable StoredVm ownFolder(Cluster cluster, ClusterState state, VmRecord record) {
+        if (!record.node().equals(cluster.self())
+                || !record.placement().failsOver()
+                || state.failovers().isPending(record.id())) {
+            return null;
+        }
+        StoredVm vm =
+                new StoredVm(record.id(), record.name(), cluster.local().store().path(record.id()));
+        if (!vm.exists()) {
+            return null;
+        }
+        Place place = vm.place();
+        return place.hidden() || place.epoch() < state.failovers().since(record.id()) ? null : vm;
+    }
+
+    /** Follows the state, and returns the holders that it should list. */
+    synchronized Holders step(ClusterState state) {
+        Holders listed = state.checkpoints().of(vm.id());
+        Set<String> targets = new HashSet<>(listed.all());
+        targets.retainAll(state.members().keySet());
+        targets.remove(cluster.self());
+        for (String node : List.copyOf(feeds.keySet())) {
+            if (!targets.contains(node)) {
+                Objects.requireNonNull(feeds.remove(node)).close();
+            }
+        }
+        confirmed.keySet().retainAll(targets);
+        troubles.values()
+                .removeIf(trouble -> System.nanoTime() - trouble.last() > AVOIDED.toNanos());
+        // A stop is followed by a last checkpoint at once.
+        Object now = List.of(vm.running(), interval(state));
+        if (!now.equals(phase)) {
+            phase = now;
+            feeds.values().forEach(Feed::wake);
+        }
+        targets.forEach(
+                node -> feeds.computeIfAbsent(node, _ -> new Feed(cluster, vm.id(), node, this)));
+        publish();
+        Duration interval = cluster.scaled(interval(state));
+        List<HolderPlan.Candidate> others =
+                state.members().values().stream()
+                        .filter(member -> !member.name().equals(cluster.self()))
+                        .map(member -> candidate(member, interval))
+                        .toList();
+        return HolderPlan.next(
+                vm.id(),
+                cluster.self(),
+                listed,
+                others,
+                started,
+                interval.multipliedBy(LAG_INTERVALS));
+    }
+
+    private HolderPlan.Candidate candidate(Member member, Duration interval) {
+        return new HolderPlan.Candidate(
+                member.name(),
+                cluster.health().apply(member.name()) != null,
+                member.drained(),
+                troubles.get(member.name()) instanceof Trouble trouble
+                        && trouble.ofHolder()
+                        && trouble.outlasts(interval.multipliedBy(FAILING_INTERVALS)),
+                confirmed.get(member.name()));
+    }
+
+    @Override
+    public synchronized long nextSequence() {
+        // From the clock, so that it also grows across restarts of the daemon.
+        sequence = Math.max(sequence + 1, System.currentTimeMillis());
+        return sequence;
+    }
+
+    @Override
+    public synchronized void confirmed(String node, Instant taken) {
+        if (feeds.containsKey(node)) {
+            confirmed.put(node, taken);
+            troubles.remove(node);
+            publish();
+        }
+    }
+
+    @Override
+    public synchronized void failed(String node, String problem, boolean ofHolder) {
+        long now = System.nanoTime();
+        Trouble last = troubles.get(node);
+        String text =
+                ofHolder
+                        ? "cannot send it to node '%s': %s".formatted(node, problem)
+                        : "cannot take it: " + problem;
+        troubles.put(
+                node,
+                new Trouble(
+                        text,
+                        ofHolder,
+                        last == null || last.ofHolder() != ofHolder ? now : last.first(),
+                        now));
+    }
+
+    /** The age is that of the oldest checkpoint that a failover might use. */
+    private void publish() {
+        ClusterState state = cluster.store().current();
+        List<String> nodes =
+                state.checkpoints().holders(vm.id()).stream()
+                        .filter(confirmed::containsKey)
+                        .toList();
+        CheckpointStatus status =
+                new CheckpointStatus(
+                        nodes.stream()
+                                .map(confirmed::get)
+                                .min(Comparator.naturalOrder())
+                                .orElse(null),
+                        nodes,
+                        problem(state));
+        if (status.equals(published)) {
+            return;
+        }
+        if (status.problem() != null
+                && (published == null || !status.problem().equals(published.problem()))) {
+            cluster.log()
+                    .accept(
+                            "the checkpoint of VM '%s': %s"
+                                    .formatted(vm.title(), status.problem()));
+        }
+        published = status;
+        try {
+            status.write(vm);
+        } catch (IOException e) {
+            // The VM is being deleted, or the disk is full. The old status only looks older.
+            DebugLog.ended(Protection.class, "the status of a checkpoint", e);
+        }
+    }
+
+    private @Nullable String problem(ClusterState state) {
+        boolean alone =
+                state.members().values().stream()
+                        .allMatch(
+                                member -> member.drained() || member.name().equals(cluster.self()));
+        if (alone && feeds.isEmpty()) {
+            return "no other node can keep it; add a node, or end a drain";
+        }
+        return troubles.entrySet().stream()
+                .filter(each -> feeds.containsKey(each.getKey()))
+                .map(Map.Entry::getValue)
+                .filter(trouble -> trouble.outlasts(cluster.scaled(PASSING)))
+                .map(Trouble::problem)
+                .findFirst()
+                .orElse(null);
+    }
+
+    @Override
+    public synchronized void close() {
+        feeds.values().forEach(Feed::close);
+        feeds.clear();
+    }
+}
