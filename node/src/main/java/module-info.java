@@ -14,4 +14,5 @@ module io.queztl.node {
     exports io.queztl.node;
     exports io.queztl.node.link;
     exports io.queztl.node.migration;
+    exports io.queztl.node.serve;
 }

@@ -5,6 +5,7 @@ import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
 import io.queztl.base.files.Home;
 import io.queztl.base.process.HostIo;
+import io.queztl.base.process.NameCache;
 import io.queztl.linux.Terminal;
 import io.queztl.runner.ExitStatus;
 import java.nio.file.Path;
@@ -88,6 +89,7 @@ public final class DaemonCommand implements Callable<Integer> {
                     ErrorCode.INVALID_ARGUMENT,
                     "--log takes 'text' or 'json', not '%s'.".formatted(log));
         }
+        NameCache.shorten();
         DaemonService daemon =
                 ServiceLoader.load(DaemonService.class)
                         .findFirst()

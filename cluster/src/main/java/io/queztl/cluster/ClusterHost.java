@@ -3,6 +3,7 @@ package io.queztl.cluster;
 import io.queztl.api.Node;
 import io.queztl.api.cluster.ClusterService;
 import io.queztl.api.cluster.GroupService;
+import io.queztl.api.cluster.Invitations;
 import io.queztl.api.cluster.MigrationService;
 import io.queztl.api.rpc.RpcServer;
 import io.queztl.cluster.member.Cluster;
@@ -92,6 +93,7 @@ public final class ClusterHost implements AutoCloseable {
         members.resume();
         RpcServer server = new RpcServer(local.home());
         server.add(Node.class, node);
+        server.add(Invitations.class, members.invitations());
         listener = LocalListener.open(local.home(), server);
     }
 

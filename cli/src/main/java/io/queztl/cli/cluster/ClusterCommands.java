@@ -49,6 +49,7 @@ public final class ClusterCommands extends CommandGroup {
                 .addSubcommand(new DrainCommand(home, io))
                 .addSubcommand(new Leave(home, io))
                 .addSubcommand(new Recover(home, io))
+                .addSubcommand(new ServeCommand(home, io))
                 .addSubcommand(new DemoCommand(home, io));
     }
 

@@ -1,6 +1,7 @@
 package io.queztl.cluster.member;
 
 import io.queztl.api.cluster.NodeAddress;
+import io.queztl.api.cluster.NodeName;
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
 import io.queztl.cluster.raft.RaftNode;
@@ -26,7 +27,7 @@ final class AdmissionService implements Admission {
 
     @Override
     public String join(String secret, Member member, int supported) throws InterruptedException {
-        NodeSetup.requireName(member.name());
+        NodeName.require(member.name());
         if (!member.fingerprint().matches("[0-9a-f]{64}") || supported < 1) {
             throw CommandException.usage("invalid request to join the cluster.");
         }

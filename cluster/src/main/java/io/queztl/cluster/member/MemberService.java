@@ -2,6 +2,7 @@ package io.queztl.cluster.member;
 
 import io.queztl.api.cluster.ClusterService;
 import io.queztl.api.cluster.ClusterStatus;
+import io.queztl.api.cluster.Invitations;
 import io.queztl.api.cluster.NodeAddress;
 import io.queztl.api.cluster.SettingInfo;
 import io.queztl.base.CommandException;
@@ -201,6 +202,11 @@ public final class MemberService implements ClusterService, AutoCloseable {
                         new MemberChange.IssueToken(
                                 JoinToken.hash(token.secret()), now, now + validity.toMillis()));
         return token.encode();
+    }
+
+    /** Returns the service for nodes that join by themselves. */
+    public Invitations invitations() {
+        return (name, address) -> new InvitationService(member(), this).invite(name, address);
     }
 
     @Override

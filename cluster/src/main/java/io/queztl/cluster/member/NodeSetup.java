@@ -1,6 +1,7 @@
 package io.queztl.cluster.member;
 
 import io.queztl.api.cluster.NodeAddress;
+import io.queztl.api.cluster.NodeName;
 import io.queztl.api.rpc.RpcClient;
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
@@ -29,12 +30,10 @@ import java.security.cert.CertificateException;
 import java.time.Duration;
 import java.util.Objects;
 import java.util.UUID;
-import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /** Writes the files that make a node a member, and deletes them. {@link MemberFile} is last. */
 final class NodeSetup {
-    private static final Pattern NAME = Pattern.compile("[A-Za-z0-9][A-Za-z0-9._-]{0,62}");
     private static final NodeAddress LOOPBACK =
             new NodeAddress("127.0.0.1", NodeAddress.DEFAULT_PORT);
 
@@ -52,25 +51,9 @@ final class NodeSetup {
         joining = folder.resolve("joining.key");
     }
 
-    static String requireName(String name) {
-        if (!NAME.matcher(name).matches()) {
-            throw CommandException.usage(
-                    "invalid node name '%s'; give --name up to 63 letters, digits, '.', '_' and '-', beginning with a letter or digit."
-                            .formatted(name));
-        }
-        return name;
-    }
-
-    private static String name(@Nullable String given) throws IOException {
-        return requireName(
-                given != null
-                        ? given
-                        : Files.readString(Path.of("/proc/sys/kernel/hostname")).strip());
-    }
-
     /** Founds a cluster. */
     void init(@Nullable String givenName, @Nullable NodeAddress givenAddress) throws IOException {
-        String name = name(givenName);
+        String name = NodeName.orHostName(givenName);
         NodeAddress address = Objects.requireNonNullElse(givenAddress, LOOPBACK);
         occupy(address).close();
         Identity key = Identity.generate();
@@ -88,7 +71,7 @@ final class NodeSetup {
             @Nullable NodeAddress givenAddress,
             Duration timeout)
             throws IOException, InterruptedException {
-        String name = name(givenName);
+        String name = NodeName.orHostName(givenName);
         NodeAddress address = Objects.requireNonNullElse(givenAddress, LOOPBACK);
         requireSameReach(token.address(), address);
         // The member connects to this socket, to check the address.

@@ -4,6 +4,7 @@ import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
 import io.queztl.base.files.Home;
 import io.queztl.base.files.LockFile;
+import io.queztl.base.process.NameCache;
 import io.queztl.base.tls.Identity;
 import io.queztl.linux.DurableFiles;
 import io.queztl.linux.Terminal;
@@ -52,6 +53,7 @@ public final class LinkMain {
             Runtime.getRuntime().halt(ErrorCode.INTERNAL.exitStatus());
         });
         Terminal.leaveSession();
+        NameCache.shorten();
         try {
             new LinkMain(new Home(System.getenv())).run();
             System.exit(0);

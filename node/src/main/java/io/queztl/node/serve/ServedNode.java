@@ -1,0 +1,225 @@
+package io.queztl.node.serve;
+
+import io.queztl.api.Node;
+import io.queztl.api.cluster.ClusterStatus;
+import io.queztl.api.cluster.Invitations;
+import io.queztl.api.cluster.NodeAddress;
+import io.queztl.base.CommandException;
+import io.queztl.base.ErrorCode;
+import io.queztl.base.files.DataFolder;
+import io.queztl.base.files.Home;
+import io.queztl.node.DaemonClient;
+import io.queztl.node.LocalNode;
+import io.queztl.store.cluster.MemberFile;
+import io.queztl.store.vm.StoredVm;
+import java.io.IOException;
+import java.net.InetSocketAddress;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.ThreadLocalRandom;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * A node in the foreground: it runs the daemon, becomes a member whenever it is none, and empties
+ * itself when it is stopped. It uses the daemon as the commands {@code init}, {@code join}, {@code
+ * drain} and {@code leave} do.
+ */
+public final class ServedNode {
+    private static final Duration BUSY = Duration.ofMillis(500);
+    private static final Duration IDLE = Duration.ofSeconds(3);
+
+    /** After this many passes in a row that wait for the same thing, they become rarer. */
+    private static final int BUSY_PASSES = 20;
+
+    private final Home home;
+    private final LocalNode local;
+    private final ServeOptions options;
+    private final Consumer<String> log;
+    private final Marks marks;
+    private final PeerPort peers;
+    private final CountDownLatch stop = new CountDownLatch(1);
+    private @Nullable SmallServer listener;
+    private boolean peersCompared;
+    private volatile boolean joining;
+    private volatile boolean ready;
+
+    /** Creates a node, and starts nothing yet. */
+    public ServedNode(Home home, ServeOptions options, Consumer<String> log) {
+        this.home = home;
+        this.options = options;
+        this.log = log;
+        local = new LocalNode(home);
+        peers = new PeerPort(home, options.secret());
+        try {
+            marks = new Marks(home);
+        } catch (IOException e) {
+            throw DataFolder.refused(DataFolder.of(home), "cannot store this node's files", e);
+        }
+    }
+
+    /** Makes {@link #run} empty the node and return. Any thread may call this. */
+    public void stop() {
+        stop.countDown();
+    }
+
+    /** Serves until {@link #stop} is called. */
+    public void run() throws IOException, InterruptedException {
+        try (ChildDaemon daemon = new ChildDaemon(home, options.daemonArguments(), log);
+                SmallServer _ = probes(daemon)) {
+            daemon.start();
+            serve();
+            new NodeStop(local, options, marks, log).run();
+        } finally {
+            if (listener != null) {
+                listener.close();
+            }
+        }
+        log.accept("this node has stopped.");
+    }
+
+    private @Nullable SmallServer probes(ChildDaemon daemon) throws IOException {
+        InetSocketAddress address = options.probes();
+        Probes probes = new Probes(daemon::isAlive, () -> ready && stop.getCount() > 0);
+        return address == null ? null : new SmallServer(address, "probes", probes);
+    }
+
+    private void serve() throws InterruptedException {
+        String reported = "";
+        int repeats = 0;
+        Duration pause = Duration.ZERO;
+        while (!stop.await(pause.toMillis(), TimeUnit.MILLISECONDS)) {
+            String obstacle = pass();
+            ready = obstacle == null;
+            String line = obstacle == null ? "this node is ready." : "not ready: " + obstacle;
+            repeats = line.equals(reported) ? repeats + 1 : 0;
+            if (repeats == 0) {
+                log.accept(line);
+            }
+            reported = line;
+            pause = ready || repeats > BUSY_PASSES ? IDLE : BUSY;
+        }
+    }
+
+    /** Does what is due, and returns why the node is not ready, or null. */
+    private @Nullable String pass() throws InterruptedException {
+        try {
+            if (listener == null) {
+                // A container's own name may resolve only after a while.
+                listener = peers.listen(options.address(), new Service());
+            }
+            if (!MemberFile.exists(home) && enter() instanceof String obstacle) {
+                return obstacle;
+            }
+            return resume();
+        } catch (IOException | CommandException e) {
+            return String.valueOf(e.getMessage());
+        }
+    }
+
+    private @Nullable String enter() throws IOException, InterruptedException {
+        ready = false;
+        List<Formation.Answer> answers = peers.ask(options.peers());
+        switch (Formation.next(options.address(), standing(), answers)) {
+            case Formation.Wait(String reason) -> {
+                return reason + ".";
+            }
+            case Formation.Found() -> {
+                log.accept("no peer has been in a cluster; creating one.");
+                local.cluster().init(options.name(), options.address());
+            }
+            case Formation.Join(List<NodeAddress> members) ->
+                    join(members.get(ThreadLocalRandom.current().nextInt(members.size())));
+        }
+        peersCompared = true;
+        return null;
+    }
+
+    private void join(NodeAddress member) throws InterruptedException {
+        joining = true;
+        try {
+            String token = peers.at(member).invite(options.name(), options.address());
+            local.cluster().join(token, options.name(), options.address(), log);
+        } finally {
+            joining = false;
+        }
+    }
+
+    /** Undoes what the last stop has done. */
+    private @Nullable String resume() throws IOException, InterruptedException {
+        marks.set(Marks.MEMBER);
+        startStoppedVms();
+        ClusterStatus status = local.cluster().status();
+        if (status == null || !status.quorum()) {
+            return "the cluster has no quorum; start more of its nodes, or see 'queztl cluster status'.";
+        }
+        if (marks.has(Marks.DRAINED)) {
+            local.migrations().undrain(status.self());
+            marks.clear(Marks.DRAINED);
+        }
+        if (!peersCompared) {
+            peersCompared = true;
+            Thread.startVirtualThread(() -> reportOtherClusters(status.id()));
+        }
+        return null;
+    }
+
+    private void startStoppedVms() throws IOException, InterruptedException {
+        for (String id : marks.stoppedVms()) {
+            if (stop.getCount() == 0) {
+                return;
+            }
+            try {
+                StoredVm vm = local.store().get(id);
+                if (vm.isHere()) {
+                    log.accept("starting VM '%s' again.".formatted(vm.title()));
+                    new DaemonClient(home).service(Node.class).start(id, log);
+                }
+            } catch (CommandException e) {
+                if (e.code() == ErrorCode.UNAVAILABLE) {
+                    throw e;
+                }
+                log.accept("cannot start VM %s again: %s".formatted(id, e.getMessage()));
+            }
+            marks.clear(Marks.STOPPED + id);
+        }
+    }
+
+    /** Volumes from two installations may have been mixed. */
+    private void reportOtherClusters(String own) {
+        try {
+            Map<String, List<NodeAddress>> others = Formation.clusters(peers.ask(options.peers()));
+            others.remove(own);
+            if (!others.isEmpty()) {
+                log.accept(
+                        "the peers at %s are in another cluster; run 'queztl cluster leave --force' on the nodes that should change theirs."
+                                .formatted(others.values()));
+            }
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+        }
+    }
+
+    private PeerService.Standing standing() {
+        // Read first: a join that ends in between has then written the member file.
+        boolean bound = joining || marks.has(Marks.MEMBER);
+        MemberFile member = MemberFile.read(home);
+        return new PeerService.Standing(
+                member == null ? null : member.cluster(), bound, options.peers().getFirst());
+    }
+
+    private final class Service implements PeerService {
+        @Override
+        public Standing standing() {
+            return ServedNode.this.standing();
+        }
+
+        @Override
+        public String invite(String name, NodeAddress address) throws InterruptedException {
+            return new DaemonClient(home).service(Invitations.class).invite(name, address);
+        }
+    }
+}
