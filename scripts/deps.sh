@@ -63,9 +63,26 @@ shellcheck shellcheck
 /usr/lib/python3/dist-packages/docker python3-docker
 TOOLS
     [ "${1:-}" != --all ] || printf '%s\n' 'npm npm' 'dockerd docker.io' \
+        'runc runc' 'iptables iptables' '/usr/lib/podman/netavark netavark' '/usr/lib/podman/aardvark-dns aardvark-dns' \
         'ceph-mon ceph-mon' 'ceph-osd ceph-osd' 'ceph-mgr ceph-mgr' 'rbd ceph-common' \
         '/usr/lib/x86_64-linux-gnu/qemu/block-rbd.so qemu-block-extra'
 }
+
+# Debian has no Kubernetes servers, so they come from conda-forge, into the checkout.
+install_kubernetes() {
+    local tool complete=true
+    for tool in etcd helm kubectl kube-apiserver kube-controller-manager; do
+        [ -e "target/kubernetes/bin/$tool" ] || command -v "$tool" >/dev/null 2>&1 || complete=false
+    done
+    ! $complete || return 0
+    command -v micromamba >/dev/null 2>&1 || return 1
+    echo "dev: installing Kubernetes' tools into target/kubernetes with micromamba."
+    micromamba create -q -y -p "$PWD/target/kubernetes" --override-channels -c conda-forge \
+        etcd kubernetes-helm kubernetes-client=1.34 kubernetes-server=1.34
+}
+if [ "${1:-}" = --all ] && ! install_kubernetes; then
+    echo "dev: the Kubernetes tests need etcd, helm, kubectl and Kubernetes' servers, or micromamba, on the PATH." >&2
+fi
 
 missing=()
 while read -r tool package; do

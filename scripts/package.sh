@@ -1,7 +1,7 @@
 #!/bin/sh
 # Builds the packages for users without a checkout: an archive with its own Java and, if dpkg-deb is
 # available, an equivalent Debian package. Both go to target/package. --archive builds only the
-# archive.
+# archive, and --folder only its content.
 set -eu
 cd "$(dirname "$0")/.."
 . scripts/jdk.sh
@@ -32,6 +32,10 @@ cp queztl LICENSE README.md "$home/"
 cp scripts/jdk.sh scripts/environment.sh "$home/scripts/"
 "$home/runtime/bin/java" -XX:+UseSerialGC --module-path "$home/dist" \
     -m io.queztl.cli/io.queztl.cli.ManualPages "$home/share"
+if [ "${1:-}" = --folder ]; then
+    echo "$home"
+    exit 0
+fi
 tar -C "$package" --owner=0 --group=0 --sort=name -czf "$package/$name.tar.gz" "$name"
 echo "$package/$name.tar.gz"
 

@@ -7,6 +7,7 @@ import io.queztl.base.files.Home;
 import io.queztl.base.files.RuntimeFolder;
 import io.queztl.base.process.HostProgram;
 import io.queztl.base.process.HostSupport;
+import io.queztl.guests.stock.StockGuest;
 import io.queztl.runner.cpu.HostKvm;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -105,12 +106,24 @@ public final class Doctor {
 
     private void apt() {
         boolean there = isInstalled("apt-get");
+        if (!there && hasStockKernel()) {
+            add(State.GOOD, "stock kernel", "installed");
+            return;
+        }
         add(
                 there ? State.GOOD : State.LACKING,
                 "stock kernel",
                 there
                         ? "available through this host's apt"
                         : "apt-get is missing, so it cannot be downloaded; name a kernel with --kernel");
+    }
+
+    private boolean hasStockKernel() {
+        try {
+            return StockGuest.identity(CacheFolder.of(home), StockGuest.Flavour.CLOUD) != null;
+        } catch (CommandException e) {
+            return false; // the check of the folders has reported it
+        }
     }
 
     private void debian() {

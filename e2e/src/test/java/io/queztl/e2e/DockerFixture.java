@@ -41,7 +41,7 @@ abstract class DockerFixture extends OwnFoldersFixture {
         daemon.destroyForcibly().onExit().join();
     }
 
-    private static String client() throws Exception {
+    static String client() throws Exception {
         Path installed = Tool.find("docker");
         return Files.exists(installed) ? installed.toString() : debiansClient();
     }

@@ -41,6 +41,20 @@ final class Tool {
         return printed;
     }
 
+    /** Runs a program without input, whether it succeeds or not. */
+    static Queztl.Result result(ProcessBuilder builder) throws IOException, InterruptedException {
+        Path err = Files.createTempFile("queztl-tool", ".err");
+        try {
+            Process process = builder.redirectError(err.toFile()).start();
+            process.getOutputStream().close();
+            String out =
+                    new String(process.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
+            return new Queztl.Result(process.waitFor(), out, Files.readString(err));
+        } finally {
+            Files.delete(err);
+        }
+    }
+
     /** A port of 127.0.0.1 for a program that cannot choose one by itself. */
     static int freePort() throws IOException {
         try (ServerSocket free = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {

@@ -100,7 +100,7 @@ public record StockGuest(Path kernel, Path busybox, String release, Path modules
             boolean virtioFs,
             Consumer<String> progress) {
         String name = flavour.folder + sources.key();
-        Path folder = cache.folder(name);
+        Path folder = folder(cache, name);
         StockGuest cached = cached(folder, virtioFs);
         if (cached != null) {
             return cached;
@@ -142,7 +142,7 @@ public record StockGuest(Path kernel, Path busybox, String release, Path modules
      * @return null if they are not cached
      */
     public static @Nullable String identity(CacheFolder cache, Flavour flavour) {
-        Path folder = cache.folder(flavour.folder + AptSources.of(cache.home()).key());
+        Path folder = folder(cache, flavour.folder + AptSources.of(cache.home()).key());
         StockGuest guest = read(folder);
         try {
             return guest == null
@@ -157,7 +157,7 @@ public record StockGuest(Path kernel, Path busybox, String release, Path modules
 
     /** Returns the cached files of a flavour, which are in one folder; none if it is incomplete. */
     public static List<Path> cachedFiles(CacheFolder cache, Flavour flavour) throws IOException {
-        Path folder = cache.folder(flavour.folder + AptSources.of(cache.home()).key());
+        Path folder = folder(cache, flavour.folder + AptSources.of(cache.home()).key());
         StockGuest guest = cached(folder, false);
         if (guest == null) {
             return List.of();
@@ -174,7 +174,7 @@ public record StockGuest(Path kernel, Path busybox, String release, Path modules
     public static void adopt(CacheFolder cache, Flavour flavour, FolderWriter files)
             throws IOException {
         String name = flavour.folder + AptSources.of(cache.home()).key();
-        Path folder = cache.folder(name);
+        Path folder = folder(cache, name);
         cache.locked(name, () -> cached(folder, false) != null || adopt(folder, files));
     }
 
@@ -199,6 +199,14 @@ public record StockGuest(Path kernel, Path busybox, String release, Path modules
         } finally {
             CacheFolder.delete(work);
         }
+    }
+
+    /** Returns the read-only folder of that name that came with Queztl, or else the cache's. */
+    private static Path folder(CacheFolder cache, String name) {
+        String bundled = cache.home().environment().getOrDefault("QUEZTL_STOCK_DIR", "");
+        return bundled.startsWith("/") && read(Path.of(bundled, name)) != null
+                ? Path.of(bundled, name)
+                : cache.folder(name);
     }
 
     private static @Nullable StockGuest cached(Path folder, boolean virtioFs) {
