@@ -4,6 +4,7 @@ import io.queztl.base.json.Json;
 import io.queztl.cluster.member.Cluster;
 import io.queztl.cluster.member.ClusterPart;
 import io.queztl.cluster.state.ClusterState;
+import io.queztl.cluster.state.Failovers;
 import io.queztl.cluster.state.VmRecord;
 import io.queztl.docker.cluster.Engine;
 import java.util.ArrayList;
@@ -20,6 +21,7 @@ import org.jspecify.annotations.Nullable;
  */
 public final class DaemonPart {
     private final AtomicLong migrated = new AtomicLong();
+    private final AtomicLong failedOver = new AtomicLong();
     private volatile @Nullable Engine engine;
     private volatile @Nullable Cluster cluster;
 
@@ -44,6 +46,7 @@ public final class DaemonPart {
             public void reconcile(ClusterState state) {
                 if (state.index() != seen.index()) {
                     migrated.addAndGet(migrationsBetween(seen, state));
+                    failedOver.addAndGet(failoversBetween(seen, state));
                     seen = state;
                 }
             }
@@ -59,8 +62,21 @@ public final class DaemonPart {
         return after.vms().values().stream()
                 .filter(vm -> {
                     VmRecord earlier = before.vms().get(vm.id());
-                    return earlier != null && !earlier.node().equals(vm.node());
+                    return earlier != null
+                            && !earlier.node().equals(vm.node())
+                            && before.failovers().since(vm.id())
+                                    == after.failovers().since(vm.id());
                 })
+                .count();
+    }
+
+    private static long failoversBetween(ClusterState before, ClusterState after) {
+        Failovers old = before.failovers();
+        Failovers now = after.failovers();
+        return now.vms().keySet().stream()
+                .filter(vm -> before.vms().containsKey(vm) && after.vms().containsKey(vm))
+                .filter(vm ->
+                        !now.isPending(vm) && (old.isPending(vm) || old.since(vm) < now.since(vm)))
                 .count();
     }
 
@@ -90,6 +106,20 @@ public final class DaemonPart {
     /** How many migrations between nodes this daemon has seen complete. */
     long migrated() {
         return migrated.get();
+    }
+
+    /** How many failovers this daemon has seen complete. */
+    long failedOver() {
+        return failedOver.get();
+    }
+
+    /** How many VMs are failing over, or waiting to. */
+    int failingOver() {
+        ClusterState state = state();
+        return (int)
+                state.vms().values().stream()
+                        .filter(vm -> state.failovers().explain(vm) != null)
+                        .count();
     }
 
     /** Returns the id of a VM of the cluster that has a label, or null. */

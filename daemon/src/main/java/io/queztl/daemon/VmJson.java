@@ -4,6 +4,7 @@ import io.queztl.api.VmDefinition;
 import io.queztl.api.VmDefinitionJson;
 import io.queztl.api.VmUpdate;
 import io.queztl.api.control.Operation;
+import io.queztl.api.spec.PlacementSpec;
 import io.queztl.base.files.Home;
 import io.queztl.vmm.config.Limits;
 import io.queztl.vmm.config.MemorySize;
@@ -68,6 +69,7 @@ final class VmJson {
         String limits = body.text("limits");
         Long cpus = body.number("cpus");
         String memory = body.text("memory");
+        String ha = body.text("ha");
         body.finish();
         if (limits != null) {
             MemberErrors.parse("limits", () -> Limits.NONE.parse(limits));
@@ -79,7 +81,8 @@ final class VmJson {
                 memory == null
                         ? null
                         : MemberErrors.parse("memory", () -> MemorySize.parse(memory)),
-                limits);
+                limits,
+                ha == null ? null : PlacementSpec.Ha.parse(ha));
     }
 
     /** Reads the body of {@code POST /v1/vms/NAME/exec}, after its {@code input}. */

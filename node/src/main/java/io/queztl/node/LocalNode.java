@@ -178,6 +178,10 @@ public final class LocalNode implements Node {
 
     private void check(VmDefinition definition) {
         definition.validate();
+        if (definition.placement().hasRules() && !MemberFile.exists(home)) {
+            throw CommandException.usage(
+                    "node labels, affinity and anti-affinity need a cluster, and this node is in no cluster; see 'queztl cluster --help'.");
+        }
         if (definition.placement().failsOver()) {
             requireFailover(definition);
         }

@@ -80,7 +80,7 @@ final class MemberNode extends RoutingNode {
 
     @Override
     public VmInfo update(String vm, VmUpdate change) throws IOException, InterruptedException {
-        return change.name() != null
+        return change.name() != null || change.ha() != null
                 ? daemon.update(vm, change)
                 : router().call(vm, (route, key) -> route.named(route.node().update(key, change)));
     }

@@ -4,18 +4,23 @@ import io.queztl.api.VmUpdate;
 import io.queztl.api.control.ControlClient;
 import io.queztl.api.control.Operation;
 import io.queztl.api.control.Operations;
+import io.queztl.api.spec.PlacementSpec;
 import io.queztl.api.spec.Restart;
 import io.queztl.api.spec.VmSpec;
 import io.queztl.api.spec.VmSpecJson;
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
+import io.queztl.base.files.CacheFolder;
 import io.queztl.base.files.Home;
+import io.queztl.store.cluster.MemberFile;
+import io.queztl.store.vm.StoredDefinition;
 import io.queztl.store.vm.StoredVm;
 import io.queztl.store.vm.VmLock;
 import io.queztl.store.vm.VmStore;
 import io.queztl.vmm.config.MemorySize;
 import io.queztl.vmm.config.VmConfig;
 import io.queztl.vmm.config.VmException;
+import java.io.IOException;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
@@ -49,6 +54,9 @@ final class VmUpdater {
         if (name != null) {
             catalog.requireFree(name);
         }
+        if (stored != null && change.ha() != null) {
+            endFailover(stored, change.ha());
+        }
         if (change.cpus() != null || change.memoryBytes() != null || change.limits() != null) {
             if (stored == null || stored.running()) {
                 resizeRunning(key, change);
@@ -76,8 +84,24 @@ final class VmUpdater {
     private @Nullable StoredVm target(String vm, VmUpdate change) {
         boolean prefersPersistent =
                 change.restart() != null
+                        || change.ha() != null
                         || change.name() != null && catalog.store().find(vm) != null;
         return !prefersPersistent && catalog.isTransient(vm) ? null : catalog.persistent(vm);
+    }
+
+    /** On a member the daemon changes the mode. This is for the VMs of a node that has left. */
+    private void endFailover(StoredVm vm, PlacementSpec.Ha ha) {
+        if (ha != PlacementSpec.Ha.OFF || MemberFile.exists(home)) {
+            throw CommandException.usage("--ha needs a cluster; see 'queztl cluster --help'.");
+        }
+        try (VmLock _ = VmLock.takeToChangeHa(vm)) {
+            StoredDefinition.placement(vm, StoredDefinition.placement(vm).withHa(ha));
+        } catch (IOException e) {
+            throw new CommandException(
+                    ErrorCode.HOST_FAILURE,
+                    "cannot change VM '%s': %s.".formatted(vm.title(), CacheFolder.reason(e)),
+                    e);
+        }
     }
 
     private void resizeRunning(String vm, VmUpdate change) {

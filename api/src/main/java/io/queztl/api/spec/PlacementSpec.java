@@ -7,7 +7,7 @@ import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Where a cluster may run a VM. It is fixed when the VM is created.
+ * Where a cluster may run a VM. Only {@code ha} can change after the VM is created.
  *
  * @param ha whether another node starts the VM when its own has failed
  * @param nodeLabels the labels that its node must have, with their values
@@ -34,7 +34,24 @@ public record PlacementSpec(
         /** It starts elsewhere once its old process can no longer write to its disks. */
         ON,
         /** The same, also with disks that only the lease protects from a second writer. */
-        UNFENCED
+        UNFENCED;
+
+        /**
+         * Reads {@code on}, {@code off} or {@code unfenced}.
+         *
+         * @throws CommandException if it is anything else
+         */
+        public static Ha parse(String text) {
+            return switch (text) {
+                case "off" -> OFF;
+                case "on" -> ON;
+                case "unfenced" -> UNFENCED;
+                default ->
+                        throw CommandException.usage(
+                                "invalid value '%s' for ha; expected 'on', 'off' or 'unfenced'."
+                                        .formatted(text));
+            };
+        }
     }
 
     /** Copies the collections. */

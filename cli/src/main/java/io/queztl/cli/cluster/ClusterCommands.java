@@ -50,6 +50,7 @@ public final class ClusterCommands extends CommandGroup {
                 .addSubcommand(new Leave(home, io))
                 .addSubcommand(new Recover(home, io))
                 .addSubcommand(new ServeCommand(home, io))
+                .addSubcommand(AsideCommands.line(home, io))
                 .addSubcommand(new DemoCommand(home, io));
     }
 

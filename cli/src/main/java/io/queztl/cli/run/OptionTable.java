@@ -24,7 +24,7 @@ final class OptionTable {
             --help --version --spec --print-spec --detach --restart --rm --quiet | +++++++
             --name --cpus --memory --limit --cpu-shares --max-memory --cpu --accel | +++++++
             --on-reboot --tty --interactive --node --local | +++++++
-            --node-label --affinity --anti-affinity | +++++++
+            --node-label --affinity --anti-affinity --ha | +++++++
             --max-cpus | ++++++-
             --trace --gdb --debug-exit --debug-console --check | +++++++
             --stats --profile --system-map --dump-region --dump-dir | +++++++

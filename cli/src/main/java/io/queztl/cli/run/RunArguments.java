@@ -26,7 +26,13 @@ public final class RunArguments {
      * Options with an optional value, and its choices: the next argument may be an image instead.
      */
     private static final Map<String, Set<String>> VALUES =
-            Map.of("--stats", Set.of("table", "json"), "--check", Set.of("samples", "all"));
+            Map.of(
+                    "--stats",
+                    Set.of("table", "json"),
+                    "--check",
+                    Set.of("samples", "all"),
+                    "--ha",
+                    Set.of("on", "off", "unfenced"));
 
     private final CommandSpec options;
     private final List<String> arguments;

@@ -6,6 +6,7 @@ import io.queztl.api.spec.AcceleratorChoice;
 import io.queztl.api.spec.DebugOptions;
 import io.queztl.api.spec.Guest;
 import io.queztl.api.spec.HealthCheckSpec;
+import io.queztl.api.spec.PlacementSpec;
 import io.queztl.api.spec.Restart;
 import io.queztl.api.spec.VmSpec;
 import io.queztl.api.spec.VmSpecJson;
@@ -95,6 +96,7 @@ public final class RunCommand implements Callable<Integer> {
                     "--node-label",
                     "--affinity",
                     "--anti-affinity",
+                    "--ha",
                     "--local");
 
     private final Home home;
@@ -267,6 +269,16 @@ public final class RunCommand implements Callable<Integer> {
 
     @Mixin private ControlOptions control = new ControlOptions();
 
+    @Option(
+            names = "--ha",
+            paramLabel = "unfenced",
+            arity = "0..1",
+            fallbackValue = "on",
+            description =
+                    "with -d: start the VM on another node if its own fails; 'unfenced' also with"
+                            + " disks on NBD or NFS")
+    private @Nullable String ha;
+
     @Mixin private PlacementOptions placement = new PlacementOptions();
     @Mixin private DeviceOptions devices = new DeviceOptions();
 
@@ -333,6 +345,13 @@ public final class RunCommand implements Callable<Integer> {
         if (!stored && !printSpec && vm.placement().hasRules()) {
             throw CommandException.usage(
                     "node labels, affinity and anti-affinity need -d without --rm: other VMs run where they are started.");
+        }
+        if (ha != null) {
+            vm = vm.withPlacement(vm.placement().withHa(PlacementSpec.Ha.parse(ha)));
+        }
+        if (!stored && !printSpec && vm.placement().failsOver()) {
+            throw CommandException.usage(
+                    "--ha needs -d without --rm: only persistent VMs fail over.");
         }
         return vm.withAutoRemove(!stored);
     }

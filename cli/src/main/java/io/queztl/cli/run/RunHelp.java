@@ -129,7 +129,13 @@ public final class RunHelp {
                         "--debug-console"));
         groups.put(
                 "In a cluster",
-                List.of("--node", "--local", "--node-label", "--affinity", "--anti-affinity"));
+                List.of(
+                        "--node",
+                        "--local",
+                        "--node-label",
+                        "--affinity",
+                        "--anti-affinity",
+                        "--ha"));
         groups.put("For programs that run VMs", List.of("--spec", "--print-spec"));
         return groups;
     }

@@ -4,6 +4,7 @@ import io.queztl.api.VmDefinition;
 import io.queztl.api.VmInfo;
 import io.queztl.api.VmUpdate;
 import io.queztl.api.control.Operation;
+import io.queztl.api.spec.PlacementSpec;
 import io.queztl.api.spec.Restart;
 import io.queztl.api.spec.VmSpec;
 import io.queztl.base.CommandException;
@@ -69,6 +70,12 @@ final class UpdateCommand extends NodeCommand {
                     "the restart policy: 'no', 'on-failure[:TIMES]', 'always' or 'unless-stopped'")
     private @Nullable String restart;
 
+    @Option(
+            names = "--ha",
+            paramLabel = "MODE",
+            description = "whether a stopped VM fails over from now on: 'on', 'off' or 'unfenced'")
+    private @Nullable String ha;
+
     UpdateCommand(Home home, HostIo io) {
         super(home, io);
     }
@@ -81,13 +88,14 @@ final class UpdateCommand extends NodeCommand {
                         restart == null ? null : parseRestart(restart),
                         cpus == null ? null : (Long) (long) cpus.count(),
                         memory == null ? null : (Long) MemorySize.parse(memory),
-                        limits());
+                        limits(),
+                        ha == null ? null : PlacementSpec.Ha.parse(ha));
         VmInfo updated = node().update(vm, change);
         boolean resized = cpus != null || memory != null;
         if (resized) {
             printSize(updated);
         }
-        if (change.limits() != null || !resized && restart == null) {
+        if (change.limits() != null || !resized && restart == null && ha == null) {
             printLimits(updated);
         }
         return ExitStatus.OK;

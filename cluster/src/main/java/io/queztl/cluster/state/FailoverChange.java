@@ -1,5 +1,6 @@
 package io.queztl.cluster.state;
 
+import io.queztl.api.spec.PlacementSpec;
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
 import java.util.ArrayList;
@@ -15,6 +16,27 @@ public sealed interface FailoverChange extends Change {
     @Override
     default int version() {
         return 2;
+    }
+
+    /**
+     * Changes the mode of a stopped VM.
+     *
+     * @param definition the new value of {@link VmRecord#definition}
+     */
+    record SetHa(String vm, String node, PlacementSpec.Ha ha, String definition)
+            implements FailoverChange {
+        @Override
+        public ClusterState apply(ClusterState state) {
+            VmRecord record = existing(state, vm);
+            VmChange redefine =
+                    new VmChange.RedefineVm(
+                            vm, node, record.cpus(), record.memoryBytes(), definition);
+            ClusterState changed =
+                    redefine.apply(
+                            state.withVm(vm, record.withPlacement(record.placement().withHa(ha))));
+            long since = state.failovers().since(vm);
+            return Failovers.set(changed, vm, new Failovers.Entry(since, false, null, null));
+        }
     }
 
     /** Records whether a VM should be running. */
@@ -174,11 +196,16 @@ public sealed interface FailoverChange extends Change {
         }
     }
 
-    private static VmRecord at(ClusterState state, String vm, long epoch) {
+    private static VmRecord existing(ClusterState state, String vm) {
         VmRecord record = state.vms().get(vm);
         if (record == null) {
             throw new CommandException(ErrorCode.NOT_FOUND, "the VM has just been removed.");
         }
+        return record;
+    }
+
+    private static VmRecord at(ClusterState state, String vm, long epoch) {
+        VmRecord record = existing(state, vm);
         if (record.epoch() != epoch) {
             throw changed(record);
         }

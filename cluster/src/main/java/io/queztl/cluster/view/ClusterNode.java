@@ -85,7 +85,35 @@ public final class ClusterNode extends RoutingNode {
     }
 
     @Override
+    public void start(String vm, Consumer<String> progress)
+            throws IOException, InterruptedException {
+        try {
+            super.start(vm, progress);
+        } catch (CommandException e) {
+            super.start(new FailoverRequests(cluster).awaitNode(vm, e, progress), progress);
+        }
+    }
+
+    @Override
+    public void remove(String vm, boolean force) throws InterruptedException {
+        try {
+            super.remove(vm, force);
+        } catch (CommandException e) {
+            if (!force) {
+                throw e;
+            }
+            new FailoverRequests(cluster).abandon(vm, e);
+        }
+    }
+
+    @Override
     public VmInfo update(String vm, VmUpdate change) throws IOException, InterruptedException {
+        // An older daemon would ignore the mode.
+        if (change.ha() != null && !cluster.store().current().supports(2)) {
+            throw new CommandException(
+                    ErrorCode.CONFLICT,
+                    "--ha needs a newer Queztl on some nodes; see 'queztl cluster status'.");
+        }
         return router().call(
                         vm,
                         (route, key) ->

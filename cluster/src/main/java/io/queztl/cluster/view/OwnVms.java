@@ -8,6 +8,7 @@ import io.queztl.api.VmInfo;
 import io.queztl.api.VmRef;
 import io.queztl.api.VmUpdate;
 import io.queztl.api.control.Operation;
+import io.queztl.api.spec.PlacementSpec;
 import io.queztl.cluster.member.Cluster;
 import io.queztl.cluster.scheduler.Demand;
 import io.queztl.cluster.state.VmRecord;
@@ -120,6 +121,11 @@ final class OwnVms implements VmOwner {
 
     @Override
     public VmInfo update(String vm, VmUpdate change) throws IOException, InterruptedException {
+        if (change.ha() instanceof PlacementSpec.Ha ha) {
+            StoredVm stored = local.store().get(local.resolve(vm).persistentId());
+            new FailoverRequests(cluster).setMode(stored, ha);
+            return update(vm, change.withHa(null));
+        }
         String name = change.name();
         VmRef current = local.resolve(vm);
         if (name == null || name.equals(current.name())) {

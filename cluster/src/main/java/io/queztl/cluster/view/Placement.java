@@ -50,6 +50,9 @@ final class Placement {
     <T> T place(VmDefinition vm, Consumer<String> progress, Creation<T> creation)
             throws IOException, InterruptedException {
         vm.validate();
+        if (vm.placement().failsOver()) {
+            FailoverRules.check(cluster, vm, progress);
+        }
         if (vm.spec().name() != null) {
             VmStore.checkName(vm.spec().name());
         }

@@ -54,7 +54,7 @@ public final class AsideStore {
     public record Copy(String id, Path folder, @Nullable Origin origin) {
         /** Returns the line for the daemon's log. */
         public String notice() {
-            return "the copy of VM '%s' on this node is set aside as %s, because %s; see 'queztl aside --help'."
+            return "the copy of VM '%s' on this node is set aside as %s, because %s; see 'queztl cluster aside --help'."
                     .formatted(
                             origin == null ? id : origin.name(),
                             id,
@@ -180,8 +180,8 @@ public final class AsideStore {
         throw new CommandException(
                 ErrorCode.NOT_FOUND,
                 (found.isEmpty()
-                                ? "this node has set nothing aside as '%s'; 'queztl aside ls' lists the copies."
-                                : "this node has set several copies of '%s' aside; give an id from 'queztl aside ls'.")
+                                ? "this node has set nothing aside as '%s'; 'queztl cluster aside ls' lists the copies."
+                                : "this node has set several copies of '%s' aside; give an id from 'queztl cluster aside ls'.")
                         .formatted(reference));
     }
 

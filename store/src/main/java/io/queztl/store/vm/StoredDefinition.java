@@ -88,6 +88,11 @@ public final class StoredDefinition {
         }
     }
 
+    /** Replaces the placement of a VM that this process has locked. */
+    public static void placement(StoredVm vm, PlacementSpec placement) throws IOException {
+        VmFile.write(vm.folder().resolve(PLACEMENT), placement);
+    }
+
     /**
      * Reads the definition of a VM. Its spec has no name: the store holds that.
      *

@@ -83,6 +83,17 @@ public final class VmLock implements AutoCloseable {
         }
     }
 
+    /** Like {@link #take}, with the refusal for a change of a running VM's failover mode. */
+    public static VmLock takeToChangeHa(StoredVm vm) {
+        if (vm.running()) {
+            throw new CommandException(
+                    ErrorCode.CONFLICT,
+                    "cannot change --ha of VM '%1$s' while it runs; stop it with 'queztl stop %1$s'."
+                            .formatted(vm.title()));
+        }
+        return take(vm);
+    }
+
     /** Locks a VM's folder, whatever its place. */
     static VmLock takeAnywhere(StoredVm vm) {
         repair(vm.folder());
