@@ -80,6 +80,17 @@ final class Body {
         return texts;
     }
 
+    /** An object, whose members are read in the same way. */
+    @Nullable Body object(String name) throws Problem {
+        Map<?, ?> object = take(name, Map.class, "an object");
+        if (object == null) {
+            return null;
+        }
+        Map<String, @Nullable Object> members = new LinkedHashMap<>();
+        object.forEach((key, value) -> members.put(String.valueOf(key), value));
+        return new Body(members);
+    }
+
     /** The member {@code labels}; empty if it is absent. */
     Map<String, String> labels() {
         return VmDefinitionJson.readLabels(take("labels"));

@@ -220,6 +220,7 @@ public final class Daemon implements DaemonService {
                 "GET", "/v1/tasks/{task}", exchange -> tasks.show(exchange, exchange.path("task")));
         VmRoutes.addTo(router, node, local.home(), new VmCreator(node, local, part), tasks);
         ClusterRoutes.addTo(router, node, part, tasks);
+        GroupRoutes.addTo(router, node, local.home(), tasks);
         StoreRoutes.addTo(router, node, tasks);
         SnapshotRoutes.addTo(router, node, tasks);
         EventStream.addTo(router, node);

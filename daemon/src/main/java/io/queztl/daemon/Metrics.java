@@ -48,7 +48,7 @@ final class Metrics {
         exchange.json(200, RecordJson.PLAIN.write(node.usage(exchange.path("vm"))));
     }
 
-    private void scrape(Exchange exchange) throws IOException {
+    private void scrape(Exchange exchange) throws IOException, InterruptedException {
         MetricFamilies families = new MetricFamilies();
         Map<Labels, Integer> states = new TreeMap<>();
         try (ExecutorService queries =
@@ -65,6 +65,10 @@ final class Metrics {
         ClusterStatus cluster = node.cluster().status();
         if (cluster != null) {
             all.addAll(ClusterMetrics.of(cluster, part.migrations().size(), part.migrated()));
+            // Without a quorum, the list would keep the scrape waiting.
+            if (cluster.quorum()) {
+                all.addAll(GroupMetrics.of(node.groups().list()));
+            }
         }
         ByteArrayOutputStream text = new ByteArrayOutputStream();
         PrometheusTextFormatWriter.create()

@@ -21,6 +21,7 @@ final class WebFiles {
                     "api.js",
                     "app.js",
                     "chart.js",
+                    "groups.js",
                     "icon.svg",
                     "machine.js",
                     "machines.js",

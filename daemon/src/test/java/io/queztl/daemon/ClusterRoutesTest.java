@@ -2,7 +2,9 @@ package io.queztl.daemon;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.queztl.api.cluster.GroupPolicy;
 import io.queztl.api.cluster.MigrationOptions;
+import io.queztl.api.spec.Guest;
 import io.queztl.base.files.Home;
 import io.queztl.node.LocalNode;
 import java.net.URI;
@@ -12,6 +14,7 @@ import java.net.http.HttpResponse;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import org.eclipse.jetty.server.Server;
 import org.eclipse.jetty.server.ServerConnector;
 import org.junit.jupiter.api.AfterEach;
@@ -150,6 +153,37 @@ class ClusterRoutesTest {
         assertThat(cluster.calls).containsExactly("drain b true", "undrain b");
     }
 
+    @Test
+    void group_isCreatedScaledUpdatedAndRemoved() throws Exception {
+        String body =
+                "{'name':'api','policy':{'max':4},'vm':{'image':'web:1','command':['serve']}}";
+        assertThat(send("POST", "/v1/groups?wait=200", body))
+                .startsWith("200")
+                .contains("'result':{'name':'api'");
+        assertThat(send("PATCH", "/v1/groups/api", "{'cpuTarget':50}")).startsWith("200");
+        assertThat(send("POST", "/v1/groups/api/update?wait=200", "{'image':'web:2'}"))
+                .startsWith("200");
+        Guest.Image updated =
+                (Guest.Image) Objects.requireNonNull(cluster.definition).spec().guest();
+        assertThat(updated.image()).isEqualTo("web:2");
+        assertThat(updated.command()).containsExactly("serve");
+        assertThat(send("DELETE", "/v1/groups/api", "")).isEqualTo("204");
+        assertThat(cluster.calls)
+                .containsExactly(
+                        "create",
+                        new GroupPolicy.Patch(1, 4, null, null, null, null).initial().toString(),
+                        "scale",
+                        new GroupPolicy.Patch(null, null, 50, null, null, null).toString(),
+                        "update",
+                        "remove");
+        assertThat(get("/v1/groups")).startsWith("200 [{'name':'api'");
+        assertThat(get("/metrics").lines())
+                .contains(
+                        "queztl_group_members{group='api',phase='serving'} 1.0",
+                        "queztl_group_state{group='api',state='halted'} 0.0")
+                .noneMatch(line -> line.startsWith("queztl_group_cpu_percent{"));
+    }
+
     @ParameterizedTest
     @CsvSource(
             delimiter = '|',
@@ -163,6 +197,10 @@ class ClusterRoutesTest {
                     /v1/vms/web/migrate   | {'accelerator':'x'}    | 400 | 'accelerator' must be
                     /v1/nodes/x/drain     | {}                     | 404 | no node 'x'
                     /v1/nodes/b/drain     | {'check':true}         | 400 | unknown field 'check'
+                    /v1/groups            | {'name':'api'}         | 400 | 'vm' is missing
+                    /v1/groups            | {'name':'api','vm':1}  | 400 | 'vm' must be an object
+                    /v1/groups/x/update   | {}                     | 404 | no such group
+                    /v1/groups/api/update | {'image':'x','vm':{}}  | 400 | exclude each other
                     /v1/cluster/tokens    | {'validSeconds':0}     | 400 | 'validSeconds' must be
                     """)
     void badRequest_isRefusedBeforeATaskStarts(String path, String body, String status, String text)

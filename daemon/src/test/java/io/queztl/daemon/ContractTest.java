@@ -5,6 +5,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.queztl.api.VmEvent;
 import io.queztl.api.VmInfo;
 import io.queztl.api.cluster.DrainResult;
+import io.queztl.api.cluster.GroupEvent;
+import io.queztl.api.cluster.GroupInfo;
+import io.queztl.api.cluster.GroupPolicy;
 import io.queztl.api.cluster.MigrationProgress;
 import io.queztl.api.cluster.MigrationResult;
 import io.queztl.api.cluster.NodeInfo;
@@ -56,6 +59,10 @@ class ContractTest {
                 Arguments.of("Event", VmEvent.class),
                 Arguments.of("Setting", SettingInfo.class),
                 Arguments.of("Placement", PlacementSpec.class),
+                Arguments.of("Group", GroupInfo.class),
+                Arguments.of("GroupEvent", GroupEvent.class),
+                Arguments.of("GroupMember", GroupInfo.Instance.class),
+                Arguments.of("GroupPolicy", GroupPolicy.class),
                 Arguments.of("Node", NodeInfo.class),
                 Arguments.of("MigrationProgress", MigrationProgress.class),
                 Arguments.of("MigrationResult", MigrationResult.class),

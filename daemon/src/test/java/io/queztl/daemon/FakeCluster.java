@@ -2,11 +2,15 @@ package io.queztl.daemon;
 
 import io.queztl.api.HostUsage;
 import io.queztl.api.Node;
+import io.queztl.api.VmDefinition;
 import io.queztl.api.VmInfo;
 import io.queztl.api.VmRef;
 import io.queztl.api.cluster.ClusterService;
 import io.queztl.api.cluster.ClusterStatus;
 import io.queztl.api.cluster.DrainResult;
+import io.queztl.api.cluster.GroupInfo;
+import io.queztl.api.cluster.GroupPolicy;
+import io.queztl.api.cluster.GroupService;
 import io.queztl.api.cluster.MigrationOptions;
 import io.queztl.api.cluster.MigrationProgress;
 import io.queztl.api.cluster.MigrationResult;
@@ -35,6 +39,8 @@ final class FakeCluster implements MigrationService {
 
     /** A migration waits for an element: whether it succeeds. */
     final BlockingQueue<Boolean> outcomes = new LinkedBlockingQueue<>();
+
+    volatile @Nullable VmDefinition definition;
 
     volatile @Nullable ClusterStatus status =
             new ClusterStatus(
@@ -83,6 +89,7 @@ final class FakeCluster implements MigrationService {
                         switch (method) {
                             case "cluster" -> members;
                             case "migrations" -> this;
+                            case "groups" -> partial(GroupService.class, this::groups);
                             case "list" -> vms;
                             case "usage" -> new HostUsage(1.5, 4096);
                             case "resolve" -> resolve(arguments[0]);
@@ -93,6 +100,47 @@ final class FakeCluster implements MigrationService {
     private Object record(String method, Object[] arguments, Object result) {
         calls.add(method + " " + Arrays.toString(arguments));
         return result;
+    }
+
+    /** There is one group, 'api', whose members have the definition that was last given. */
+    private @Nullable Object groups(String method, Object[] arguments) {
+        GroupInfo.Instance member =
+                new GroupInfo.Instance("api-1", "1", "b", 1, "serving", null, null);
+        GroupInfo group =
+                new GroupInfo(
+                        "api",
+                        "9",
+                        GroupInfo.READY,
+                        "web:1",
+                        1,
+                        GroupPolicy.DEFAULT,
+                        1,
+                        1,
+                        null,
+                        0,
+                        null,
+                        List.of(),
+                        Map.of(),
+                        List.of(member),
+                        List.of());
+        if (method.equals("list")) {
+            return List.of(group);
+        }
+        if (!arguments[0].equals("api")) {
+            throw new CommandException(ErrorCode.NOT_FOUND, "no such group.");
+        }
+        if (method.equals("definition")) {
+            return definition;
+        }
+        calls.add(method);
+        for (Object each : arguments) {
+            if (each instanceof VmDefinition vm) {
+                definition = vm;
+            } else if (each instanceof GroupPolicy || each instanceof GroupPolicy.Patch) {
+                calls.add(each.toString());
+            }
+        }
+        return group;
     }
 
     private static VmRef resolve(Object vm) {

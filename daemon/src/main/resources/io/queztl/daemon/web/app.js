@@ -2,6 +2,7 @@
 import {send, findToken, follow, known} from './api.js';
 import {changed, h, notify} from './page.js';
 import {images, snapshots} from './stores.js';
+import {groups} from './groups.js';
 import {machine} from './machine.js';
 import {machines} from './machines.js';
 import {nodes} from './nodes.js';
@@ -9,6 +10,7 @@ import {nodes} from './nodes.js';
 const main = document.getElementById('main');
 const PAGES = [
   [/^#\/vm\/(.+)$/, (name, gone) => machine(decodeURIComponent(name), gone)],
+  [/^#\/groups$/, groups],
   [/^#\/nodes$/, nodes],
   [/^#\/images$/, images],
   [/^#\/snapshots$/, snapshots],

@@ -1,8 +1,7 @@
 // The list of VMs, and the form that creates one.
 import {send, task} from './api.js';
-import {button, bytes, h, keepCurrent, modal, notify, span, stopped, vmLink} from './page.js';
+import {button, bytes, field, h, keepCurrent, modal, notify, span, split, stopped, vmLink} from './page.js';
 
-const split = (text) => text.split(/\s+/).filter(Boolean);
 const lines = (text) => text.split('\n').map((line) => line.trim()).filter(Boolean);
 
 const remark = (vm) => vm.reason
@@ -45,8 +44,6 @@ export async function machines(gone) {
   await keepCurrent(load, (all) => card.replaceChildren(all.length ? table(all) : empty), 5000, gone);
   return [h('div', {class: 'bar'}, h('h1', {}, 'VMs'), button('Create VM', create, 'main')), card];
 }
-
-const field = (title, input, wide) => h('label', {class: wide ? 'wide' : ''}, title, input);
 
 const nodeField = (nodes) => field('Node', h('select', {name: 'node'},
   h('option', {value: ''}, 'any, by free CPU and memory'),

@@ -1,6 +1,6 @@
 // The nodes of the cluster, each with its VMs.
 import {send} from './api.js';
-import {button, bytes, changed, h, keepCurrent, modal, vmLink} from './page.js';
+import {button, bytes, changed, gauge, h, keepCurrent, modal, vmLink} from './page.js';
 import {cancelMigration, drainDialog, migrateDialog} from './migration.js';
 
 const noCluster = () => h('div', {class: 'card empty'},
@@ -11,14 +11,6 @@ const noCluster = () => h('div', {class: 'card empty'},
     'queztl cluster join TOKEN                # on another host',
   ].join('\n')),
   h('p', {}, 'To try a cluster on one host, run ', h('code', {}, 'eval "$(queztl cluster demo -n 3)"'), '.'));
-
-function gauge(title, used, total, text) {
-  return h('div', {class: 'gauge'},
-    h('div', {}, h('span', {}, title), h('strong', {}, text)),
-    h('div', {class: used > total * 0.9 ? 'track full' : 'track', role: 'meter', 'aria-label': title, 'aria-valuetext': text,
-      'aria-valuenow': Math.min(used, total), 'aria-valuemax': total},
-    h('div', {style: `width: ${total > 0 ? Math.min(100, 100 * used / total) : 0}%`})));
-}
 
 function vmAction(vm, cluster) {
   const migration = cluster.migrations.find((each) => each.id === vm.id);

@@ -64,6 +64,21 @@ export function modal(title, submit, ...children) {
   return dialog;
 }
 
+/** A form's input with its title. */
+export const field = (title, input, wide) => h('label', {class: wide ? 'wide' : ''}, title, input);
+
+/** The words of an input. */
+export const split = (text) => text.split(/\s+/).filter(Boolean);
+
+/** A bar that shows how much of a total is used. */
+export function gauge(title, used, total, text) {
+  return h('div', {class: 'gauge'},
+    h('div', {}, h('span', {}, title), h('strong', {}, text)),
+    h('div', {class: used > total * 0.9 ? 'track full' : 'track', role: 'meter', 'aria-label': title, 'aria-valuetext': text,
+      'aria-valuenow': Math.min(used, total), 'aria-valuemax': total},
+    h('div', {style: `width: ${total > 0 ? Math.min(100, 100 * used / total) : 0}%`})));
+}
+
 /** Makes the current page load its data again. */
 export const changed = () => window.dispatchEvent(new Event('vms'));
 
