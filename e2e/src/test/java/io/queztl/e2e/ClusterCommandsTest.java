@@ -3,7 +3,7 @@ package io.queztl.e2e;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.queztl.base.json.Json;
-import java.io.IOException;
+import io.queztl.base.process.ProcessText;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -78,11 +78,9 @@ class ClusterCommandsTest {
 
     /** Returns whether the daemon of a folder has loaded a class of Ratis. */
     private static boolean loadedRatis(Path folder) throws Exception {
-        String variable = "XDG_RUNTIME_DIR=" + folder + "\0";
         for (ProcessHandle each : ProcessHandle.allProcesses().toList()) {
-            Path process = Path.of("/proc/" + each.pid());
-            if (read(process.resolve("environ")).contains(variable)
-                    && read(process.resolve("cmdline")).contains("\0daemon\0")) {
+            if (folder.toString().equals(ProcessText.environment(each).get("XDG_RUNTIME_DIR"))
+                    && ProcessText.commandLine(each).contains("daemon")) {
                 String jcmd = Path.of(System.getProperty("java.home"), "bin", "jcmd").toString();
                 String classes = Tool.run(jcmd, Long.toString(each.pid()), "VM.class_hierarchy");
                 assertThat(classes).contains("io.queztl.cluster.ClusterHost");
@@ -90,13 +88,5 @@ class ClusterCommandsTest {
             }
         }
         throw new AssertionError("no daemon runs in " + folder);
-    }
-
-    private static String read(Path file) {
-        try {
-            return Files.readString(file, StandardCharsets.ISO_8859_1);
-        } catch (IOException e) {
-            return ""; // another user's, or gone
-        }
     }
 }

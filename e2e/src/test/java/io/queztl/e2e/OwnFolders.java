@@ -3,8 +3,8 @@ package io.queztl.e2e;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.queztl.base.files.Home;
+import io.queztl.base.process.ProcessText;
 import io.queztl.store.snapshot.SnapshotStore;
-import java.io.IOException;
 import java.io.InputStream;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -77,20 +77,16 @@ record OwnFolders(Path folder, List<String> launcher) {
      * started would stay for minutes, and a VM that a killed daemon was starting is in no list yet.
      */
     static void endProcesses(Path runtimeFolder) {
-        String variable = "XDG_RUNTIME_DIR=" + runtimeFolder + "\0";
         List<ProcessHandle> all =
-                ProcessHandle.allProcesses().filter(each -> has(each, variable)).toList();
+                ProcessHandle.allProcesses()
+                        .filter(each ->
+                                runtimeFolder
+                                        .toString()
+                                        .equals(
+                                                ProcessText.environment(each)
+                                                        .get("XDG_RUNTIME_DIR")))
+                        .toList();
         all.forEach(ProcessHandle::destroyForcibly);
         all.forEach(each -> each.onExit().join());
-    }
-
-    private static boolean has(ProcessHandle process, String variable) {
-        try {
-            Path environment = Path.of("/proc/" + process.pid(), "environ");
-            return new String(Files.readAllBytes(environment), StandardCharsets.ISO_8859_1)
-                    .contains(variable);
-        } catch (IOException e) {
-            return false; // another user's, or gone
-        }
     }
 }

@@ -6,6 +6,7 @@ import io.queztl.base.files.CacheFolder;
 import io.queztl.base.files.DemoNode;
 import io.queztl.base.files.Home;
 import io.queztl.base.process.Checkpoints;
+import io.queztl.base.process.ProcessText;
 import io.queztl.node.DemoCluster;
 import io.queztl.store.cluster.MemberFile;
 import io.queztl.store.vm.VmStore;
@@ -15,7 +16,6 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
-import java.util.Arrays;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -114,26 +114,13 @@ final class TestCluster implements AutoCloseable {
     List<ProcessHandle> processes(int number, String argument) {
         return ProcessHandle.allProcesses()
                 .filter(each -> {
-                    List<String> environment = strings(each, "environ");
-                    return environment.contains("XDG_RUNTIME_DIR=" + folder)
-                            && environment.contains(
-                                    DemoNode.VARIABLE + "=" + DemoCluster.name(number))
-                            && strings(each, "cmdline").stream()
+                    Map<String, String> environment = ProcessText.environment(each);
+                    return folder.toString().equals(environment.get("XDG_RUNTIME_DIR"))
+                            && DemoCluster.name(number).equals(environment.get(DemoNode.VARIABLE))
+                            && ProcessText.commandLine(each).stream()
                                     .anyMatch(word -> word.endsWith(argument));
                 })
                 .toList();
-    }
-
-    private static List<String> strings(ProcessHandle process, String file) {
-        try {
-            return Arrays.asList(
-                    Files.readString(
-                                    Path.of("/proc/" + process.pid(), file),
-                                    StandardCharsets.ISO_8859_1)
-                            .split("\0", -1));
-        } catch (IOException e) {
-            return List.of(); // another user's, or gone
-        }
     }
 
     /**
@@ -145,7 +132,7 @@ final class TestCluster implements AutoCloseable {
         daemons.forEach(ProcessHandle::destroyForcibly);
         await(
                 "the daemon's exit",
-                () -> daemons.stream().allMatch(each -> strings(each, "environ").size() <= 1));
+                () -> daemons.stream().allMatch(each -> ProcessText.environment(each).isEmpty()));
     }
 
     /** Waits for a condition; a failure shows the ends of the daemons' logs. */

@@ -10,17 +10,15 @@ import io.queztl.base.files.DataFolder;
 import io.queztl.base.files.DemoNode;
 import io.queztl.base.files.Home;
 import io.queztl.base.files.RuntimeFolder;
+import io.queztl.base.process.ProcessText;
 import io.queztl.store.cluster.MemberFile;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.net.ServerSocket;
-import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
-import java.util.Arrays;
-import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.Callable;
@@ -186,26 +184,16 @@ public final class DemoCluster {
      */
     private boolean belongs(ProcessHandle process) {
         try {
-            List<String> arguments = strings(process, "cmdline");
+            List<String> arguments = ProcessText.commandLine(process);
             if (arguments.contains("--down")
                     || arguments.stream().noneMatch(each -> each.startsWith("io.queztl.cli/"))) {
                 return false;
             }
-            Map<String, String> environment = new HashMap<>();
-            for (String entry : strings(process, "environ")) {
-                int equals = entry.indexOf('=');
-                environment.put(
-                        entry.substring(0, Math.max(equals, 0)), entry.substring(equals + 1));
-            }
+            Map<String, String> environment = ProcessText.environment(process);
             return environment.containsKey(DemoNode.VARIABLE)
                     && new DemoCluster(new Home(environment)).folder.equals(folder);
-        } catch (IOException | CommandException e) {
-            return false; // another user's, or gone
+        } catch (CommandException e) {
+            return false; // its variables name no usable folders
         }
-    }
-
-    private static List<String> strings(ProcessHandle process, String file) throws IOException {
-        byte[] bytes = Files.readAllBytes(Path.of("/proc", Long.toString(process.pid()), file));
-        return Arrays.asList(new String(bytes, StandardCharsets.UTF_8).split("\0", -1));
     }
 }

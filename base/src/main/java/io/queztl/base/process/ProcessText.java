@@ -40,6 +40,27 @@ public final class ProcessText {
         return read("/proc/self/cmdline");
     }
 
+    /** Another process's command line; empty if it has ended. */
+    public static List<String> commandLine(ProcessHandle process) {
+        return read("/proc/" + process.pid() + "/cmdline");
+    }
+
+    /** The environment with which a process started; empty if it has ended or is another user's. */
+    public static Map<String, String> environment(ProcessHandle process) {
+        return variables("/proc/" + process.pid() + "/environ");
+    }
+
+    private static Map<String, String> variables(String file) {
+        Map<String, String> all = new TreeMap<>();
+        for (String each : read(file)) {
+            int equals = each.indexOf('=');
+            if (equals > 0) {
+                all.put(each.substring(0, equals), each.substring(equals + 1));
+            }
+        }
+        return all;
+    }
+
     /**
      * The environment of this process, as {@link ByteText}.
      *
@@ -47,12 +68,7 @@ public final class ProcessText {
      */
     public static Map<String, String> environment(Home home) {
         Map<String, String> all = new TreeMap<>(home.environment());
-        for (String each : read("/proc/self/environ")) {
-            int equals = each.indexOf('=');
-            if (equals > 0) {
-                all.put(each.substring(0, equals), each.substring(equals + 1));
-            }
-        }
+        all.putAll(variables("/proc/self/environ"));
         for (String name : List.of("LC_ALL", "LC_CTYPE")) {
             String before = System.getProperty(CHANGED + name);
             if (before != null && before.isEmpty()) {
@@ -78,7 +94,7 @@ public final class ProcessText {
             }
             return entries;
         } catch (IOException e) {
-            return List.of(); // not Linux
+            return List.of(); // not Linux, or no such process
         }
     }
 }
