@@ -1,11 +1,11 @@
 package io.queztl.e2e;
 
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import io.queztl.base.ErrorCode;
 import io.queztl.base.files.CacheFolder;
 import io.queztl.testkit.LongTest;
+import io.queztl.testkit.Prerequisites;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -34,7 +34,8 @@ class ClusterBridgeTest {
                             List.of(
                                     "ip", "link", "add", "probe", "type", "vxlan", "id", "1",
                                     "dstport", "1"));
-            assumeTrue(new ProcessBuilder(probe).start().waitFor() == 0, "the kernel has no VXLAN");
+            Prerequisites.require(
+                    new ProcessBuilder(probe).start().waitFor() == 0, "the kernel has no VXLAN");
             left.run(
                     "ip",
                     "link",

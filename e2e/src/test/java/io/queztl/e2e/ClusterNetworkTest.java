@@ -86,6 +86,17 @@ class ClusterNetworkTest extends ClusterFixture {
     }
 
     @Test
+    void portOnOneNode_leadsToAVmOnAnother_whichFindsAThirdByName() throws Exception {
+        int port = freePort();
+        node(3).done("network", "create", "lab");
+        String relay = "nc -ll -p 7 -e nc www 7";
+        node(1).done(run("web", ECHO, "--node", "node3", "--network", "lab,alias=www"));
+        node(1).done(run("relay", relay, "--node", "node2", "--network", "lab", "-p", port + ":7"));
+        awaitEcho("127.0.0.1", port);
+    }
+
+    @Test
+    @LongTest
     void vmsOnTwoNodes_findEachOtherByName_andPortsAnswerOnEveryNode() throws Exception {
         int own = freePort();
         int everywhere = freePort();

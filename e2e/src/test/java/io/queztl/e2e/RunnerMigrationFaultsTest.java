@@ -2,7 +2,6 @@ package io.queztl.e2e;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
-import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import io.queztl.api.VmExit;
 import io.queztl.api.cluster.MigrationOptions;
@@ -11,6 +10,7 @@ import io.queztl.api.migration.MigrationStatus.Phase;
 import io.queztl.api.migration.RunnerDescription;
 import io.queztl.api.migration.TargetCheck;
 import io.queztl.testkit.LongTest;
+import io.queztl.testkit.Prerequisites;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
@@ -131,7 +131,8 @@ class RunnerMigrationFaultsTest extends TwoHostsFixture {
 
     @Test
     void fullDiskAtTheTarget_isOneError_andTheSourceRunsOn() throws Exception {
-        assumeTrue("root".equals(System.getProperty("user.name")), "mounting needs root");
+        Prerequisites.require(
+                "root".equals(System.getProperty("user.name")), "mounting needs root");
         Path disk = Files.write(folder.resolve("own.img"), new byte[8 << 20]);
         runCounter("--disk", disk + ",format=raw");
         a.exec("vm", "dd if=/dev/urandom of=/dev/vda bs=1M count=4 conv=fsync");
