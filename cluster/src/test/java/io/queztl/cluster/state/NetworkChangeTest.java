@@ -3,6 +3,7 @@ package io.queztl.cluster.state;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.queztl.api.cluster.GroupPolicy;
 import io.queztl.api.cluster.NodeAddress;
 import io.queztl.api.resource.NetworkInfo;
 import io.queztl.api.resource.NetworkRequest;
@@ -116,6 +117,47 @@ class NetworkChangeTest {
         assertThatThrownBy(() -> publish("c", "n1", 8080, true))
                 .hasMessageContaining("VM 'vm-b' has it");
         assertThat(state.networks().reservation("a").ports()).hasSize(1);
+    }
+
+    private Reservation addGroup(String name, Reservation networking) {
+        Group.Revision revision = new Group.Revision(1, "{}", "image", "digest", "n1");
+        state =
+                new GroupChange.CreateGroup(
+                                Group.of(name, name, GroupPolicy.DEFAULT, networking, revision))
+                        .apply(state);
+        return networking;
+    }
+
+    private static Reservation everywhere(int port) {
+        return new Reservation(Map.of(), List.of(new Port(null, "127.0.0.1", port, 80, false)));
+    }
+
+    @Test
+    void portOfAGroup_isRefusedToVmsAndOtherGroups_andTheOtherWayRound() {
+        addGroup("web", everywhere(8080));
+        publish("a", "n2", 9090, false);
+        assertThatThrownBy(() -> publish("b", "n1", 8080, false))
+                .hasMessageContaining("port 8080: group 'web' has it");
+        assertThatThrownBy(() -> addGroup("api", everywhere(8080)))
+                .hasMessageContaining("port 8080: group 'web' has it");
+        assertThatThrownBy(() -> addGroup("api", everywhere(9090)))
+                .hasMessageContaining("port 9090: VM 'vm-a' has it");
+    }
+
+    @Test
+    void addressOfAGroup_isItsOwn_andKeepsTheNetwork() {
+        NetworkInfo lab = create("lab", "10.5.0.0/24");
+        Reservation web =
+                addGroup(
+                        "web",
+                        Networks.forGroup(
+                                state, "web", List.of(new Address("lab", null)), List.of()));
+        assertThatThrownBy(() -> reserve("a", web.addresses().get("lab")))
+                .hasMessageContaining("group 'web' has the address");
+        assertThatThrownBy(() -> addGroup("api", web))
+                .hasMessageContaining("group 'web' has the address");
+        assertThatThrownBy(() -> new RemoveNetwork("lab", lab.id()).apply(state))
+                .hasMessageContaining("group 'web' uses it");
     }
 
     @Test

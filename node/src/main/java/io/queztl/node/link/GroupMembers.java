@@ -36,18 +36,16 @@ final class GroupMembers {
     }
 
     void follow(NetworkPlan plan, NetworkPlan.Group group) {
-        Set<String> others =
+        nodes =
                 plan.nodes().keySet().stream()
                         .filter(node -> !node.equals(plan.self()))
                         .collect(Collectors.toSet());
-        // A cluster that is recovered without some nodes may continue from a lower index.
-        if (plan.index() >= index || !others.containsAll(nodes)) {
+        if (plan.index() >= index) {
             Map<Long, Phase> planned = new HashMap<>();
             group.members().forEach((id, phase) -> planned.put(Link.key(id), phase));
             phases = planned;
             index = plan.index();
         }
-        nodes = others;
         timeScale = plan.timeScale();
         adoptLatest();
     }

@@ -80,6 +80,36 @@ class NetworkPlanTest {
     }
 
     @Test
+    void group_hasItsMembers_andItsLoopbackPortIsBoundByEveryNode() throws IOException {
+        assertThat(new NetworkJoiner(home(), VM).isBalanced()).isFalse();
+        String groups =
+                """
+                "groups":{"g":{"name":"web","members":{"%s":"starting"},"networking":{"addresses":{},
+                  "ports":[{"address":"127.0.0.1","port":80,"guestPort":80,"udp":false}]}}},"vms"\
+                """
+                        .formatted(VM);
+        Files.writeString(NetworkPlan.file(home()), PLAN.replace("\"vms\"", groups));
+        assertThat(new NetworkJoiner(home(), VM).isBalanced()).isTrue();
+
+        NetworkPlan plan = Objects.requireNonNull(NetworkPlan.read(home()));
+        Reservation web = Objects.requireNonNull(plan.groups().get("g")).networking();
+        assertThat(bound(web, "a", "192.0.2.1", "192.0.2.2")).containsExactly("127.0.0.1");
+        assertThat(bound(web, "b", "192.0.2.1", "192.0.2.2")).containsExactly("127.0.0.1");
+        assertThat(bound(web, "a", "127.0.0.2", "127.0.0.3"))
+                .containsExactly("127.0.0.2", "127.0.0.1");
+        assertThat(bound(web, "b", "127.0.0.2", "127.0.0.3")).containsExactly("127.0.0.3");
+        assertThat(bound(web, "a", "127.0.0.2", "127.0.0.1")).containsExactly("127.0.0.2");
+    }
+
+    private static List<String> bound(Reservation group, String self, String a, String b) {
+        return group
+                .boundBy(self, Map.of("a", new NodeAddress(a, 7450), "b", new NodeAddress(b, 7450)))
+                .stream()
+                .map(port -> port.host().getHostString())
+                .toList();
+    }
+
+    @Test
     void localNetworks_doNotCollideWithTheClusters_norDeleteThem() {
         NetworkStore store = NetworkStore.of(home());
         assertThatThrownBy(() -> store.create(NetworkRequest.named("lab")))
