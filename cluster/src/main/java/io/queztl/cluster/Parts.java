@@ -4,6 +4,7 @@ import io.queztl.api.Node;
 import io.queztl.api.cluster.GroupService;
 import io.queztl.api.cluster.MigrationService;
 import io.queztl.api.cluster.NoGroups;
+import io.queztl.cluster.checkpoint.CheckpointPart;
 import io.queztl.cluster.group.GroupLeader;
 import io.queztl.cluster.group.GroupPart;
 import io.queztl.cluster.member.Cluster;
@@ -40,6 +41,9 @@ record Parts(Node node, MigrationService migrations, GroupService groups, List<C
     static Parts of(Cluster cluster) {
         List<ClusterPart> all = new ArrayList<>();
         all.add(new NetworkPart(cluster));
+
+        CheckpointPart checkpoints = new CheckpointPart(cluster);
+        all.add(checkpoints);
 
         ViewPart view = new ViewPart(cluster);
         all.add(view);

@@ -9,6 +9,7 @@ import io.prometheus.metrics.model.snapshots.HistogramSnapshot;
 import io.prometheus.metrics.model.snapshots.HistogramSnapshot.HistogramDataPointSnapshot;
 import io.prometheus.metrics.model.snapshots.Labels;
 import io.prometheus.metrics.model.snapshots.MetricSnapshots;
+import io.queztl.api.CheckpointInfo;
 import io.queztl.api.HostUsage;
 import io.queztl.api.control.Operation;
 import java.util.List;
@@ -36,6 +37,10 @@ final class MetricFamilies {
             gauge("queztl_vm_resident_bytes", "Resident memory of the VM's process");
     private final GaugeSnapshot.Builder uptime =
             gauge("queztl_vm_uptime_seconds", "Time since the VM started");
+    private final GaugeSnapshot.Builder checkpointAge =
+            gauge("queztl_vm_checkpoint_age_seconds", "How much of its writes a failover can lose");
+    private final GaugeSnapshot.Builder checkpointCopies =
+            gauge("queztl_vm_checkpoint_copies", "Other nodes with a recent checkpoint of the VM");
     private final CounterSnapshot.Builder statistics =
             counter("queztl_vm_stats", "The counters of 'queztl stats'");
     private final GaugeSnapshot.Builder levels =
@@ -87,6 +92,13 @@ final class MetricFamilies {
         uptime.dataPoint(point(vm, uptimeSeconds));
     }
 
+    void checkpoint(Labels vm, CheckpointInfo checkpoint) {
+        checkpointCopies.dataPoint(point(vm, checkpoint.nodes().size()));
+        if (checkpoint.ageSeconds() instanceof Long age) {
+            checkpointAge.dataPoint(point(vm, age));
+        }
+    }
+
     synchronized void counters(Labels vm, Operation.Counters all) {
         all.sections()
                 .forEach((section, values) ->
@@ -130,6 +142,8 @@ final class MetricFamilies {
                 cpu.build(),
                 resident.build(),
                 uptime.build(),
+                checkpointAge.build(),
+                checkpointCopies.build(),
                 statistics.build(),
                 levels.build(),
                 deprecated.build(),

@@ -5,6 +5,7 @@ import io.prometheus.metrics.expositionformats.PrometheusTextFormatWriter;
 import io.prometheus.metrics.model.snapshots.Labels;
 import io.prometheus.metrics.model.snapshots.MetricSnapshot;
 import io.prometheus.metrics.model.snapshots.MetricSnapshots;
+import io.queztl.api.CheckpointInfo;
 import io.queztl.api.Node;
 import io.queztl.api.VmInfo;
 import io.queztl.api.cluster.ClusterStatus;
@@ -55,6 +56,9 @@ final class Metrics {
                 Executors.newFixedThreadPool(PARALLEL, Thread.ofVirtual().factory())) {
             for (VmInfo vm : node.list(true)) {
                 states.merge(withNode(Labels.of("state", vm.state()), vm), 1, Integer::sum);
+                if (vm.checkpoint() instanceof CheckpointInfo checkpoint) {
+                    families.checkpoint(labels(vm), checkpoint);
+                }
                 if (vm.pid() != null) {
                     queries.execute(() -> add(vm, families));
                 }
@@ -80,11 +84,13 @@ final class Metrics {
         return vm.node() == null ? labels : labels.add("node", vm.node());
     }
 
+    private static Labels labels(VmInfo vm) {
+        return withNode(
+                Labels.of("vm", vm.name(), "id", Objects.requireNonNullElse(vm.id(), "")), vm);
+    }
+
     private void add(VmInfo vm, MetricFamilies all) {
-        Labels labels =
-                withNode(
-                        Labels.of("vm", vm.name(), "id", Objects.requireNonNullElse(vm.id(), "")),
-                        vm);
+        Labels labels = labels(vm);
         try {
             long uptime = Objects.requireNonNullElse(vm.uptimeSeconds(), 0L);
             all.usage(labels, node.usage(vm.key()), uptime);

@@ -10,6 +10,7 @@ import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Collections;
+import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -52,7 +53,17 @@ final class Recovery implements CheckpointRecovery {
         }
         Map<String, CheckpointPeer.Held> answers = new TreeMap<>();
         List<String> failures = new ArrayList<>();
-        for (String node : holders.all()) {
+        // A holder that the heartbeats show as silent is waited for only if no other will do.
+        List<String> silent =
+                holders.all().stream()
+                        .filter(node -> cluster.health().apply(node) == null)
+                        .toList();
+        for (String node :
+                holders.all().stream().sorted(Comparator.comparing(silent::contains)).toList()) {
+            if (silent.contains(node)
+                    && holders.complete().stream().anyMatch(answers::containsKey)) {
+                break;
+            }
             try {
                 if (Objects.requireNonNull(calls.get(node)).get()
                         instanceof CheckpointPeer.Held held) {

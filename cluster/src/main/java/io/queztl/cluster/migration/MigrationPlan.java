@@ -22,6 +22,7 @@ import io.queztl.store.snapshot.RestoredState;
 import io.queztl.store.transfer.Content;
 import io.queztl.store.transfer.ContentStore;
 import io.queztl.store.transfer.TreeSender;
+import io.queztl.store.vm.StoredDefinition;
 import io.queztl.store.vm.StoredVm;
 import io.queztl.store.vm.VmMetadata;
 import io.queztl.vmm.config.DeviceConfig;
@@ -297,6 +298,10 @@ final class MigrationPlan {
         Path file = absolute(Path.of(disk.location()));
         boolean written = !disk.readOnly() && !disk.snapshot();
         if (!written && shares.covers(file)) {
+            return;
+        }
+        if (written && StoredDefinition.sharesDisk(vm, file)) {
+            shares.require(file);
             return;
         }
         if ((runner == null && surveyed == null || !written)

@@ -42,6 +42,11 @@ final class SharedFolders {
         return shared;
     }
 
+    /** Requires an absolute path of the target. */
+    void require(Path path) {
+        paths.add(path.toString());
+    }
+
     /**
      * Adds a share whose folder is absolute.
      *

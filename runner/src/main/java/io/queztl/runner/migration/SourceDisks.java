@@ -1,8 +1,11 @@
 package io.queztl.runner.migration;
 
+import io.queztl.api.spec.DiskVolumes;
 import io.queztl.api.spec.Guest;
 import io.queztl.guests.oci.RootDisk;
 import io.queztl.images.disk.ImageFormat;
+import io.queztl.store.vm.StoredDefinition;
+import io.queztl.store.vm.StoredVm;
 import io.queztl.vmm.builder.VirtualMachine;
 import io.queztl.vmm.config.DiskConfig;
 import io.queztl.vmm.migration.DiskTransfer;
@@ -44,6 +47,7 @@ final class SourceDisks {
         }
     }
 
+    private final StoredVm vm;
     private final Path folder;
     private final boolean seeded;
     private final List<Disk> disks = new ArrayList<>();
@@ -53,8 +57,9 @@ final class SourceDisks {
      *
      * @param guest what it has booted
      */
-    SourceDisks(VirtualMachine machine, Guest guest, Path folder) {
-        this.folder = folder;
+    SourceDisks(VirtualMachine machine, Guest guest, StoredVm vm) {
+        this.vm = vm;
+        folder = vm.folder();
         seeded = TargetSpec.cloudSeed(guest) != null;
         for (MigrationDisk disk : MigrationDisk.of(machine)) {
             disks.add(
@@ -104,11 +109,19 @@ final class SourceDisks {
         return file.startsWith(folder) && !file.startsWith(folder.resolve(ATTACHED));
     }
 
+    /** Such a file is handed over, like a disk on a server. */
+    private boolean isShared(Disk disk) {
+        return !disk.config().readOnly()
+                && !disk.deleted()
+                && !DiskVolumes.isVolume(disk.config())
+                && StoredDefinition.sharesDisk(vm, disk.file());
+    }
+
     private RunSetup.Origin origin(Disk disk, boolean sameNode) {
         if (disk.deleted()) {
             return disk.backing() == null ? RunSetup.Origin.SEED : RunSetup.Origin.TEMPORARY;
         }
-        return sameNode || disk.remote() || disk.config().readOnly()
+        return sameNode || disk.remote() || disk.config().readOnly() || isShared(disk)
                 ? RunSetup.Origin.EXISTING
                 : RunSetup.Origin.CREATED;
     }
@@ -157,6 +170,9 @@ final class SourceDisks {
                 if (location.startsWith("nbd+unix:")) {
                     needs.ties().add("the disk " + location);
                 }
+                continue;
+            }
+            if (isShared(disk)) {
                 continue;
             }
             if (disk.deleted()) {

@@ -61,7 +61,7 @@ public record SourceVm(
     }
 
     SourceDisks disks() {
-        return new SourceDisks(machine(), TargetSpec.booted(spec), lock.vm().folder());
+        return new SourceDisks(machine(), TargetSpec.booted(spec), lock.vm());
     }
 
     /** Whether all that this process still has to send to the guest is in the machine's state. */

@@ -68,6 +68,14 @@ public final class StoredDefinition {
     }
 
     /**
+     * Returns whether a disk file that the user has named, and that the VM writes, is the same
+     * storage on all nodes. {@code --ha=unfenced} declares that.
+     */
+    public static boolean sharesDisk(StoredVm vm, Path file) {
+        return !file.startsWith(vm.folder()) && placement(vm).ha() == PlacementSpec.Ha.UNFENCED;
+    }
+
+    /**
      * Reads the placement of a VM.
      *
      * @throws CommandException if its file is damaged: a VM that fails over must not run without
