@@ -1,0 +1,19 @@
+package io.queztl.cluster.scheduler;
+
+/** See {@link ClusterSimulation}. The times that it prints are no pass marks. */
+class ClusterSimulationTest {
+    private static void simulate(int nodes) {
+        System.out.print(new ClusterSimulation(Seeds.seed("ClusterSimulationTest"), nodes).run());
+    }
+
+    @Test
+    void sixtyNodes_keepTheirBoundsAndSettle() {
+        simulate(60);
+    }
+
+    @Test
+    @LongTest
+    void thousandNodes_keepTheirBoundsAndSettle() {
+        simulate(Integer.getInteger("queztl.simulation.nodes", 1000));
+    }
+}

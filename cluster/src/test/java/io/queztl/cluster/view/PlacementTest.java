@@ -1,0 +1,42 @@
+package io.queztl.cluster.view;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import io.queztl.api.spec.PlacementSpec;
+
+/** Placement rules and reasons, from a command to the record, with VMs that never run. */
+class PlacementTest extends ViewFixture {
+    private static VmDefinition ruled(String name, List<String> affinity, List<String> antiAffinity) {
+        return vm(name).withPlacement(new PlacementSpec(PlacementSpec.Ha.OFF, Map.of(), affinity, antiAffinity, null));
+    }
+
+    @Test
+    void rules_reachTheRecordAndTheFolder_andAreFollowed() throws Exception {
+        a.command().create(vm("db").withNode("b"));
+        VmDefinition near = ruled("near", List.of("db"), List.of());
+        a.command().create(near);
+        a.command().create(ruled("far", List.of(), List.of("db")));
+
+        assertThat(records()).containsExactly("db@b", "far@a", "near@b");
+        assertThat(a.command().inspect("near").definition()).extracting(VmDefinition::placement).isEqualTo(near.placement());
+        assertFails(ErrorCode.HOST_FAILURE, "no node can take the VM: a has VM 'far' (anti-affinity), b has VM 'db'", () -> a.command().create(ruled("x", List.of(), List.of("db", "far"))));
+        assertFails(ErrorCode.HOST_FAILURE, "node 'a' has no VM or group member of 'db'", () -> a.command().create(near.named("x").withNode("a")));
+        assertFails(ErrorCode.NOT_FOUND, "affinity to 'bd'", () -> a.command().create(ruled("x", List.of("bd"), List.of())));
+        assertFails(ErrorCode.INVALID_ARGUMENT, "in no cluster", () -> new TestMember("c").local.create(near));
+    }
+
+    @Test
+    void reason_isRecordedOnceAllMembersSupportIt() throws Exception {
+        store.commit(new MemberChange.SetVersion("a", 2));
+        a.daemon().create(vm("early"));
+        store.commit(new MemberChange.SetVersion("b", 2));
+        a.daemon().create(vm("chosen"));
+        a.daemon().create(vm("requested").withNode("b"));
+
+        assertThat(store.current().vms().values()).filteredOn(VmRecord::isMovable).extracting(VmRecord::name).containsExactly("chosen");
+        assertThat(a.daemon().inspect("early").scheduling()).isEqualTo("it was created on this node");
+        assertThat(a.daemon().inspect("chosen").scheduling()).startsWith("chosen among 2 suitable nodes");
+        assertThat(a.command().inspect("requested").scheduling()).startsWith("the node was requested");
+        b.disconnect();
+        assertThat(a.daemon().inspect("requested").scheduling()).startsWith("waiting for node 'b'");
+    }
+}
