@@ -72,7 +72,9 @@ final class Drain {
         // Listed again until nothing is new: a VM may have been starting or arriving.
         for (boolean found = true; found; ) {
             found = false;
-            List<MigrationSource.Resident> residents = source.residents();
+            List<MigrationSource.Resident> residents = new ArrayList<>(source.residents());
+            // A VM follows its partner, or stays and says why.
+            residents.sort(Comparator.comparing(this::hasAffinity));
             failed.keySet()
                     .retainAll(residents.stream().map(MigrationSource.Resident::name).toList());
             // Members of groups come last, since their replacements start meanwhile.
@@ -90,6 +92,10 @@ final class Drain {
             }
         }
         return new DrainResult(migrated, failed, source.anchoredConnections());
+    }
+
+    private boolean hasAffinity(MigrationSource.Resident vm) {
+        return vm.id() != null && store.current().vms().get(vm.id()) instanceof VmRecord record && !record.placement().affinity().isEmpty();
     }
 
     private void migrate(MigrationSource.Resident vm) throws IOException, InterruptedException {

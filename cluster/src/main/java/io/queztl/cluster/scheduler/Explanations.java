@@ -51,7 +51,7 @@ public final class Explanations {
         if (vm.reason() != null) {
             return vm.reason().text();
         }
-        return vm.node().equals(vm.origin()) && vm.epoch() == 0
+        return vm.node().equals(vm.origin())
                 ? "it was created on this node"
                 : "it was migrated to this node on request";
     }

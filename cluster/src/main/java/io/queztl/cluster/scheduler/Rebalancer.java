@@ -35,9 +35,6 @@ public final class Rebalancer {
     /** How many rounds pass before a VM is moved again. */
     public static final int REST_ROUNDS = 30;
 
-    /** Below this load a node has CPUs and memory to spare, however idle the others are. */
-    private static final double LEAST_BUSY = 0.5;
-
     /** Bounds the time of a round in which VMs find no target, for each move that it may plan. */
     private static final int ATTEMPTS_PER_MOVE = 20;
 
@@ -80,8 +77,9 @@ public final class Rebalancer {
         open = scheduler.layout().sites().stream().filter(Site::isOpen).toList();
         average = average(open.stream().map(Site::load).toList());
         double threshold = state.settings().number(Setting.REBALANCE_THRESHOLD) / 100;
-        high = Math.max(average * (1 + threshold), LEAST_BUSY);
-        low = Math.max(average * (1 + threshold / 2), LEAST_BUSY);
+        double floor = state.settings().number(Setting.REBALANCE_FLOOR) / 100;
+        high = Math.max(average * (1 + threshold), floor);
+        low = Math.max(average * (1 + threshold / 2), floor);
     }
 
     /**

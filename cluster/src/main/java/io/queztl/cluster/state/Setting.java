@@ -33,6 +33,11 @@ public enum Setting {
             "25",
             "how far above the average, in percent, a node's load starts rebalancing",
             text -> number(text, 5, 1000)),
+    REBALANCE_FLOOR(
+            "rebalance-floor",
+            "50",
+            "the load, in percent, up to which rebalancing leaves a node alone",
+            text -> number(text, 0, 10_000)),
     REBALANCE_MOVES(
             "rebalance-moves",
             "2",

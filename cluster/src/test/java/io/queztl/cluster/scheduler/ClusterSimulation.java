@@ -6,14 +6,31 @@ import static io.queztl.cluster.scheduler.World.vm;
 import static io.queztl.cluster.scheduler.World.with;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.queztl.api.cluster.GroupPolicy;
 import io.queztl.api.spec.PlacementSpec;
+import io.queztl.cluster.group.Autoscaler;
+import io.queztl.cluster.state.ClusterState;
 import io.queztl.cluster.state.Setting;
+import io.queztl.cluster.state.VmRecord;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.Deque;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Random;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.function.Supplier;
 
 /**
  * Runs the scheduler, the rebalancer and the autoscaler on a {@link World} in simulated time, and
  * checks the bounds after each step. The VMs start on 70% of the nodes, and the others join. For 40
- * minutes VMs come and go, nodes fail, and the groups' loads swing. Then the loads are steady but for
- * noise, and in the last 20 of 100 minutes nothing may move or scale.
+ * minutes VMs come and go, nodes fail, and the groups' loads swing. Then the loads are steady but
+ * for noise, and in the last 20 of 100 minutes nothing may move or scale.
  */
 final class ClusterSimulation {
     private static final int STEP_SECONDS = 20;
@@ -86,7 +103,8 @@ final class ClusterSimulation {
         assertThat(counts).containsKeys("moves", "failovers", "groups grown", "groups shrunk");
         int vms = world.vms.size();
         fill();
-        return "%d nodes, %d VMs, highest load %.2f, average %.2f, %s%n%s".formatted(nodes, vms, highest, average, counts, times());
+        return "%d nodes, %d VMs, highest load %.2f, average %.2f, %s%n%s"
+                .formatted(nodes, vms, highest, average, counts, times());
     }
 
     private void addNodes(int from, int to) {
@@ -100,7 +118,10 @@ final class ClusterSimulation {
         Scheduler scheduler = world.scheduler();
         for (int i = 0; i < nodes / 4; i++) {
             PlacementSpec placement = PlacementSpec.DEFAULT.withGroup("g" + i);
-            Group group = new Group(i % 4 == 0 ? placement.withHa(PlacementSpec.Ha.ON) : placement, random.nextDouble(2 * Math.PI));
+            Group group =
+                    new Group(
+                            i % 4 == 0 ? placement.withHa(PlacementSpec.Ha.ON) : placement,
+                            random.nextDouble(2 * Math.PI));
             groups.add(group);
             grow(group, scheduler);
         }
@@ -124,7 +145,8 @@ final class ClusterSimulation {
                     default -> PlacementSpec.DEFAULT;
                 };
         Workload vm = randomVm(random.nextInt(4) == 0 ? rules.withHa(PlacementSpec.Ha.ON) : rules);
-        Decision decision = timed("a further placement by one scheduler", () -> scheduler.place(vm));
+        Decision decision =
+                timed("a further placement by one scheduler", () -> scheduler.place(vm));
         if (!rules.affinity().isEmpty()) {
             if (decision.node() == null) {
                 return; // the partner's node is full or silent
@@ -143,7 +165,11 @@ final class ClusterSimulation {
         ClusterState state = world.state();
         List<NodeLoad> loads = world.loads();
         Workload first = randomVm(PlacementSpec.DEFAULT);
-        world.put(first, timed("a placement from the state", () -> new Scheduler(state, loads).place(first)).require(), true);
+        world.put(
+                first,
+                timed("a placement from the state", () -> new Scheduler(state, loads).place(first))
+                        .require(),
+                true);
         singles.add(first.id());
         Scheduler scheduler = world.scheduler();
         for (int i = 0; i < count; i++) {
@@ -163,7 +189,12 @@ final class ClusterSimulation {
             if (vm.placement().failsOver()) {
                 ClusterState state = world.state();
                 List<NodeLoad> loads = world.loads();
-                Decision decision = timed("a failover from the state", () -> new Scheduler(state, loads).failOver(Workload.of(vm), _ -> true));
+                Decision decision =
+                        timed(
+                                "a failover from the state",
+                                () ->
+                                        new Scheduler(state, loads)
+                                                .failOver(Workload.of(vm), _ -> true));
                 world.move(vm.id(), decision.require());
                 count("failovers");
             }
@@ -177,10 +208,19 @@ final class ClusterSimulation {
             double load = 1100 + 950 * Math.sin(group.phase + Math.min(now, STEADY) / 300.0);
             List<Double> percents = new ArrayList<>();
             for (int i = 0; i < group.members.size(); i++) {
-                percents.add(Math.min(load / group.members.size() * random.nextDouble(0.97, 1.03), 100));
+                percents.add(
+                        Math.min(load / group.members.size() * random.nextDouble(0.97, 1.03), 100));
             }
             Autoscaler.Decision decision =
-                    timed("the size of a group", () -> Autoscaler.decide(POLICY, group.desired, percents, group.history, now * 1000L));
+                    timed(
+                            "the size of a group",
+                            () ->
+                                    Autoscaler.decide(
+                                            POLICY,
+                                            group.desired,
+                                            percents,
+                                            group.history,
+                                            now * 1000L));
             assertThat(decision.desired()).isBetween(POLICY.min(), POLICY.max());
             if (decision.desired() != group.desired) {
                 assertThat(now).as("the time of the last step of a group").isLessThan(SETTLED);
@@ -214,18 +254,25 @@ final class ClusterSimulation {
     private void rebalance() {
         ClusterState state = world.state();
         List<NodeLoad> loads = world.loads();
-        Rebalancer.Plan plan = timed("a round of rebalancing", () -> Rebalancer.plan(state, loads, world.vms.keySet(), history));
+        Rebalancer.Plan plan =
+                timed(
+                        "a round of rebalancing",
+                        () -> Rebalancer.plan(state, loads, world.vms.keySet(), history));
         history = plan.history();
         assertThat(plan.moves()).hasSizeLessThanOrEqualTo(movesPerRound);
         for (Rebalancer.Move move : plan.moves()) {
             VmRecord vm = move.vm();
             assertThat(now).as("the time of the last move").isLessThan(SETTLED);
-            assertThat(vm.isMovable() && vm.placement().affinity().isEmpty()).as("%s may move", vm).isTrue();
+            assertThat(vm.isMovable() && vm.placement().affinity().isEmpty())
+                    .as("%s may move", vm)
+                    .isTrue();
             if (lastMove.put(vm.id(), now) instanceof Integer earlier) {
                 assertThat(now - earlier).isGreaterThanOrEqualTo(Rebalancer.REST_ROUNDS * 60);
                 count("second moves");
             }
-            assertThat(leftWhileSteady.contains(vm.id() + "@" + move.target())).as("%s returns", vm).isFalse();
+            assertThat(leftWhileSteady.contains(vm.id() + "@" + move.target()))
+                    .as("%s returns", vm)
+                    .isFalse();
             if (now >= STEADY) {
                 leftWhileSteady.add(vm.id() + "@" + vm.node());
             }
@@ -236,18 +283,25 @@ final class ClusterSimulation {
 
     private void checkBounds() {
         assertThat(world.loads())
-                .allMatch(load -> load.usedCpus() <= (long) CPU_RATIO * load.cpus() && load.usedMemoryBytes() <= load.memoryBytes());
+                .allMatch(load ->
+                        load.usedCpus() <= (long) CPU_RATIO * load.cpus()
+                                && load.usedMemoryBytes() <= load.memoryBytes());
         assertThat(world.vms.values().stream().filter(this::breaksRule)).isEmpty();
         for (Group group : groups) {
             // There are more nodes than members, and all have room.
-            assertThat(group.members.stream().map(id -> world.record(id).node())).doesNotHaveDuplicates();
+            assertThat(group.members.stream().map(id -> world.record(id).node()))
+                    .doesNotHaveDuplicates();
         }
     }
 
     private boolean breaksRule(VmRecord vm) {
-        return !world.labels(vm.node()).entrySet().containsAll(vm.placement().nodeLabels().entrySet())
+        return !world.labels(vm.node())
+                        .entrySet()
+                        .containsAll(vm.placement().nodeLabels().entrySet())
                 || vm.placement().antiAffinity().stream()
-                        .anyMatch(name -> world.vms.get(name) instanceof VmRecord other && other.node().equals(vm.node()));
+                        .anyMatch(name ->
+                                world.vms.get(name) instanceof VmRecord other
+                                        && other.node().equals(vm.node()));
     }
 
     /** Adds large VMs until one is refused, and then loses a node of the full cluster. */
@@ -263,7 +317,11 @@ final class ClusterSimulation {
         List<NodeLoad> loads = world.loads();
         Workload refused = next;
         for (int i = 0; i < 3; i++) {
-            assertThatThrownBy(timed("a refusal by a full cluster", () -> new Scheduler(state, loads).place(refused))::require)
+            assertThatThrownBy(
+                            timed(
+                                            "a refusal by a full cluster",
+                                            () -> new Scheduler(state, loads).place(refused))
+                                    ::require)
                     .hasMessageContaining("no node can take the VM: ");
         }
         now = JOIN;
@@ -286,7 +344,13 @@ final class ClusterSimulation {
         StringBuilder text = new StringBuilder();
         nanos.forEach((what, all) -> {
             Collections.sort(all);
-            text.append("%s: median %.3f ms, longest %.1f ms, of %d%n".formatted(what, all.get(all.size() / 2) / 1e6, all.getLast() / 1e6, all.size()));
+            text.append(
+                    "%s: median %.3f ms, longest %.1f ms, of %d%n"
+                            .formatted(
+                                    what,
+                                    all.get(all.size() / 2) / 1e6,
+                                    all.getLast() / 1e6,
+                                    all.size()));
         });
         return text.toString();
     }

@@ -1,5 +1,9 @@
 package io.queztl.cluster.scheduler;
 
+import io.queztl.testkit.LongTest;
+import io.queztl.testkit.random.Seeds;
+import org.junit.jupiter.api.Test;
+
 /** See {@link ClusterSimulation}. The times that it prints are no pass marks. */
 class ClusterSimulationTest {
     private static void simulate(int nodes) {

@@ -1,13 +1,20 @@
 package io.queztl.cluster.scheduler;
 
 import static io.queztl.cluster.scheduler.World.apartFrom;
-import static io.queztl.cluster.scheduler.World.labelled;
 import static io.queztl.cluster.scheduler.World.vm;
 import static io.queztl.cluster.scheduler.World.with;
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
 import io.queztl.api.spec.PlacementSpec;
 import io.queztl.cluster.state.Setting;
+import io.queztl.cluster.state.SettingChange;
+import io.queztl.cluster.state.VmRecord;
+import java.util.ArrayList;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Set;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.Test;
 
 class RebalancerTest {
     private static final PlacementSpec ANY = PlacementSpec.DEFAULT;

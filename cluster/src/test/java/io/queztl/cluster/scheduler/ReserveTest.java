@@ -3,11 +3,21 @@ package io.queztl.cluster.scheduler;
 import static io.queztl.cluster.scheduler.World.apartFrom;
 import static io.queztl.cluster.scheduler.World.labelled;
 import static io.queztl.cluster.scheduler.World.vm;
-import static io.queztl.cluster.scheduler.World.with;
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
 import io.queztl.api.spec.PlacementSpec;
+import io.queztl.cluster.state.PlacementRules;
 import io.queztl.cluster.state.Setting;
+import io.queztl.cluster.state.VmRecord;
+import io.queztl.testkit.random.Seeds;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Random;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.Test;
 
 class ReserveTest {
     private static final PlacementSpec ANY = PlacementSpec.DEFAULT;
@@ -19,11 +29,15 @@ class ReserveTest {
         world.put(vm("safe", 1, 6, HA), "a", true);
         world.put(vm("plain", 1, 2, ANY), "a", true);
 
-        assertThat(world.place(vm("x", 1, 3, ANY)).reason()).contains("b keeps its room for the --ha VMs of a");
-        assertThat(world.place(vm("x", 1, 2, HA)).reason()).contains("b would have more --ha VMs than the other nodes have room for");
+        assertThat(world.place(vm("x", 1, 3, ANY)).reason())
+                .contains("b keeps its room for the --ha VMs of a");
+        assertThat(world.place(vm("x", 1, 2, HA)).reason())
+                .contains("b would have more --ha VMs than the other nodes have room for");
         assertThat(world.place(vm("x", 1, 2, ANY)).node()).isEqualTo("b");
-        assertThat(world.scheduler().evacuate(Workload.of(world.record("plain")), _ -> true).node()).isEqualTo("b");
-        assertThat(world.set(Setting.FAILOVER_RESERVE, "off").place(vm("y", 1, 3, ANY)).node()).isEqualTo("b");
+        assertThat(world.scheduler().evacuate(Workload.of(world.record("plain")), _ -> true).node())
+                .isEqualTo("b");
+        assertThat(world.set(Setting.FAILOVER_RESERVE, "off").place(vm("y", 1, 3, ANY)).node())
+                .isEqualTo("b");
     }
 
     @Test
@@ -31,7 +45,8 @@ class ReserveTest {
         World world = new World().nodes("a", "b", "c");
         PlacementSpec alone = apartFrom("g").withGroup("g").withHa(PlacementSpec.Ha.ON);
 
-        assertThat(Stream.of("x", "y", "z").map(name -> world.place(vm(name, 1, 1, alone)).node())).containsExactly("a", "b", "c");
+        assertThat(Stream.of("x", "y", "z").map(name -> world.place(vm(name, 1, 1, alone)).node()))
+                .containsExactly("a", "b", "c");
     }
 
     @Test
@@ -47,11 +62,15 @@ class ReserveTest {
                 vms.removeIf(vm -> !vm.placement().failsOver() || !mayRunElsewhere(world, vm));
                 Collections.shuffle(vms, random);
                 for (VmRecord vm : vms) {
-                    world.move(vm.id(), world.scheduler().failOver(Workload.of(vm), _ -> true).require());
+                    world.move(
+                            vm.id(),
+                            world.scheduler().failOver(Workload.of(vm), _ -> true).require());
                     failovers++;
                 }
                 assertThat(world.loads())
-                        .allMatch(load -> load.usedMemoryBytes() <= load.memoryBytes() && load.usedCpus() <= 2L * load.cpus());
+                        .allMatch(load ->
+                                load.usedMemoryBytes() <= load.memoryBytes()
+                                        && load.usedCpus() <= 2L * load.cpus());
                 world.silent.clear();
                 world.vms.putAll(full);
             }
@@ -60,7 +79,8 @@ class ReserveTest {
     }
 
     private static boolean mayRunElsewhere(World world, VmRecord vm) {
-        return world.loads().stream().anyMatch(load -> PlacementRules.obstacle(world.state(), vm, load.node()) == null);
+        return world.loads().stream()
+                .anyMatch(load -> PlacementRules.obstacle(world.state(), vm, load.node()) == null);
     }
 
     /** One scheduler places all VMs, so that its packings are updated rather than made anew. */
@@ -78,7 +98,11 @@ class ReserveTest {
                         default -> ANY;
                     };
             Workload vm =
-                    vm("v" + i, random.nextInt(1, 4), random.nextInt(1, 8), random.nextInt(4) == 0 ? rules : rules.withHa(PlacementSpec.Ha.ON));
+                    vm(
+                            "v" + i,
+                            random.nextInt(1, 4),
+                            random.nextInt(1, 8),
+                            random.nextInt(4) == 0 ? rules : rules.withHa(PlacementSpec.Ha.ON));
             if (scheduler.place(vm).node() instanceof String node) {
                 world.put(vm, node, true);
             }

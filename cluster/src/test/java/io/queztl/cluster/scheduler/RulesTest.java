@@ -6,8 +6,18 @@ import static io.queztl.cluster.scheduler.World.vm;
 import static io.queztl.cluster.scheduler.World.with;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
 import io.queztl.api.spec.PlacementSpec;
+import io.queztl.cluster.state.MigrationChange;
 import io.queztl.cluster.state.Setting;
+import io.queztl.cluster.state.SettingChange;
+import io.queztl.cluster.state.VmRecord;
+import java.util.List;
+import java.util.Map;
+import java.util.stream.IntStream;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 class RulesTest {
     private static final PlacementSpec ANY = PlacementSpec.DEFAULT;
@@ -17,8 +27,12 @@ class RulesTest {
     @Test
     void labels_limitTheNodes_andTheReasonSaysSo() {
         assertThat(world.place(vm("x", 1, 1, labelled("zone=z", "ssd"))))
-                .isEqualTo(new Decision("c", "chosen as the only suitable node (a lacks the label ssd, b lacks the label ssd)"));
-        assertThat(world.place(vm("y", 1, 1, labelled("zone=y"))).reason()).endsWith("c lacks the label zone=y");
+                .isEqualTo(
+                        new Decision(
+                                "c",
+                                "chosen as the only suitable node (a lacks the label ssd, b lacks the label ssd)"));
+        assertThat(world.place(vm("y", 1, 1, labelled("zone=y"))).reason())
+                .endsWith("c lacks the label zone=y");
         assertThat(world.place(vm("z", 1, 1, ANY)))
                 .isEqualTo(new Decision("a", "chosen among 3 suitable nodes for the lowest load"));
     }
@@ -47,7 +61,8 @@ class RulesTest {
         world.put(vm("db", 1, 6, ANY), "b", true);
         assertThat(world.place(vm("near", 1, 1, with("db"))).node()).isEqualTo("b");
         Workload large = vm("large", 1, 4, with("db"));
-        assertThat(world.place(large).reason()).contains("a has no VM or group member of 'db'", "b has too little memory");
+        assertThat(world.place(large).reason())
+                .contains("a has no VM or group member of 'db'", "b has too little memory");
 
         world.put(large, "a", true);
         world.silent.add("a");
@@ -62,7 +77,9 @@ class RulesTest {
         world.commit(new MigrationChange.SetDrained("a", true));
 
         for (String id : List.of(first, second)) {
-            world.move(id, world.scheduler().evacuate(Workload.of(world.record(id)), _ -> true).require());
+            world.move(
+                    id,
+                    world.scheduler().evacuate(Workload.of(world.record(id)), _ -> true).require());
         }
 
         assertThat(world.on("b")).hasSize(2);
@@ -73,7 +90,12 @@ class RulesTest {
         world.put(vm("busy", 8, 4, ANY), "c", true);
         Scheduler scheduler = world.scheduler();
 
-        assertThat(IntStream.range(0, 6).mapToObj(i -> scheduler.place(vm("m" + i, 1, 1, ANY.withGroup("g"))).node()))
+        assertThat(
+                        IntStream.range(0, 6)
+                                .mapToObj(i ->
+                                        scheduler
+                                                .place(vm("m" + i, 1, 1, ANY.withGroup("g")))
+                                                .node()))
                 .containsExactly("a", "b", "c", "a", "b", "c");
     }
 
@@ -84,15 +106,18 @@ class RulesTest {
 
         world.scheduler().placeOn(vm("y", 1, 3, ANY), "a", true);
         assertThatThrownBy(() -> world.scheduler().placeOn(vm("y", 2, 1, ANY), "a", false))
-                .hasMessageContaining("node 'a' would exceed cpu-overcommit (5 of 6 vCPUs given, 2 needed)");
+                .hasMessageContaining(
+                        "node 'a' would exceed cpu-overcommit (5 of 6 vCPUs given, 2 needed)");
         assertThat(world.place(vm("y", 1, 5, ANY)).reason())
-                .contains("b would exceed memory-overcommit (0 of 4096 MiB given, 5120 MiB needed)");
+                .contains(
+                        "b would exceed memory-overcommit (0 of 4096 MiB given, 5120 MiB needed)");
     }
 
     @Test
     void refusalInALargeCluster_namesOnlyAFewNodes() {
         world.nodes("d", "e", "f", "g");
-        assertThat(world.place(vm("x", 1, 9, ANY)).reason()).endsWith("needed), and 2 more do not qualify");
+        assertThat(world.place(vm("x", 1, 9, ANY)).reason())
+                .endsWith("needed), and 2 more do not qualify");
     }
 
     @Test
@@ -102,8 +127,10 @@ class RulesTest {
         assertThat(Explanations.of(world.state(), "x", false)).startsWith("waiting for node 'c'");
         assertThat(Explanations.of(world.state(), "other", true)).isNull();
 
-        world.commit(new SettingChange.LabelNode("c", Map.of(), List.of("ssd"))).set(Setting.REBALANCE, "on");
+        world.commit(new SettingChange.LabelNode("c", Map.of(), List.of("ssd")))
+                .set(Setting.REBALANCE, "on");
         assertThat(Explanations.of(world.state(), "x", true))
-                .isEqualTo("put; against its placement, the node now lacks the label ssd; rebalancing leaves it there");
+                .isEqualTo(
+                        "put; against its placement, the node now lacks the label ssd; rebalancing leaves it there");
     }
 }

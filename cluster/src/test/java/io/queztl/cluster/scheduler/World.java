@@ -1,7 +1,22 @@
 package io.queztl.cluster.scheduler;
 
+import io.queztl.api.cluster.NodeAddress;
+import io.queztl.api.spec.NodeLabels;
 import io.queztl.api.spec.PlacementSpec;
+import io.queztl.cluster.state.Change;
+import io.queztl.cluster.state.ClusterState;
+import io.queztl.cluster.state.Member;
+import io.queztl.cluster.state.MemberChange;
 import io.queztl.cluster.state.Setting;
+import io.queztl.cluster.state.SettingChange;
+import io.queztl.cluster.state.VmRecord;
+import java.util.HashSet;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
+import java.util.stream.Stream;
 
 /** A cluster without processes, in which every VM runs and uses all its memory. */
 final class World {
@@ -13,9 +28,12 @@ final class World {
     private ClusterState rest = ClusterState.EMPTY;
 
     World node(String name, int cpus, long gibibytes, String... labels) {
-        sizes.put(name, new NodeLoad(name, false, false, cpus, gibibytes * GIB, 0, 0, gibibytes * GIB));
+        sizes.put(
+                name,
+                new NodeLoad(name, false, false, cpus, gibibytes * GIB, 0, 0, gibibytes * GIB));
         commit(new MemberChange.AddMember(new Member(name, new NodeAddress(name, 1), name, false)));
-        return commit(new SettingChange.LabelNode(name, NodeLabels.parse(List.of(labels)), List.of()));
+        return commit(
+                new SettingChange.LabelNode(name, NodeLabels.parse(List.of(labels)), List.of()));
     }
 
     /** Adds nodes of 4 CPUs and 8 GiB. */
@@ -61,7 +79,12 @@ final class World {
     }
 
     static PlacementSpec labelled(String... labels) {
-        return new PlacementSpec(PlacementSpec.Ha.OFF, NodeLabels.parse(List.of(labels)), List.of(), List.of(), null);
+        return new PlacementSpec(
+                PlacementSpec.Ha.OFF,
+                NodeLabels.parse(List.of(labels)),
+                List.of(),
+                List.of(),
+                null);
     }
 
     static PlacementSpec with(String name) {
@@ -84,7 +107,15 @@ final class World {
     void put(Workload vm, String node, boolean movable) {
         vms.put(
                 vm.id(),
-                new VmRecord(vm.id(), vm.id(), node, 0, vm.demand().cpus(), vm.demand().memoryBytes(), "", null)
+                new VmRecord(
+                                vm.id(),
+                                vm.id(),
+                                node,
+                                0,
+                                vm.demand().cpus(),
+                                vm.demand().memoryBytes(),
+                                "",
+                                null)
                         .withPlacement(vm.placement())
                         .because(new VmRecord.Reason("put", movable)));
     }
