@@ -42,8 +42,8 @@ class ClusterSchedulingTest extends ClusterFixture {
             node(1).done(run("fixed", "--node", "node2"));
             assertThat(node(2).done("inspect", "free"))
                     .contains(
-                            "\"node\": \"node2\"",
-                            "\"zone\": \"a\"",
+                            "\"node\" : \"node2\"",
+                            "\"zone\" : \"a\"",
                             "chosen as the only suitable node (",
                             "node3 lacks the label zone=a");
             node(1).refused(

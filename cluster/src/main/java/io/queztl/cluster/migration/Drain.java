@@ -95,7 +95,9 @@ final class Drain {
     }
 
     private boolean hasAffinity(MigrationSource.Resident vm) {
-        return vm.id() != null && store.current().vms().get(vm.id()) instanceof VmRecord record && !record.placement().affinity().isEmpty();
+        return vm.id() != null
+                && store.current().vms().get(vm.id()) instanceof VmRecord record
+                && !record.placement().affinity().isEmpty();
     }
 
     private void migrate(MigrationSource.Resident vm) throws IOException, InterruptedException {

@@ -1,16 +1,20 @@
 package io.queztl.cluster.member;
 
-import io.queztl.cluster.state.Setting;
-
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.queztl.api.spec.PlacementSpec;
 import io.queztl.base.files.DataFolder;
 import io.queztl.cluster.replica.LedgerFile;
 import io.queztl.cluster.replica.LedgerFormat;
 import io.queztl.cluster.state.ClusterState;
+import io.queztl.cluster.state.Setting;
+import io.queztl.cluster.state.Settings;
 import io.queztl.cluster.state.VmRecord;
+import io.queztl.store.vm.VmFile;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.List;
+import java.util.Map;
 import org.junit.jupiter.api.Test;
 
 /** Opens the cluster folders that e2e/fixtures/write-cluster.sh had each version write. */
@@ -20,7 +24,8 @@ class StoredClusterTest extends NodesFixture {
         ClusterState state = open(node(), 1);
 
         assertThat(state.settings()).isEqualTo(Settings.NONE);
-        assertThat(state.vms().values()).allMatch(vm -> vm.placement().isDefault() && !vm.isMovable());
+        assertThat(state.vms().values())
+                .allMatch(vm -> vm.placement().isDefault() && !vm.isMovable());
     }
 
     @Test
@@ -33,8 +38,17 @@ class StoredClusterTest extends NodesFixture {
         VmRecord vm = state.vms().values().iterator().next();
         assertThat(vm.isMovable()).isTrue();
         assertThat(vm.placement())
-                .isEqualTo(new PlacementSpec(PlacementSpec.Ha.OFF, Map.of("zone", "z"), List.of(), List.of("db"), null))
-                .isEqualTo(VmFile.read(DataFolder.of(a.home).resolve("last/placement.json"), PlacementSpec.class));
+                .isEqualTo(
+                        new PlacementSpec(
+                                PlacementSpec.Ha.OFF,
+                                Map.of("zone", "z"),
+                                List.of(),
+                                List.of("db"),
+                                null))
+                .isEqualTo(
+                        VmFile.read(
+                                DataFolder.of(a.home).resolve("last/placement.json"),
+                                PlacementSpec.class));
     }
 
     /** Starts a node on a stored folder, checks what all versions have, and returns the state. */

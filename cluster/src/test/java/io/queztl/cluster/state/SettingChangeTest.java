@@ -50,7 +50,9 @@ class SettingChangeTest {
 
     @Test
     void setting_isSetAndUnset() {
-        refused(new SettingChange.Configure("cpu", "1"), "unknown cluster setting 'cpu'; expected one of ");
+        refused(
+                new SettingChange.Configure("cpu", "1"),
+                "unknown cluster setting 'cpu'; expected one of ");
         assertThat(
                         store.commit(new SettingChange.Configure("cpu-overcommit", "1.5"))
                                 .settings()
