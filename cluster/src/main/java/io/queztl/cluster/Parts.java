@@ -5,6 +5,7 @@ import io.queztl.api.cluster.GroupService;
 import io.queztl.api.cluster.MigrationService;
 import io.queztl.api.cluster.NoGroups;
 import io.queztl.cluster.checkpoint.CheckpointPart;
+import io.queztl.cluster.failover.FailoverPart;
 import io.queztl.cluster.group.GroupLeader;
 import io.queztl.cluster.group.GroupPart;
 import io.queztl.cluster.member.Cluster;
@@ -56,6 +57,9 @@ record Parts(Node node, MigrationService migrations, GroupService groups, List<C
         GroupPart groups = new GroupPart(cluster, view::registry);
         all.add(groups);
         all.add(new GroupLeader(cluster));
+
+        // Last, so that a daemon that is stopping asks for its grace first.
+        all.add(new FailoverPart(cluster, checkpoints.recovery()));
 
         return new Parts(node, migration.service(), groups.service(), all);
     }

@@ -24,15 +24,11 @@ final class ClusterMetrics {
         this.status = status;
     }
 
-    /**
-     * Returns the families.
-     *
-     * @param migrating how many migrations are in progress
-     * @param migrated how many have completed since the daemon started
-     */
-    static List<MetricSnapshot> of(ClusterStatus status, int migrating, long migrated) {
+    /** Returns the families. */
+    static List<MetricSnapshot> of(ClusterStatus status, DaemonPart part) {
         ClusterMetrics metrics = new ClusterMetrics(status);
-        metrics.addCluster(migrating, migrated);
+        metrics.addCluster(part.migrations().size(), part.migrated());
+        metrics.addFailovers(part.failingOver(), part.failedOver());
         metrics.addNodes();
         return metrics.all;
     }
@@ -44,6 +40,17 @@ final class ClusterMetrics {
         all.add(
                 counter("queztl_cluster_migrations", "Completed migrations between nodes")
                         .dataPoint(total(Labels.EMPTY, (double) migrated))
+                        .build());
+    }
+
+    private void addFailovers(int waiting, long completed) {
+        value(
+                "queztl_cluster_failing_over_vms",
+                "VMs that are failing over, or waiting to",
+                waiting);
+        all.add(
+                counter("queztl_cluster_failovers", "Completed failovers")
+                        .dataPoint(total(Labels.EMPTY, (double) completed))
                         .build());
     }
 

@@ -68,7 +68,7 @@ final class Metrics {
         List<MetricSnapshot> all = new ArrayList<>(families.snapshots().stream().toList());
         ClusterStatus cluster = node.cluster().status();
         if (cluster != null) {
-            all.addAll(ClusterMetrics.of(cluster, part.migrations().size(), part.migrated()));
+            all.addAll(ClusterMetrics.of(cluster, part));
             // Without a quorum, the list would keep the scrape waiting.
             if (cluster.quorum()) {
                 all.addAll(GroupMetrics.of(node.groups().list()));

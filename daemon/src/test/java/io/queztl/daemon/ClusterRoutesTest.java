@@ -217,6 +217,7 @@ class ClusterRoutesTest {
                         "queztl_vm_cpu_seconds_total{id='',node='b',vm='web'} 1.5",
                         "queztl_cluster_members 3.0",
                         "queztl_cluster_migrations_total 0.0",
+                        "queztl_cluster_failovers_total 0.0",
                         "queztl_node_leader{node='a'} 1.0",
                         "queztl_node_up{node='c'} 0.0")
                 .noneMatch(line -> line.startsWith("queztl_node_cpus{node='c'}"));

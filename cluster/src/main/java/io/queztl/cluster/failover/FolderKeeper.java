@@ -149,7 +149,8 @@ final class FolderKeeper {
         switch (action) {
             case REPORT -> {
                 long epoch = Objects.requireNonNull(record).epoch();
-                cluster.store().commit(new FailoverChange.SetWanted(vm, epoch, wanted));
+                long reports = state.failovers().entry(vm).reports();
+                cluster.store().commit(new FailoverChange.SetWanted(vm, epoch, reports, wanted));
             }
             case START -> start(stored);
             case KILL -> VmLock.killHolder(stored);

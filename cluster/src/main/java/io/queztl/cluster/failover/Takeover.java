@@ -7,7 +7,6 @@ import io.queztl.cluster.checkpoint.CheckpointRecovery;
 import io.queztl.cluster.member.Cluster;
 import io.queztl.cluster.state.ClusterState;
 import io.queztl.cluster.state.FailoverChange;
-import io.queztl.cluster.state.Failovers;
 import io.queztl.cluster.state.VmRecord;
 import io.queztl.cluster.view.VmRecords;
 import io.queztl.images.disk.Ceph;
@@ -120,8 +119,7 @@ final class Takeover {
             RbdName name = RbdName.parse(disk.location());
             if (ceph.describe(name).holder() instanceof Ceph.Holder holder) {
                 // Asked after the holder is known, so that it cannot be the VM's next process.
-                Failovers now = cluster.store().latest().failovers();
-                if (!now.isPending(vm.id()) || now.since(vm.id()) != vm.epoch()) {
+                if (!cluster.store().latest().failovers().isAssigned(vm.id(), vm.epoch())) {
                     throw new IOException("it has been given to another node");
                 }
                 ceph.breakLock(name, holder);

@@ -34,18 +34,26 @@ public sealed interface FailoverChange extends Change {
             ClusterState changed =
                     redefine.apply(
                             state.withVm(vm, record.withPlacement(record.placement().withHa(ha))));
-            long since = state.failovers().since(vm);
-            return Failovers.set(changed, vm, new Failovers.Entry(since, false, null, null));
+            return Failovers.set(changed, vm, state.failovers().entry(vm).wanted(false));
         }
     }
 
-    /** Records whether a VM should be running. */
-    record SetWanted(String vm, long epoch, boolean wanted) implements FailoverChange {
+    /**
+     * Records whether a VM should be running.
+     *
+     * @param reports that of its entry, so that the report of a start cannot overtake a later stop
+     */
+    record SetWanted(String vm, long epoch, long reports, boolean wanted)
+            implements FailoverChange {
         @Override
         public ClusterState apply(ClusterState state) {
-            state.failovers().requireNotPending(at(state, vm, epoch));
-            long since = state.failovers().since(vm);
-            return Failovers.set(state, vm, new Failovers.Entry(since, wanted, null, null));
+            VmRecord record = at(state, vm, epoch);
+            state.failovers().requireNotPending(record);
+            Failovers.Entry entry = state.failovers().entry(vm);
+            if (entry.reports() != reports) {
+                throw changed(record);
+            }
+            return Failovers.set(state, vm, entry.wanted(wanted));
         }
     }
 
@@ -60,10 +68,7 @@ public sealed interface FailoverChange extends Change {
         public ClusterState apply(ClusterState state) {
             at(state, vm, epoch);
             Failovers.Entry entry = state.failovers().entry(vm);
-            return Failovers.set(
-                    state,
-                    vm,
-                    new Failovers.Entry(entry.since(), entry.wanted(), entry.pending(), obstacle));
+            return Failovers.set(state, vm, entry.with(entry.since(), entry.pending(), obstacle));
         }
     }
 
@@ -225,11 +230,10 @@ public sealed interface FailoverChange extends Change {
             VmRecord vm,
             Failovers.@Nullable Pending pending,
             @Nullable String obstacle) {
-        boolean wanted = state.failovers().entry(vm.id()).wanted();
         return Failovers.set(
                 state.withVm(vm.id(), vm),
                 vm.id(),
-                new Failovers.Entry(vm.epoch(), wanted, pending, obstacle));
+                state.failovers().entry(vm.id()).with(vm.epoch(), pending, obstacle));
     }
 
     private static CommandException changed(VmRecord vm) {

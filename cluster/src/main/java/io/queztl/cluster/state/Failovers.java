@@ -27,12 +27,26 @@ public record Failovers(Map<String, Entry> vms, Map<String, Long> graces) {
      * @param since its epoch after the last step of a failover. Folders and processes with a lower
      *     one are outdated; migrations raise the VM's epoch without outdating them.
      * @param wanted whether it should be running, as its node last reported
+     * @param reports how often {@code wanted} has been set
      * @param pending null unless a failover is under way
      * @param obstacle why it has not been started elsewhere yet
      */
     public record Entry(
-            long since, boolean wanted, @Nullable Pending pending, @Nullable String obstacle) {
-        static final Entry FIRST = new Entry(0, false, null, null);
+            long since,
+            boolean wanted,
+            long reports,
+            @Nullable Pending pending,
+            @Nullable String obstacle) {
+        static final Entry FIRST = new Entry(0, false, 0, null, null);
+
+        Entry wanted(boolean other) {
+            return new Entry(since, other, reports + 1, null, null);
+        }
+
+        Entry with(
+                long otherSince, @Nullable Pending otherPending, @Nullable String otherObstacle) {
+            return new Entry(otherSince, wanted, reports, otherPending, otherObstacle);
+        }
     }
 
     /**
@@ -77,6 +91,11 @@ public record Failovers(Map<String, Entry> vms, Map<String, Long> graces) {
     /** Returns whether a VM is between two nodes because of a failover. */
     public boolean isPending(String vm) {
         return entry(vm).pending() != null;
+    }
+
+    /** Returns whether the failover that assigned a VM with this epoch has gone no further. */
+    public boolean isAssigned(String vm, long epoch) {
+        return isPending(vm) && since(vm) == epoch;
     }
 
     /** Returns what a VM is waiting for, as a clause; null unless it is due to fail over. */

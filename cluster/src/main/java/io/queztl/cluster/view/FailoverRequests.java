@@ -91,7 +91,10 @@ final class FailoverRequests {
                     cluster.store()
                             .commit(
                                     new FailoverChange.SetWanted(
-                                            record.id(), record.epoch(), true));
+                                            record.id(),
+                                            record.epoch(),
+                                            state.failovers().entry(record.id()).reports(),
+                                            true));
         }
         progress.accept("queztl: its node does not answer; waiting for the VM to fail over ...");
         long end = System.nanoTime() + cluster.scaled(START_LIMIT).toNanos();
