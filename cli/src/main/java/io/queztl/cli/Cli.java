@@ -117,7 +117,7 @@ public final class Cli extends CommandGroup {
             }
             case "image" ->
                     ImageStoreCommands.addTo(
-                            new CommandLine(new ImageCommand(io)), io, new LocalNode(home));
+                            new CommandLine(new ImageCommand(home, io)), io, new LocalNode(home));
             case "kernel" -> KernelCommands.line(io, home);
             case "network" -> NetworkCommands.line(io, Nodes.of(home));
             case "volume" -> VolumeCommands.line(io, new LocalNode(home));

@@ -119,6 +119,16 @@ class FioTest {
         System.out.printf("%s: %d s%n", disk, (System.nanoTime() - start) / 1_000_000_000);
     }
 
+    @Test
+    void verify_onRbd_isClean() throws Exception {
+        Prerequisites.require(Files.isExecutable(FIO), "fio (Debian package fio) is not installed");
+        try (TestCeph ceph = TestCeph.start(folder.resolve("ceph"))) {
+            String disk = ceph.location("fio");
+            new Ceph(ceph.environment()).create(RbdName.parse(disk), SIZE);
+            verify(disk, 1);
+        }
+    }
+
     @ParameterizedTest
     @CsvSource({"RAW, 1", "QCOW2, 1", "QCOW2, 2", "NBD, 1"})
     void verify_blocksOfEverySize_isClean(ImageFormat format, int cpus) throws Exception {

@@ -1,10 +1,12 @@
 package io.queztl.linux;
 
 import static java.lang.foreign.ValueLayout.JAVA_LONG;
+import static java.lang.foreign.ValueLayout.JAVA_INT;
 
 import java.lang.foreign.Arena;
 import java.lang.foreign.FunctionDescriptor;
 import java.lang.foreign.Linker;
+import java.lang.foreign.MemoryLayout;
 import java.lang.foreign.MemorySegment;
 import java.lang.foreign.SymbolLookup;
 import java.lang.invoke.MethodHandle;
@@ -13,8 +15,8 @@ import java.util.Locale;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The functions of librados and librbd that Queztl calls (librados.h, librbd.h). Each takes at most
- * six integers and pointers, and reports a failure as minus errno. The libraries are loaded by the
+ * The functions of librados and librbd that Queztl calls (librados.h, librbd.h). Each takes
+ * integers and pointers, and reports a failure as minus errno. The libraries are loaded by the
  * first call.
  */
 enum CephFunction {
@@ -28,7 +30,8 @@ enum CephFunction {
     RADOS_IOCTX_CREATE,
     RADOS_IOCTX_DESTROY,
     RADOS_IOCTX_SET_NAMESPACE,
-    RADOS_SET_POOL_FULL_TRY,
+    RADOS_LIST_LOCKERS,
+RADOS_SET_POOL_FULL_TRY,
     RADOS_SETXATTR,
     RADOS_SHUTDOWN,
     RADOS_WAIT_FOR_LATEST_OSDMAP,
@@ -56,8 +59,7 @@ enum CephFunction {
     RBD_LIST2,
     RBD_LOCK_ACQUIRE,
     RBD_LOCK_BREAK,
-    RBD_LOCK_GET_OWNERS,
-    RBD_LOCK_GET_OWNERS_CLEANUP,
+    
     RBD_LOCK_RELEASE,
     RBD_METADATA_GET,
     RBD_METADATA_SET,
@@ -149,10 +151,18 @@ enum CephFunction {
 
     /** Returns what the function returns as an {@code int}. */
     int result(long... a) {
+ if (a.length > 6) { return resultOfMany(a); }
         return (int) invoke(at(a, 0), at(a, 1), at(a, 2), at(a, 3), at(a, 4), at(a, 5));
     }
 
-    /** Returns the whole result register. */
+    private int resultOfMany(long[] arguments) {
+ MemoryLayout[] layouts = new MemoryLayout[arguments.length];
+ Arrays.fill(layouts, JAVA_LONG);
+ MethodHandle call = Libc.handle(FunctionDescriptor.of(JAVA_INT, layouts)).asSpreader(long[].class, arguments.length);
+ try { return (int) call.invokeExact(address, arguments); } catch (Throwable t) { throw Libc.unexpected(t); }
+}
+
+/** Returns the whole result register. */
     long invoke(long a, long b, long c, long d, long e, long f) {
         try {
             return (long) CALL.invokeExact(address, a, b, c, d, e, f);

@@ -37,7 +37,7 @@ public final class CommandList {
               resume    resume a paused VM
               shutdown  power off a VM through its guest agent
               update    change the resource limits of a VM
-              disk      grow a disk of a running VM
+              disk      grow a disk of a running VM; snapshot and clone disks in Ceph
               balloon   reclaim memory from a VM
             Monitoring:
               top       show the host resources that VMs use

@@ -39,7 +39,7 @@ import picocli.CommandLine.Parameters;
         name = "image",
         description = {
             "Manages disk images: raw and qcow2 files. Commands that read one also accept an NBD export,"
-                    + " given as an nbd:// or nbd+unix:// URI.",
+                    + " given as an nbd:// or nbd+unix:// URI. rbd:POOL/IMAGE names an image in Ceph.",
             "The format comes from --format, the record that Queztl makes when it creates the image, or the file extension;"
                     + " it is never guessed from the contents.",
             "'pull', 'ls' and 'rm' manage OCI images, which 'queztl run NAME' turns into disks.",
@@ -55,17 +55,19 @@ import picocli.CommandLine.Parameters;
             "10:for check: leaked clusters, but no errors",
         })
 public final class ImageCommand extends CommandGroup {
-    private final HostIo io;
+    private final Ceph ceph;
+private final HostIo io;
 
-    public ImageCommand(HostIo io) {
+public ImageCommand(Home home, HostIo io) {
+ceph = new Ceph(home.environment());
         this.io = io;
     }
 
-    private interface Work {
+    interface Work {
         int run() throws IOException;
     }
 
-    private static int guarded(Work work) {
+    static int guarded(Work work) {
         try {
             return work.run();
         } catch (FileAlreadyExistsException e) {
@@ -81,7 +83,17 @@ public final class ImageCommand extends CommandGroup {
         }
     }
 
+    /** Whether a path names an image in Ceph; a format that contradicts it is refused. */
+    private static boolean isRbd(String path, @Nullable String stated) {
+        boolean named = Images.remoteFormat(path) == ImageFormat.RBD;
+        if (stated != null && named != (parse(stated) == ImageFormat.RBD)) {
+            throw new CommandException(ErrorCode.INVALID_ARGUMENT, "the format rbd and a name rbd:POOL/IMAGE need each other; put ./ before the name of a file.");
+        }
+        return named;
+    }
+
     static ImageFormat format(String path, @Nullable String stated) {
+        if (isRbd(path, stated)) { return ImageFormat.RBD; }
         if (stated != null) {
             return parse(stated);
         }
@@ -109,6 +121,7 @@ public final class ImageCommand extends CommandGroup {
 
     /** The format of a new image: as specified, or by its extension; otherwise qcow2. */
     private static ImageFormat newFormat(String path, @Nullable String stated, String option) {
+if (isRbd(path, stated)) { return ImageFormat.RBD; }
         if (stated != null) {
             return parse(stated);
         }
@@ -192,7 +205,7 @@ public final class ImageCommand extends CommandGroup {
         return guarded(() -> {
             int unit = (int) Math.min(Integer.MAX_VALUE, bytes(cluster));
             ImageFormat f = newFormat(path, format, "--format");
-            make(Path.of(path), f, bytes(size), unit, version);
+            if (f == ImageFormat.RBD) { ceph.create(DiskCommand.name(path), bytes(size)); } else { make(Path.of(path), f, bytes(size), unit, version); }
             if (json) {
                 Map<String, Object> facts = new LinkedHashMap<>();
                 facts.put("file", path);
@@ -211,20 +224,10 @@ public final class ImageCommand extends CommandGroup {
             @Option(names = "--backing", description = "follow backing files") boolean backing,
             @Option(names = "--json", description = "print JSON") boolean json) {
         return guarded(() -> {
-            try (DiskImage image =
-                    Images.open(path, format(path, format), new ImageOptions(true, backing))) {
-                ImageInfo info = image.info();
-                Map<String, Object> facts = new LinkedHashMap<>();
-                facts.put("file", path);
-                facts.put("format", info.format());
-                facts.put("virtual-size", info.virtualSize());
-                facts.put("file-size", info.fileSize());
-                facts.putAll(info.details());
-                print(json, facts);
-            }
-            return ExitStatus.OK;
-        });
-    }
+            ImageInfo info;
+if (isRbd(path, format)) { info = ceph.describe(DiskCommand.name(path)).info(); } else {
+try (DiskImage image = Images.open(path, format(path, format), new ImageOptions(true, backing))) { info = image.info(); } }
+Map<String, Object> facts = new LinkedHashMap<>(); facts.put("file", path); facts.put("format", info.format()); facts.put("virtual-size", info.virtualSize()); facts.put("file-size", info.fileSize()); facts.putAll(info.details()); print(json, facts); return ExitStatus.OK; }); }
 
     @Command(
             name = "check",
@@ -314,7 +317,9 @@ public final class ImageCommand extends CommandGroup {
             try (DiskImage source = Images.open(from, format(from, fromFormat), options)) {
                 if (target == ImageFormat.NBD) {
                     copyToExport(source, to, progress);
-                } else {
+                } else if (target == ImageFormat.RBD) {
+ceph.importFrom(source, DiskCommand.name(to), null, percent -> show(progress, percent));
+endProgress(progress); } else {
                     copyToFile(source, Path.of(to), target, unit, progress);
                 }
                 if (json) {
@@ -418,13 +423,12 @@ public final class ImageCommand extends CommandGroup {
         DiskCopy.copy(
                 source,
                 target,
-                percent -> {
-                    if (progress) {
-                        io.err().printf("\r%d %%", percent);
-                        io.err().flush();
-                    }
-                });
-        if (progress) {
+                percent -> show(progress, percent));
+endProgress(progress); }
+
+private void show(boolean progress, int percent) { if (progress) { io.err().printf("\r%d %%", percent); io.err().flush(); } }
+
+private void endProgress(boolean progress) { if (progress) {
             io.err().println();
         }
     }

@@ -15,9 +15,9 @@ final class DiskOptions {
     @Option(
             names = "--disk",
             paramLabel =
-                    "PATH|URI,format=raw|qcow2|nbd[,ro][,snapshot][,backing][,serial=TEXT][,cache=writeback|writethrough]",
+                    "PATH|URI,format=raw|qcow2|nbd|rbd[,ro][,snapshot][,backing][,serial=TEXT][,cache=writeback|writethrough]",
             description =
-                    "a disk; repeatable (/dev/vda, /dev/vdb and so on); 'snapshot'"
+                    "a disk: a file, an NBD URI or rbd:POOL/IMAGE; repeatable (/dev/vda, /dev/vdb and so on); 'snapshot'"
                             + " discards all writes after the run; 'backing' lets a qcow2 image name"
                             + " a backing file; write a comma in PATH as ',,'")
     private List<String> disks = new ArrayList<>();

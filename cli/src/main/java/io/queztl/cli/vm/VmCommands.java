@@ -41,21 +41,8 @@ public final class VmCommands {
             // Options after the VM's name belong to the guest's command.
             case "exec" -> new CommandLine(new ExecCommand(home, io)).setStopAtPositional(true);
             case "disk" ->
-                    new CommandLine(group(name)).addSubcommand(new DiskResizeCommand(home, io));
+                    new CommandLine(new DiskCommand(home, io)).addSubcommand(new DiskResizeCommand(home, io));
             default -> throw new IllegalArgumentException("unknown command " + name);
         };
-    }
-
-    private static CommandSpec group(String name) {
-        CommandSpec[] spec = new CommandSpec[1];
-        Runnable missing =
-                () -> {
-                    throw new CommandLine.ParameterException(
-                            spec[0].commandLine(), "no command given");
-                };
-        spec[0] = CommandSpec.wrapWithoutInspection(missing).name(name);
-        spec[0].usageMessage().description("Commands for a running VM.");
-        spec[0].mixinStandardHelpOptions(true);
-        return spec[0];
     }
 }

@@ -35,7 +35,15 @@ public final class Ceph {
             long size,
             @Nullable String parent,
             @Nullable Holder holder,
-            Map<String, Long> snapshots) {}
+            Map<String, Long> snapshots) {
+ /** Returns the same as facts of a disk image. */
+ public ImageInfo info() {
+  Map<String, String> details = new LinkedHashMap<>();
+  if (parent != null) { details.put("parent", "rbd:" + parent); }
+  if (holder != null) { details.put("locked-by", holder.description() + (holder.ended() ? ", which has ended" : "")); }
+  if (!snapshots.isEmpty()) { details.put("snapshots", String.join(" ", snapshots.keySet())); }
+  return new ImageInfo(ImageFormat.RBD, size, size, details);
+ } }
 
     /**
      * The client that has an image's lock.
@@ -121,9 +129,9 @@ public final class Ceph {
         return RbdImage.open(name, environment, readOnly);
     }
 
-    /** Returns the sorted names of the images in the pool of a name. */
+    /** Returns the sorted names of the images in the pool of a name, but for those that no {@link RbdName} can hold. */
     public List<String> list(RbdName pool) throws IOException {
-        return call("list", pool, session -> session.pool(pool).list().stream().sorted().toList());
+        return call("list", pool, session -> session.pool(pool).list().stream().filter(RbdName::isValid).sorted().toList());
     }
 
     /** Describes an image or a snapshot, even one that is in use. */
@@ -309,7 +317,9 @@ public final class Ceph {
                             image.removeSnapshot(each);
                             session.extend(0);
                         }
-                    }
+                    } catch (LinuxException e) {
+ // An interrupted creation or removal leaves a name that only a removal can clear.
+ if (e.errno() != CephSession.ENOENT) { throw e; } }
                     session.checkWanted();
                     pool.remove(name.image(), session.progress(percent));
                 });

@@ -40,8 +40,11 @@ public record RbdName(
         }
     }
 
-    private static void check(@Nullable String part) {
-        if (part != null && !part.matches(PART)) {
+    /** Whether a name can have this pool, image or snapshot. */
+public static boolean isValid(String part) { return part.matches(PART); }
+
+private static void check(@Nullable String part) {
+        if (part != null && !isValid(part)) {
             throw new IllegalArgumentException(
                     "invalid name '%s' for Ceph; expected 1 to 200 characters without '/', '@' and ':'"
                             .formatted(part));

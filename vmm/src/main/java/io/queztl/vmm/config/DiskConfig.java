@@ -129,7 +129,7 @@ public record DiskConfig(
         }
         if (format != ImageFormat.RBD && Images.remoteFormat(location) == ImageFormat.RBD) {
             throw invalid(
-                    "a disk named rbd:POOL/IMAGE is in Ceph and takes no format=%s; start the name of a file with ./."
+                    "a disk named rbd:POOL/IMAGE is in Ceph and takes no format=%s; put ./ before the name of a file."
                             .formatted(format));
         }
         return new DiskConfig(location, format, readOnly, serial, writeThrough, backing, snapshot);
