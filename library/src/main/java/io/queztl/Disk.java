@@ -7,14 +7,16 @@ import java.nio.file.Path;
 /** A disk image for {@link VmBuilder#disk(Disk)}. It is immutable: the methods return copies. */
 public final class Disk {
     private final String image;
-private final ImageFormat format;
+    private final ImageFormat format;
     private final boolean readOnly;
     private final boolean discardWrites;
     private final boolean writeThrough;
     private final String serial;
 
     private Disk(
-            String image, ImageFormat format, boolean readOnly,
+            String image,
+            ImageFormat format,
+            boolean readOnly,
             boolean discardWrites,
             boolean writeThrough,
             String serial) {
@@ -28,15 +30,22 @@ private final ImageFormat format;
 
     /** Returns a disk that the guest may write to. */
     public static Disk of(Path image, DiskFormat format) {
-        ImageFormat stored = switch (format) { case RAW -> ImageFormat.RAW; case QCOW2 -> ImageFormat.QCOW2; };
-return new Disk(image.toAbsolutePath().toString(), stored, false, false, false, ""); }
+        ImageFormat stored =
+                switch (format) {
+                    case RAW -> ImageFormat.RAW;
+                    case QCOW2 -> ImageFormat.QCOW2;
+                };
+        return new Disk(image.toAbsolutePath().toString(), stored, false, false, false, "");
+    }
 
-/**
- * Returns a disk in Ceph that the guest may write to. It cannot {@link #discardWrites}.
- *
- * @param image {@code POOL[/NAMESPACE]/IMAGE[@SNAPSHOT][:id=USER][:conf=FILE]}
- */
-public static Disk rbd(String image) { return new Disk("rbd:" + image, ImageFormat.RBD, false, false, false, ""); }
+    /**
+     * Returns a disk in Ceph that the guest may write to. It cannot {@link #discardWrites}.
+     *
+     * @param image {@code POOL[/NAMESPACE]/IMAGE[@SNAPSHOT][:id=USER][:conf=FILE]}
+     */
+    public static Disk rbd(String image) {
+        return new Disk("rbd:" + image, ImageFormat.RBD, false, false, false, "");
+    }
 
     /** The guest can only read the disk. */
     public Disk readOnly() {
@@ -59,7 +68,6 @@ public static Disk rbd(String image) { return new Disk("rbd:" + image, ImageForm
     }
 
     DiskConfig config() {
-        return new DiskConfig(
-                image, format, readOnly, serial, writeThrough, false, discardWrites);
+        return new DiskConfig(image, format, readOnly, serial, writeThrough, false, discardWrites);
     }
 }

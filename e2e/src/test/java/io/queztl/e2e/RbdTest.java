@@ -2,8 +2,23 @@ package io.queztl.e2e;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.queztl.images.disk.Ceph;
+import io.queztl.images.disk.DiskImage;
+import io.queztl.images.disk.RbdName;
+import io.queztl.node.DemoCluster;
 import io.queztl.testkit.LongTest;
 import io.queztl.testkit.TestCeph;
+import java.io.IOException;
+import java.lang.foreign.MemorySegment;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Objects;
+import java.util.function.Predicate;
+import java.util.regex.Pattern;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeAll;
@@ -15,11 +30,14 @@ import org.junit.jupiter.api.io.TempDir;
 @LongTest
 @Timeout(1800)
 class RbdTest {
-    /** Writes number after number to the sector of that number, and prints each once it is written. */
+    /**
+     * Writes number after number to the sector of that number, and prints each once it is written.
+     */
     private static final String COUNT =
             "n=0; while echo $n | dd of=/dev/vda seek=$n conv=sync,fsync 2>/dev/null; do echo number $n; n=$((n + 1)); sleep 0.05; done; echo failed";
 
-    private static final Duration PATIENCE = Duration.ofSeconds(Integer.getInteger("queztl.test.patience", 300));
+    private static final Duration PATIENCE =
+            Duration.ofSeconds(Integer.getInteger("queztl.test.patience", 300));
 
     @TempDir static Path folder;
     private static TestCeph server;
@@ -60,7 +78,11 @@ class RbdTest {
     }
 
     private static String[] run(String name, String disk, String script, String... more) {
-        List<String> line = new ArrayList<>(List.of("run", "-d", "--name", name, "-m", "160M", "--agent", "--disk", disk, "--exec", script));
+        List<String> line =
+                new ArrayList<>(
+                        List.of(
+                                "run", "-d", "--name", name, "-m", "160M", "--agent", "--disk",
+                                disk, "--exec", script));
         line.addAll(List.of(more));
         return line.toArray(String[]::new);
     }
@@ -78,7 +100,8 @@ class RbdTest {
     }
 
     /** Waits until a VM's log satisfies a condition, and returns it. */
-    private static String awaitLog(OwnFolders on, String vm, Predicate<String> condition) throws Exception {
+    private static String awaitLog(OwnFolders on, String vm, Predicate<String> condition)
+            throws Exception {
         long end = System.nanoTime() + PATIENCE.toNanos();
         while (true) {
             Queztl.Result logs = on.run("logs", vm);
@@ -93,7 +116,8 @@ class RbdTest {
 
     private static void awaitProgress(OwnFolders on, String vm) throws Exception {
         long before = counted(awaitLog(on, vm, _ -> true));
-        assertThat(awaitLog(on, vm, log -> counted(log) > before + 2 || log.contains("failed"))).doesNotContain("failed");
+        assertThat(awaitLog(on, vm, log -> counted(log) > before + 2 || log.contains("failed")))
+                .doesNotContain("failed");
     }
 
     /** Checks that the disk has each number that the stopped VM has printed. */
@@ -105,12 +129,14 @@ class RbdTest {
             image.read(0, MemorySegment.ofArray(bytes));
         }
         for (int i = 0; i < count; i++) {
-            assertThat(new String(bytes, 512 * i, 512, StandardCharsets.US_ASCII).trim()).isEqualTo("" + i);
+            assertThat(new String(bytes, 512 * i, 512, StandardCharsets.US_ASCII).trim())
+                    .isEqualTo("" + i);
         }
     }
 
     private static ProcessHandle holder(String disk) throws IOException {
-        String description = Objects.requireNonNull(ceph.describe(RbdName.parse(disk)).holder()).description();
+        String description =
+                Objects.requireNonNull(ceph.describe(RbdName.parse(disk)).holder()).description();
         return ProcessHandle.of(Long.parseLong(description.split(" ")[1])).orElseThrow();
     }
 
@@ -121,20 +147,37 @@ class RbdTest {
         queztl.done("image", "create", disk, "16M");
         queztl.done(run("data", disk, "sleep 100000"));
         queztl.done("exec", "data", "sh", "-c", write.formatted("before", 0));
-        assertThat(Files.readString(Path.of("/proc/" + holder(disk).pid(), "status"))).containsPattern("Seccomp:\\s+2");
+        assertThat(Files.readString(Path.of("/proc/" + holder(disk).pid(), "status")))
+                .containsPattern("Seccomp:\\s+2");
 
         queztl.done("disk", "snapshot", disk + "@one");
         queztl.done("disk", "clone", disk + "@one", "rbd:vms/copy");
         queztl.done("disk", "resize", "data", "0", "32M");
-        String grown = "until [ $(blockdev --getsize64 /dev/vda) = 33554432 ]; do sleep 0.1; done; ";
-        queztl.done("exec", "data", "sh", "-c", grown + write.formatted("after", 0) + " && " + write.formatted("end", 65535));
-        assertThat(queztl.done("image", "info", disk)).contains("virtual-size: 33554432", "snapshots: one", "locked-by: process ");
+        String grown =
+                "until [ $(blockdev --getsize64 /dev/vda) = 33554432 ]; do sleep 0.1; done; ";
+        queztl.done(
+                "exec",
+                "data",
+                "sh",
+                "-c",
+                grown + write.formatted("after", 0) + " && " + write.formatted("end", 65535));
+        assertThat(queztl.done("image", "info", disk))
+                .contains("virtual-size: 33554432", "snapshots: one", "locked-by: process ");
         queztl.refused(9, "is in use by process", "disk", "rollback", disk + "@one");
         queztl.done("stop", "--force", "data");
         assertThat(List.of(sector(disk, 0), sector(disk, 65535))).containsExactly("after", "end");
 
         String both = "head -n 1 /dev/vda; head -n 1 /dev/vdb; blkdiscard /dev/vda";
-        assertThat(queztl.done("run", "--disk", "rbd:vms/copy", "--disk", disk + "@one,ro", "--exec", both)).isEqualToIgnoringWhitespace("before before");
+        assertThat(
+                        queztl.done(
+                                "run",
+                                "--disk",
+                                "rbd:vms/copy",
+                                "--disk",
+                                disk + "@one,ro",
+                                "--exec",
+                                both))
+                .isEqualToIgnoringWhitespace("before before");
         assertThat(sector("rbd:vms/copy", 0)).isEmpty();
 
         queztl.done("disk", "rollback", disk + "@one");
@@ -144,7 +187,9 @@ class RbdTest {
         assertThat(sector("rbd:vms/imported", 0)).isEqualTo("before");
         assertThat(queztl.done("disk", "ls", "--snapshots", disk)).isEqualTo(disk + "@one\n");
         queztl.done("disk", "rm", "--snapshots", disk);
-        assertThat(queztl.done("disk", "ls", "rbd:vms").lines()).contains("rbd:vms/copy").doesNotContain(disk);
+        assertThat(queztl.done("disk", "ls", "rbd:vms").lines())
+                .contains("rbd:vms/copy")
+                .doesNotContain(disk);
     }
 
     @Test
@@ -153,8 +198,16 @@ class RbdTest {
         queztl.done(run("first", disk, COUNT));
         awaitProgress(queztl, "first");
         ProcessHandle first = holder(disk);
-        queztl.refused(4, "is in use by process " + first.pid(), "run", "--disk", disk, "--exec", "true");
-        queztl.refused(4, "is in use by process " + first.pid(), "run", "--disk", disk + ",ro", "--exec", "true");
+        queztl.refused(
+                4, "is in use by process " + first.pid(), "run", "--disk", disk, "--exec", "true");
+        queztl.refused(
+                4,
+                "is in use by process " + first.pid(),
+                "run",
+                "--disk",
+                disk + ",ro",
+                "--exec",
+                "true");
 
         first.destroyForcibly();
         first.onExit().get();
@@ -164,7 +217,8 @@ class RbdTest {
 
         assertThat(queztl.done("disk", "unlock", disk)).startsWith("broke the lock of process ");
         assertThat(queztl.run("wait", "first").out()).isEqualTo("4\n");
-        assertThat(awaitLog(queztl, "first", log -> log.contains("the VM has ended"))).contains("the lock of " + disk + " was broken");
+        assertThat(awaitLog(queztl, "first", log -> log.contains("the VM has ended")))
+                .contains("the lock of " + disk + " was broken");
         assertThat(queztl.done("inspect", "first")).contains("lost a disk");
     }
 
@@ -175,7 +229,10 @@ class RbdTest {
         awaitProgress(queztl, "paused");
         server.stopOsd();
         try {
-            awaitLog(queztl, "paused", log -> log.contains("the VM is paused: Ceph does not answer for " + disk));
+            awaitLog(
+                    queztl,
+                    "paused",
+                    log -> log.contains("the VM is paused: Ceph does not answer for " + disk));
         } finally {
             server.continueOsd();
         }
@@ -183,7 +240,14 @@ class RbdTest {
 
         server.setFull(true);
         try {
-            awaitLog(queztl, "paused", log -> log.contains("the VM is paused: cannot write to " + disk + ": the Ceph pool 'vms' is full"));
+            awaitLog(
+                    queztl,
+                    "paused",
+                    log ->
+                            log.contains(
+                                    "the VM is paused: cannot write to "
+                                            + disk
+                                            + ": the Ceph pool 'vms' is full"));
         } finally {
             server.setFull(false);
         }
@@ -203,9 +267,13 @@ class RbdTest {
     @Test
     void unusableCeph_isOneSentence() throws Exception {
         String[] run = {"run", "--disk", created("unusable"), "--exec", "true"};
-        Path keyring = Files.writeString(folder.resolve("wrong"), "[client.queztl]\nkey = " + TestCeph.newKey() + "\n");
+        Path keyring =
+                Files.writeString(
+                        folder.resolve("wrong"),
+                        "[client.queztl]\nkey = " + TestCeph.newKey() + "\n");
         with("CEPH_KEYRING=" + keyring).refused(4, "Ceph refused the key of client.queztl", run);
-        with("CEPH_KEYRING=" + folder.resolve("none")).refused(4, "keyring " + folder.resolve("none"), run);
+        with("CEPH_KEYRING=" + folder.resolve("none"))
+                .refused(4, "keyring " + folder.resolve("none"), run);
         server.stopMonitor();
         try {
             with("QUEZTL_CEPH_TIMEOUT=8").refused(4, "no monitor of Ceph answers", run);
@@ -228,8 +296,12 @@ class RbdTest {
             Path reached = cluster.checkpoints().resolve("target-go.reached");
             Process failing = node.builder("migrate", "moving", "node2").start();
             cluster.await("the target", () -> Files.exists(reached));
-            cluster.await("the lock's release", () -> ceph.describe(RbdName.parse(disk)).holder() == null);
-            ProcessHandle.of(Long.parseLong(Files.readString(reached))).orElseThrow().destroyForcibly();
+            cluster.await(
+                    "the lock's release",
+                    () -> ceph.describe(RbdName.parse(disk)).holder() == null);
+            ProcessHandle.of(Long.parseLong(Files.readString(reached)))
+                    .orElseThrow()
+                    .destroyForcibly();
             Files.delete(step);
             assertThat(failing.waitFor()).isNotZero();
             awaitProgress(node, "moving");
@@ -237,7 +309,8 @@ class RbdTest {
 
             for (int i = 0; i < Integer.getInteger("queztl.test.migrations", 2); i++) {
                 ProcessHandle before = holder(disk);
-                System.out.print(node.done("migrate", "--json", "moving", DemoCluster.name(2 - i % 2)));
+                System.out.print(
+                        node.done("migrate", "--json", "moving", DemoCluster.name(2 - i % 2)));
                 awaitProgress(node, "moving");
                 assertThat(holder(disk)).isNotEqualTo(before);
             }

@@ -1,7 +1,7 @@
 package io.queztl.linux;
 
-import static java.lang.foreign.ValueLayout.JAVA_LONG;
 import static java.lang.foreign.ValueLayout.JAVA_INT;
+import static java.lang.foreign.ValueLayout.JAVA_LONG;
 
 import java.lang.foreign.Arena;
 import java.lang.foreign.FunctionDescriptor;
@@ -11,6 +11,7 @@ import java.lang.foreign.MemorySegment;
 import java.lang.foreign.SymbolLookup;
 import java.lang.invoke.MethodHandle;
 import java.lang.invoke.MethodHandles;
+import java.util.Arrays;
 import java.util.Locale;
 import org.jspecify.annotations.Nullable;
 
@@ -31,7 +32,7 @@ enum CephFunction {
     RADOS_IOCTX_DESTROY,
     RADOS_IOCTX_SET_NAMESPACE,
     RADOS_LIST_LOCKERS,
-RADOS_SET_POOL_FULL_TRY,
+    RADOS_SET_POOL_FULL_TRY,
     RADOS_SETXATTR,
     RADOS_SHUTDOWN,
     RADOS_WAIT_FOR_LATEST_OSDMAP,
@@ -59,7 +60,7 @@ RADOS_SET_POOL_FULL_TRY,
     RBD_LIST2,
     RBD_LOCK_ACQUIRE,
     RBD_LOCK_BREAK,
-    
+
     RBD_LOCK_RELEASE,
     RBD_METADATA_GET,
     RBD_METADATA_SET,
@@ -151,18 +152,26 @@ RADOS_SET_POOL_FULL_TRY,
 
     /** Returns what the function returns as an {@code int}. */
     int result(long... a) {
- if (a.length > 6) { return resultOfMany(a); }
+        if (a.length > 6) {
+            return resultOfMany(a);
+        }
         return (int) invoke(at(a, 0), at(a, 1), at(a, 2), at(a, 3), at(a, 4), at(a, 5));
     }
 
     private int resultOfMany(long[] arguments) {
- MemoryLayout[] layouts = new MemoryLayout[arguments.length];
- Arrays.fill(layouts, JAVA_LONG);
- MethodHandle call = Libc.handle(FunctionDescriptor.of(JAVA_INT, layouts)).asSpreader(long[].class, arguments.length);
- try { return (int) call.invokeExact(address, arguments); } catch (Throwable t) { throw Libc.unexpected(t); }
-}
+        MemoryLayout[] layouts = new MemoryLayout[arguments.length];
+        Arrays.fill(layouts, JAVA_LONG);
+        MethodHandle call =
+                Libc.handle(FunctionDescriptor.of(JAVA_INT, layouts))
+                        .asSpreader(long[].class, arguments.length);
+        try {
+            return (int) call.invokeExact(address, arguments);
+        } catch (Throwable t) {
+            throw Libc.unexpected(t);
+        }
+    }
 
-/** Returns the whole result register. */
+    /** Returns the whole result register. */
     long invoke(long a, long b, long c, long d, long e, long f) {
         try {
             return (long) CALL.invokeExact(address, a, b, c, d, e, f);

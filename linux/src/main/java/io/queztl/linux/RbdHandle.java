@@ -79,24 +79,24 @@ public final class RbdHandle implements AutoCloseable {
     }
 
     /** Returns the address of the client that has the exclusive lock, or null. */
-public @Nullable String lockOwner() {
- // Not rbd_lock_get_owners, which refuses an image that is opened to be read.
- try (Arena arena = Arena.ofConfined()) {
-  long[] arguments = new long[12];
-  arguments[0] = pool;
-  arguments[1] = header(arena);
-  arguments[2] = text(arena, "rbd_lock");
-  arguments[3] = arena.allocate(JAVA_INT).address();
-  // The tag, the clients, their cookies and their addresses, each with its size.
-  MemorySegment last = MemorySegment.NULL;
-  for (int i = 4; i < arguments.length; i += 2) {
-   last = arena.allocate(MAX_METADATA);
-   arguments[i] = last.address();
-   arguments[i + 1] = arena.allocateFrom(JAVA_LONG, MAX_METADATA).address();
-  }
-  return RADOS_LIST_LOCKERS.call(arguments) == 0 ? null : last.getString(0);
- }
-}
+    public @Nullable String lockOwner() {
+        // Not rbd_lock_get_owners, which refuses an image that is opened to be read.
+        try (Arena arena = Arena.ofConfined()) {
+            long[] arguments = new long[12];
+            arguments[0] = pool;
+            arguments[1] = header(arena);
+            arguments[2] = text(arena, "rbd_lock");
+            arguments[3] = arena.allocate(JAVA_INT).address();
+            // The tag, the clients, their cookies and their addresses, each with its size.
+            MemorySegment last = MemorySegment.NULL;
+            for (int i = 4; i < arguments.length; i += 2) {
+                last = arena.allocate(MAX_METADATA);
+                arguments[i] = last.address();
+                arguments[i + 1] = arena.allocateFrom(JAVA_LONG, MAX_METADATA).address();
+            }
+            return RADOS_LIST_LOCKERS.call(arguments) == 0 ? null : last.getString(0);
+        }
+    }
 
     /** Takes the lock from a client, and blocklists that client as the configuration says. */
     public void breakLock(String owner) {

@@ -1,7 +1,22 @@
 package io.queztl.cli.image;
 
+import io.queztl.base.CommandException;
+import io.queztl.base.ErrorCode;
+import io.queztl.base.files.Home;
+import io.queztl.base.json.Json;
+import io.queztl.base.process.HostIo;
+import io.queztl.cli.common.CommandGroup;
+import io.queztl.cli.common.Version;
 import io.queztl.images.disk.Ceph;
 import io.queztl.images.disk.RbdName;
+import io.queztl.runner.ExitStatus;
+import java.io.IOException;
+import java.util.List;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.Function;
+import java.util.function.IntConsumer;
+import java.util.stream.Stream;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
@@ -61,16 +76,24 @@ public final class DiskCommand extends CommandGroup {
         });
     }
 
-    @Command(name = "ls", description = "Lists the images in a pool, or the snapshots of an image.", mixinStandardHelpOptions = true)
+    @Command(
+            name = "ls",
+            description = "Lists the images in a pool, or the snapshots of an image.",
+            mixinStandardHelpOptions = true)
     int list(
             @Parameters(paramLabel = "rbd:POOL") String place,
-            @Option(names = "--snapshots", description = "list the snapshots of rbd:POOL/IMAGE, the oldest first") boolean snapshots,
+            @Option(
+                            names = "--snapshots",
+                            description = "list the snapshots of rbd:POOL/IMAGE, the oldest first")
+                    boolean snapshots,
             @Option(names = "--json", description = "print a JSON array") boolean json) {
         RbdName name = snapshots ? name(place) : name(place, RbdName::parsePool);
         return ImageCommand.guarded(() -> {
             Stream<RbdName> found =
                     snapshots
-                            ? ceph.describe(name).snapshots().keySet().stream().filter(RbdName::isValid).map(name::withSnapshot)
+                            ? ceph.describe(name).snapshots().keySet().stream()
+                                    .filter(RbdName::isValid)
+                                    .map(name::withSnapshot)
                             : ceph.list(name).stream().map(name::withImage);
             List<String> names = found.map(RbdName::toString).toList();
             (json ? List.of(Json.write(names)) : names).forEach(io.lines()::println);
@@ -80,42 +103,56 @@ public final class DiskCommand extends CommandGroup {
 
     @Command(
             name = "snapshot",
-            description = "Takes a snapshot of an image. For a running VM, it has what a power cut would leave.",
+            description =
+                    "Takes a snapshot of an image. For a running VM, it has what a power cut would leave.",
             mixinStandardHelpOptions = true)
     int snapshot(@Parameters(paramLabel = SNAPSHOT) String snapshot) {
         return change(_ -> ceph.snapshot(name(snapshot)));
     }
 
-    @Command(name = "clone", description = "Creates an image that shares the data of a snapshot.", mixinStandardHelpOptions = true)
+    @Command(
+            name = "clone",
+            description = "Creates an image that shares the data of a snapshot.",
+            mixinStandardHelpOptions = true)
     int cloneSnapshot(
             @Parameters(index = "0", paramLabel = SNAPSHOT) String snapshot,
             @Parameters(index = "1", paramLabel = "rbd:POOL/CLONE") String clone) {
         return change(_ -> ceph.clone(name(snapshot), name(clone)));
     }
 
-    @Command(name = "flatten", description = "Makes a clone independent of its parent.", mixinStandardHelpOptions = true)
+    @Command(
+            name = "flatten",
+            description = "Makes a clone independent of its parent.",
+            mixinStandardHelpOptions = true)
     int flatten(@Parameters(paramLabel = IMAGE) String image) {
         return change(percent -> ceph.flatten(name(image), percent));
     }
 
     @Command(
             name = "rollback",
-            description = "Returns an image that is not in use to a snapshot; later writes are lost.",
+            description =
+                    "Returns an image that is not in use to a snapshot; later writes are lost.",
             mixinStandardHelpOptions = true)
     int rollBack(@Parameters(paramLabel = SNAPSHOT) String snapshot) {
         return change(percent -> ceph.rollBack(name(snapshot), percent));
     }
 
-    @Command(name = "rm", description = "Deletes a snapshot, or an image that is not in use. Clones go on working.", mixinStandardHelpOptions = true)
+    @Command(
+            name = "rm",
+            description =
+                    "Deletes a snapshot, or an image that is not in use. Clones go on working.",
+            mixinStandardHelpOptions = true)
     int remove(
             @Parameters(paramLabel = IMAGE + "[@SNAPSHOT]") String image,
-            @Option(names = "--snapshots", description = "delete the image's snapshots with it") boolean snapshots) {
+            @Option(names = "--snapshots", description = "delete the image's snapshots with it")
+                    boolean snapshots) {
         return change(percent -> ceph.remove(name(image), snapshots, percent));
     }
 
     @Command(
             name = "unlock",
-            description = "Breaks the lock of an image. Ceph blocklists its holder; a VM that still runs on it ends.",
+            description =
+                    "Breaks the lock of an image. Ceph blocklists its holder; a VM that still runs on it ends.",
             mixinStandardHelpOptions = true)
     int unlock(@Parameters(paramLabel = IMAGE) String image) {
         RbdName name = name(image).withSnapshot(null);

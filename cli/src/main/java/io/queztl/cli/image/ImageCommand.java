@@ -2,12 +2,14 @@ package io.queztl.cli.image;
 
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
+import io.queztl.base.files.Home;
 import io.queztl.base.json.Json;
 import io.queztl.base.process.HostIo;
 import io.queztl.cli.common.CommandGroup;
 import io.queztl.cli.common.Version;
 import io.queztl.cli.common.WholeFile;
 import io.queztl.guests.oci.DiskCopy;
+import io.queztl.images.disk.Ceph;
 import io.queztl.images.disk.DiskImage;
 import io.queztl.images.disk.FormatRule;
 import io.queztl.images.disk.ImageFormat;
@@ -56,10 +58,10 @@ import picocli.CommandLine.Parameters;
         })
 public final class ImageCommand extends CommandGroup {
     private final Ceph ceph;
-private final HostIo io;
+    private final HostIo io;
 
-public ImageCommand(Home home, HostIo io) {
-ceph = new Ceph(home.environment());
+    public ImageCommand(Home home, HostIo io) {
+        ceph = new Ceph(home.environment());
         this.io = io;
     }
 
@@ -87,13 +89,17 @@ ceph = new Ceph(home.environment());
     private static boolean isRbd(String path, @Nullable String stated) {
         boolean named = Images.remoteFormat(path) == ImageFormat.RBD;
         if (stated != null && named != (parse(stated) == ImageFormat.RBD)) {
-            throw new CommandException(ErrorCode.INVALID_ARGUMENT, "the format rbd and a name rbd:POOL/IMAGE need each other; put ./ before the name of a file.");
+            throw new CommandException(
+                    ErrorCode.INVALID_ARGUMENT,
+                    "the format rbd and a name rbd:POOL/IMAGE need each other; put ./ before the name of a file.");
         }
         return named;
     }
 
     static ImageFormat format(String path, @Nullable String stated) {
-        if (isRbd(path, stated)) { return ImageFormat.RBD; }
+        if (isRbd(path, stated)) {
+            return ImageFormat.RBD;
+        }
         if (stated != null) {
             return parse(stated);
         }
@@ -121,7 +127,9 @@ ceph = new Ceph(home.environment());
 
     /** The format of a new image: as specified, or by its extension; otherwise qcow2. */
     private static ImageFormat newFormat(String path, @Nullable String stated, String option) {
-if (isRbd(path, stated)) { return ImageFormat.RBD; }
+        if (isRbd(path, stated)) {
+            return ImageFormat.RBD;
+        }
         if (stated != null) {
             return parse(stated);
         }
@@ -205,7 +213,11 @@ if (isRbd(path, stated)) { return ImageFormat.RBD; }
         return guarded(() -> {
             int unit = (int) Math.min(Integer.MAX_VALUE, bytes(cluster));
             ImageFormat f = newFormat(path, format, "--format");
-            if (f == ImageFormat.RBD) { ceph.create(DiskCommand.name(path), bytes(size)); } else { make(Path.of(path), f, bytes(size), unit, version); }
+            if (f == ImageFormat.RBD) {
+                ceph.create(DiskCommand.name(path), bytes(size));
+            } else {
+                make(Path.of(path), f, bytes(size), unit, version);
+            }
             if (json) {
                 Map<String, Object> facts = new LinkedHashMap<>();
                 facts.put("file", path);
@@ -225,9 +237,24 @@ if (isRbd(path, stated)) { return ImageFormat.RBD; }
             @Option(names = "--json", description = "print JSON") boolean json) {
         return guarded(() -> {
             ImageInfo info;
-if (isRbd(path, format)) { info = ceph.describe(DiskCommand.name(path)).info(); } else {
-try (DiskImage image = Images.open(path, format(path, format), new ImageOptions(true, backing))) { info = image.info(); } }
-Map<String, Object> facts = new LinkedHashMap<>(); facts.put("file", path); facts.put("format", info.format()); facts.put("virtual-size", info.virtualSize()); facts.put("file-size", info.fileSize()); facts.putAll(info.details()); print(json, facts); return ExitStatus.OK; }); }
+            if (isRbd(path, format)) {
+                info = ceph.describe(DiskCommand.name(path)).info();
+            } else {
+                try (DiskImage image =
+                        Images.open(path, format(path, format), new ImageOptions(true, backing))) {
+                    info = image.info();
+                }
+            }
+            Map<String, Object> facts = new LinkedHashMap<>();
+            facts.put("file", path);
+            facts.put("format", info.format());
+            facts.put("virtual-size", info.virtualSize());
+            facts.put("file-size", info.fileSize());
+            facts.putAll(info.details());
+            print(json, facts);
+            return ExitStatus.OK;
+        });
+    }
 
     @Command(
             name = "check",
@@ -318,8 +345,10 @@ Map<String, Object> facts = new LinkedHashMap<>(); facts.put("file", path); fact
                 if (target == ImageFormat.NBD) {
                     copyToExport(source, to, progress);
                 } else if (target == ImageFormat.RBD) {
-ceph.importFrom(source, DiskCommand.name(to), null, percent -> show(progress, percent));
-endProgress(progress); } else {
+                    ceph.importFrom(
+                            source, DiskCommand.name(to), null, percent -> show(progress, percent));
+                    endProgress(progress);
+                } else {
                     copyToFile(source, Path.of(to), target, unit, progress);
                 }
                 if (json) {
@@ -420,15 +449,19 @@ endProgress(progress); } else {
     }
 
     private void copy(DiskImage source, DiskImage target, boolean progress) throws IOException {
-        DiskCopy.copy(
-                source,
-                target,
-                percent -> show(progress, percent));
-endProgress(progress); }
+        DiskCopy.copy(source, target, percent -> show(progress, percent));
+        endProgress(progress);
+    }
 
-private void show(boolean progress, int percent) { if (progress) { io.err().printf("\r%d %%", percent); io.err().flush(); } }
+    private void show(boolean progress, int percent) {
+        if (progress) {
+            io.err().printf("\r%d %%", percent);
+            io.err().flush();
+        }
+    }
 
-private void endProgress(boolean progress) { if (progress) {
+    private void endProgress(boolean progress) {
+        if (progress) {
             io.err().println();
         }
     }

@@ -2,11 +2,11 @@ package io.queztl.cli.vm;
 
 import io.queztl.base.files.Home;
 import io.queztl.base.process.HostIo;
+import io.queztl.cli.image.DiskCommand;
 import io.queztl.cli.snapshot.ForkCommand;
 import io.queztl.cli.snapshot.RestoreCommand;
 import io.queztl.cli.snapshot.SnapshotCommand;
 import picocli.CommandLine;
-import picocli.CommandLine.Model.CommandSpec;
 
 /** Builds the commands that act on existing VMs. */
 public final class VmCommands {
@@ -41,7 +41,8 @@ public final class VmCommands {
             // Options after the VM's name belong to the guest's command.
             case "exec" -> new CommandLine(new ExecCommand(home, io)).setStopAtPositional(true);
             case "disk" ->
-                    new CommandLine(new DiskCommand(home, io)).addSubcommand(new DiskResizeCommand(home, io));
+                    new CommandLine(new DiskCommand(home, io))
+                            .addSubcommand(new DiskResizeCommand(home, io));
             default -> throw new IllegalArgumentException("unknown command " + name);
         };
     }

@@ -1,11 +1,13 @@
 package io.queztl.images.disk;
 
 import io.queztl.images.disk.CephException.Kind;
+import io.queztl.linux.LinuxException;
 import io.queztl.linux.RbdHandle;
 import io.queztl.linux.RbdPool;
 import java.io.IOException;
 import java.lang.foreign.Arena;
 import java.lang.foreign.MemorySegment;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -36,14 +38,23 @@ public final class Ceph {
             @Nullable String parent,
             @Nullable Holder holder,
             Map<String, Long> snapshots) {
- /** Returns the same as facts of a disk image. */
- public ImageInfo info() {
-  Map<String, String> details = new LinkedHashMap<>();
-  if (parent != null) { details.put("parent", "rbd:" + parent); }
-  if (holder != null) { details.put("locked-by", holder.description() + (holder.ended() ? ", which has ended" : "")); }
-  if (!snapshots.isEmpty()) { details.put("snapshots", String.join(" ", snapshots.keySet())); }
-  return new ImageInfo(ImageFormat.RBD, size, size, details);
- } }
+        /** Returns the same as facts of a disk image. */
+        public ImageInfo info() {
+            Map<String, String> details = new LinkedHashMap<>();
+            if (parent != null) {
+                details.put("parent", "rbd:" + parent);
+            }
+            if (holder != null) {
+                details.put(
+                        "locked-by",
+                        holder.description() + (holder.ended() ? ", which has ended" : ""));
+            }
+            if (!snapshots.isEmpty()) {
+                details.put("snapshots", String.join(" ", snapshots.keySet()));
+            }
+            return new ImageInfo(ImageFormat.RBD, size, size, details);
+        }
+    }
 
     /**
      * The client that has an image's lock.
@@ -129,9 +140,19 @@ public final class Ceph {
         return RbdImage.open(name, environment, readOnly);
     }
 
-    /** Returns the sorted names of the images in the pool of a name, but for those that no {@link RbdName} can hold. */
+    /**
+     * Returns the sorted names of the images in the pool of a name, but for those that no {@link
+     * RbdName} can hold.
+     */
     public List<String> list(RbdName pool) throws IOException {
-        return call("list", pool, session -> session.pool(pool).list().stream().filter(RbdName::isValid).sorted().toList());
+        return call(
+                "list",
+                pool,
+                session ->
+                        session.pool(pool).list().stream()
+                                .filter(RbdName::isValid)
+                                .sorted()
+                                .toList());
     }
 
     /** Describes an image or a snapshot, even one that is in use. */
@@ -318,8 +339,12 @@ public final class Ceph {
                             session.extend(0);
                         }
                     } catch (LinuxException e) {
- // An interrupted creation or removal leaves a name that only a removal can clear.
- if (e.errno() != CephSession.ENOENT) { throw e; } }
+                        // An interrupted creation or removal leaves a name that only a removal can
+                        // clear.
+                        if (e.errno() != CephSession.ENOENT) {
+                            throw e;
+                        }
+                    }
                     session.checkWanted();
                     pool.remove(name.image(), session.progress(percent));
                 });

@@ -41,9 +41,11 @@ public record RbdName(
     }
 
     /** Whether a name can have this pool, image or snapshot. */
-public static boolean isValid(String part) { return part.matches(PART); }
+    public static boolean isValid(String part) {
+        return part.matches(PART);
+    }
 
-private static void check(@Nullable String part) {
+    private static void check(@Nullable String part) {
         if (part != null && !isValid(part)) {
             throw new IllegalArgumentException(
                     "invalid name '%s' for Ceph; expected 1 to 200 characters without '/', '@' and ':'"
