@@ -110,7 +110,7 @@ class RbdTest {
                 return log;
             }
             assertThat(System.nanoTime() - end).as(log).isNegative();
-            Thread.sleep(1000);
+            Thread.sleep(2000);
         }
     }
 
@@ -294,11 +294,11 @@ class RbdTest {
             // The source has released the lock, and the target has not taken it.
             Path step = Files.createFile(cluster.checkpoints().resolve("target-go"));
             Path reached = cluster.checkpoints().resolve("target-go.reached");
-            Process failing = node.builder("migrate", "moving", "node2").start();
-            cluster.await("the target", () -> Files.exists(reached));
-            cluster.await(
-                    "the lock's release",
-                    () -> ceph.describe(RbdName.parse(disk)).holder() == null);
+            Path said = folder.resolve("migrate.err");
+Process failing = node.builder("migrate", "moving", "node2").redirectError(said.toFile()).start();
+cluster.await("the target", () -> Files.exists(reached) || !failing.isAlive());
+assertThat(reached).as(Files.readString(said)).exists();
+            assertThat(ceph.describe(RbdName.parse(disk)).holder()).isNull();
             ProcessHandle.of(Long.parseLong(Files.readString(reached)))
                     .orElseThrow()
                     .destroyForcibly();

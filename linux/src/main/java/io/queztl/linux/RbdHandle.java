@@ -94,7 +94,8 @@ public final class RbdHandle implements AutoCloseable {
                 arguments[i] = last.address();
                 arguments[i + 1] = arena.allocateFrom(JAVA_LONG, MAX_METADATA).address();
             }
-            return RADOS_LIST_LOCKERS.call(arguments) == 0 ? null : last.getString(0);
+            // librbd writes addresses without their protocol.
+return RADOS_LIST_LOCKERS.call(arguments) == 0 ? null : last.getString(0).replaceFirst("^(v1|v2|any):", "");
         }
     }
 
