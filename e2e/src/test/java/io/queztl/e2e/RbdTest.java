@@ -295,9 +295,10 @@ class RbdTest {
             Path step = Files.createFile(cluster.checkpoints().resolve("target-go"));
             Path reached = cluster.checkpoints().resolve("target-go.reached");
             Path said = folder.resolve("migrate.err");
-Process failing = node.builder("migrate", "moving", "node2").redirectError(said.toFile()).start();
-cluster.await("the target", () -> Files.exists(reached) || !failing.isAlive());
-assertThat(reached).as(Files.readString(said)).exists();
+            Process failing =
+                    node.builder("migrate", "moving", "node2").redirectError(said.toFile()).start();
+            cluster.await("the target", () -> Files.exists(reached) || !failing.isAlive());
+            assertThat(reached).as(Files.readString(said)).exists();
             assertThat(ceph.describe(RbdName.parse(disk)).holder()).isNull();
             ProcessHandle.of(Long.parseLong(Files.readString(reached)))
                     .orElseThrow()

@@ -95,7 +95,9 @@ public final class RbdHandle implements AutoCloseable {
                 arguments[i + 1] = arena.allocateFrom(JAVA_LONG, MAX_METADATA).address();
             }
             // librbd writes addresses without their protocol.
-return RADOS_LIST_LOCKERS.call(arguments) == 0 ? null : last.getString(0).replaceFirst("^(v1|v2|any):", "");
+            return RADOS_LIST_LOCKERS.call(arguments) == 0
+                    ? null
+                    : last.getString(0).replaceFirst("^(v1|v2|any):", "");
         }
     }
 
