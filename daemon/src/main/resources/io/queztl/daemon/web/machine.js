@@ -87,6 +87,13 @@ function actions(vm, path, refresh) {
   ].filter(Boolean);
 }
 
+function protection({taken, ageSeconds, nodes, problem}) {
+  const state = taken
+    ? `Checkpoint: ${span(ageSeconds)} old, on ${nodes.join(' and ')}. A failover loses later writes to local disks.`
+    : 'No checkpoint yet: the VM cannot fail over.';
+  return problem ? `${state} Problem: ${problem}.` : state;
+}
+
 /** The page. */
 export async function machine(name, gone) {
   const path = `/v1/vms/${encodeURIComponent(name)}`;
@@ -94,6 +101,7 @@ export async function machine(name, gone) {
   const state = h('span');
   const ports = h('span');
   const unknown = h('p', {class: 'card warning'});
+  const checkpoint = h('p');
   const bar = h('div', {class: 'bar'});
   const cpu = chart('CPU');
   const memory = chart('Host memory');
@@ -122,6 +130,9 @@ export async function machine(name, gone) {
     charts.hidden = !vm.pid;
     unknown.hidden = vm.state !== 'unknown';
     unknown.textContent = `The node ${vm.node} does not answer. The VM may still be running there.`;
+    checkpoint.hidden = !vm.checkpoint;
+    checkpoint.className = vm.checkpoint?.taken && !vm.checkpoint.problem ? '' : 'card warning';
+    checkpoint.textContent = vm.checkpoint ? protection(vm.checkpoint) : '';
     facts.textContent = JSON.stringify(vm, null, 2);
     ports.replaceChildren(...(vm.ports ?? []).flatMap((port) => {
       const [host] = port.split('->');
@@ -164,5 +175,5 @@ export async function machine(name, gone) {
   draw();
   open(vm.state === 'unknown' ? 'Details' : stopped(vm) ? 'Output' : 'Terminal');
   quietly(measure)();
-  return [bar, unknown, charts, tabs, panel];
+  return [bar, unknown, checkpoint, charts, tabs, panel];
 }

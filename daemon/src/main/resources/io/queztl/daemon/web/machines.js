@@ -39,7 +39,7 @@ export async function machines(gone) {
   const card = h('div', {class: 'card'});
   const load = async () => {
     const all = await send('GET', '/v1/vms?all=true');
-    return [all, all.map((vm) => ({...vm, uptimeSeconds: 0}))];
+    return [all, all.map((vm) => ({...vm, uptimeSeconds: 0, checkpoint: null}))];
   };
   await keepCurrent(load, (all) => card.replaceChildren(all.length ? table(all) : empty), 5000, gone);
   return [h('div', {class: 'bar'}, h('h1', {}, 'VMs'), button('Create VM', create, 'main')), card];

@@ -70,7 +70,7 @@ export async function nodes(gone) {
     const [cluster, vms] = await Promise.all([send('GET', '/v1/cluster'), send('GET', '/v1/vms?all=true')]);
     // Free memory changes all the time, and a redraw takes the focus.
     const coarse = cluster.nodes.map((node) => ({...node, freeMemoryBytes: bytes(node.freeMemoryBytes)}));
-    return [{cluster, vms}, [{...cluster, nodes: coarse}, vms.map((vm) => ({...vm, uptimeSeconds: 0}))]];
+    return [{cluster, vms}, [{...cluster, nodes: coarse}, vms.map((vm) => ({...vm, uptimeSeconds: 0, checkpoint: null}))]];
   };
   await keepCurrent(load, ({cluster, vms}) => {
     add.hidden = !cluster.quorum;

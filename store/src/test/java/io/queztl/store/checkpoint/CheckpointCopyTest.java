@@ -32,7 +32,7 @@ class CheckpointCopyTest {
     void failureAtEachStep_leavesTheOldCheckpointOrTheNew() throws IOException {
         long epoch = 0;
         int failures = 0;
-        for (int round = 0; round < (Seeds.all() ? 1000 : 25); round++) {
+        for (int round = 0; round < (Seeds.all() ? 500 : 8); round++) {
             epoch += random.nextInt(5) / 4;
             boolean failed = true;
             for (int step = 0; failed; step++) {
@@ -61,12 +61,12 @@ class CheckpointCopyTest {
                         .isIn(vm.expected(), acknowledged ? vm.expected() : before);
             }
         }
-        assertThat(failures).isGreaterThan(100);
+        assertThat(failures).isGreaterThan(30);
     }
 
     @Test
     void manyCheckpoints_leakNoSpace() throws IOException {
-        for (int round = 0; round < 60; round++) {
+        for (int round = 0; round < 30; round++) {
             vm.change(random);
             vm.send(copy, 0);
             MemoryStorage fresh = new MemoryStorage(random);

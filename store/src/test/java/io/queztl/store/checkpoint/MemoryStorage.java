@@ -2,9 +2,9 @@ package io.queztl.store.checkpoint;
 
 import io.queztl.images.disk.DiskUnits;
 import java.io.IOException;
+import java.util.Arrays;
 import java.util.HashMap;
 import java.util.Map;
-import java.util.Objects;
 import java.util.Random;
 import java.util.Set;
 import java.util.TreeSet;
@@ -53,7 +53,7 @@ final class MemoryStorage implements CopyStorage {
         Set<Integer> all = new TreeSet<>(slots.keySet());
         all.addAll(durable.keySet());
         for (int slot : all) {
-            if (!Objects.equals(slots.get(slot), durable.get(slot))) {
+            if (!Arrays.equals(slots.get(slot), durable.get(slot))) {
                 byte[] torn = durable.getOrDefault(slot, HOLE).clone();
                 System.arraycopy(
                         slots.getOrDefault(slot, HOLE),

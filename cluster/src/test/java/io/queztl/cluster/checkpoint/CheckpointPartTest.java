@@ -1,0 +1,371 @@
+package io.queztl.cluster.checkpoint;
+
+import static java.util.Objects.requireNonNull;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.queztl.api.CheckpointInfo;
+import io.queztl.api.VmDefinition;
+import io.queztl.api.spec.CloudInit;
+import io.queztl.api.spec.FirstBoot;
+import io.queztl.api.spec.Guest;
+import io.queztl.api.spec.PlacementSpec;
+import io.queztl.api.spec.VmSpec;
+import io.queztl.api.spec.VolumePaths;
+import io.queztl.base.CommandException;
+import io.queztl.base.files.CacheFolder;
+import io.queztl.base.files.DataFolder;
+import io.queztl.cluster.checkpoint.CheckpointRecovery.Fenced;
+import io.queztl.cluster.state.FailoverChange;
+import io.queztl.cluster.state.MigrationChange;
+import io.queztl.cluster.state.SettingChange;
+import io.queztl.cluster.state.TestRecords;
+import io.queztl.cluster.state.VmChange;
+import io.queztl.guests.oci.RootDisk;
+import io.queztl.images.disk.DiskImage;
+import io.queztl.images.disk.DiskUnits;
+import io.queztl.images.disk.ImageFormat;
+import io.queztl.images.disk.ImageOptions;
+import io.queztl.images.disk.Images;
+import io.queztl.images.disk.UnlockedImage;
+import io.queztl.store.checkpoint.Checkpoint;
+import io.queztl.store.vm.Place;
+import io.queztl.store.vm.StoredDefinition;
+import io.queztl.store.vm.StoredVm;
+import io.queztl.store.volume.VolumeStore;
+import io.queztl.testkit.LongTest;
+import io.queztl.testkit.random.Seeds;
+import io.queztl.vmm.config.DeviceConfig;
+import io.queztl.vmm.config.DiskConfig;
+import java.io.IOException;
+import java.io.RandomAccessFile;
+import java.lang.foreign.MemorySegment;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Random;
+import java.util.UUID;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+
+/** Checkpoints of a stopped VM on node "a", with each kind of disk and file. */
+class CheckpointPartTest extends HoldersFixture {
+    private static final String ID = "c".repeat(64);
+    private static final int SIZE = 5 * DiskUnits.UNIT + 512;
+
+    private final Random random = new Random(Seeds.seed("CheckpointPartTest"));
+    private Daemon a;
+
+    @BeforeEach
+    void createVm() throws Exception {
+        a = new Daemon("a");
+        new Daemon("b");
+        new Daemon("c");
+        store.commit(new SettingChange.Configure("checkpoint-interval", "1"));
+        Path base = Files.write(folder.resolve("base"), bytes(SIZE));
+        Images.createRaw(folder.resolve("data.raw"), SIZE);
+        Images.createOverlay(folder.resolve("over.qcow2"), base, ImageFormat.RAW);
+        VolumeStore.of(a.home).createForDisk("db", Map.of("owner", "test"));
+        Images.createRaw(VolumePaths.disk(a.home, "db"), SIZE);
+        List<DeviceConfig> disks =
+                List.of(
+                        new DiskConfig("data.raw", ImageFormat.RAW, false, "", false, false, false),
+                        new DiskConfig(
+                                "over.qcow2", ImageFormat.QCOW2, false, "", false, true, false),
+                        new DiskConfig("base", ImageFormat.RAW, true, "", false, false, false),
+                        new DiskConfig(
+                                VolumePaths.disk(a.home, "db").toString(),
+                                ImageFormat.RAW,
+                                false,
+                                "queztl-disk-0",
+                                false,
+                                false,
+                                false));
+        Guest guest =
+                new Guest.Disk(
+                        new CloudInit(new FirstBoot(List.of(), null), null, List.of(), null),
+                        new Guest.Linux(null, false, false, false));
+        PlacementSpec ha = PlacementSpec.DEFAULT.withHa(PlacementSpec.Ha.ON);
+        VmDefinition definition =
+                VmDefinition.of(VmSpec.builder(guest).build().with(null, guest, disks))
+                        .withFolder(folder)
+                        .withPlacement(ha);
+        StoredVm vm =
+                a.local
+                        .store()
+                        .name(StoredDefinition.create(a.home, ID, definition, _ -> {}), "shop");
+        RootDisk.ofVm(base, ImageFormat.RAW, vm.folder());
+        Files.writeString(vm.log(), "booted\n");
+        store.commit(new VmChange.AddVm(TestRecords.vm(ID, "shop", "a").withPlacement(ha)));
+        writeAll(a);
+    }
+
+    private byte[] bytes(int count) {
+        byte[] bytes = new byte[count];
+        random.nextBytes(bytes);
+        return bytes;
+    }
+
+    private static List<DiskConfig> disks(Daemon node) {
+        StoredVm vm = node.local.store().get("shop");
+        List<DiskConfig> disks =
+                new ArrayList<>(
+                        StoredDefinition.read(vm, node.home).spec().devices(DiskConfig.class));
+        disks.add(RootDisk.ofVm(vm.folder(), ImageFormat.RAW, vm.folder()));
+        return disks;
+    }
+
+    private static DiskImage open(Daemon node, DiskConfig disk, boolean readOnly)
+            throws IOException {
+        Path file = node.local.store().get("shop").metadata().folder().resolve(disk.location());
+        return Images.open(file, disk.format(), new ImageOptions(readOnly, disk.overlay()));
+    }
+
+    /** Does what a run of the VM would. */
+    private void writeAll(Daemon node) throws Exception {
+        node.stop();
+        awaitNoFeeds();
+        for (DiskConfig disk : disks(node)) {
+            if (!disk.readOnly()) {
+                try (DiskImage image = open(node, disk, false)) {
+                    image.resize(image.size() + 512L * random.nextInt(200));
+                    image.writeZeroes(DiskUnits.UNIT * random.nextLong(5), DiskUnits.UNIT, true);
+                    image.write(random.nextLong(image.size() - 9), MemorySegment.ofArray(bytes(9)));
+                    image.write(image.size() - 9, MemorySegment.ofArray(bytes(9)));
+                }
+            }
+        }
+        node.start();
+    }
+
+    private static List<String> contents(Daemon node) throws IOException {
+        List<String> all =
+                new ArrayList<>(List.of(Files.readString(node.local.store().get("shop").log())));
+        for (DiskConfig disk : disks(node)) {
+            try (DiskImage image = open(node, disk, true)) {
+                byte[] bytes = new byte[(int) image.size()];
+                image.read(0, MemorySegment.ofArray(bytes));
+                all.add(bytes.length + " " + UUID.nameUUIDFromBytes(bytes));
+            }
+        }
+        return all;
+    }
+
+    private static CheckpointInfo info(Daemon node) {
+        return requireNonNull(node.local.get("shop").checkpoint());
+    }
+
+    /** Waits until exactly these nodes have all that has been written. */
+    private void awaitProtection(Daemon owner, String... nodes) throws Exception {
+        Instant now = Instant.now();
+        await(
+                "a checkpoint on " + List.of(nodes),
+                () -> {
+                    CheckpointInfo info = info(owner);
+                    return info.nodes().equals(List.of(nodes))
+                            && store.current().checkpoints().holders(ID).equals(info.nodes())
+                            && Instant.parse(requireNonNull(info.taken())).isAfter(now);
+                });
+    }
+
+    private long epoch() {
+        return requireNonNull(store.current().vms().get(ID)).epoch();
+    }
+
+    private Fenced assign(Daemon target) throws Exception {
+        store.commit(new FailoverChange.SetWanted(ID, epoch(), true));
+        store.commit(new FailoverChange.RevokeLeases(ID, epoch(), null));
+        store.commit(new FailoverChange.AssignFailover(ID, epoch(), target.name, "test"));
+        return target.recovery().fence(ID, epoch());
+    }
+
+    /** Returns the place that the folder was created with. */
+    private Place restore(Daemon target, Fenced fenced) throws Exception {
+        target.recovery().restore(ID, fenced, target.name, epoch());
+        StoredVm vm = target.local.store().get("shop");
+        Place place = vm.place();
+        store.commit(new FailoverChange.CompleteFailover(ID, epoch()));
+        vm.place(new Place(epoch(), Place.State.HERE, null));
+        return place;
+    }
+
+    @Test
+    void twoFailovers_keepAllDisks_onAHolderAndOnAnotherNode() throws Exception {
+        assertThat(info(a)).isEqualTo(CheckpointInfo.NONE);
+        awaitProtection(a, "b", "c");
+        Daemon b = daemon("b");
+        Checkpoint old = requireNonNull(a.service("c", CheckpointPeer.class).checkpoint(ID));
+        a.stop();
+
+        Fenced fenced = assign(b);
+        assertThat(fenced.newest()).containsExactly("b", "c");
+        assertThat(fenced.hasDiskData()).isTrue();
+        assertThatThrownBy(() ->
+                        a.service("c", CheckpointPeer.class)
+                                .receive(ID, "a", old.epoch(), old, null))
+                .hasMessageContaining("refuses the checkpoint of epoch " + old.epoch());
+        long epoch = epoch();
+        b.recovery().restore(ID, fenced, "b", epoch);
+        assertThat(restore(b, fenced)).isEqualTo(new Place(epoch, Place.State.HERE, null));
+        assertThat(b.local.get("shop").id()).isEqualTo(ID);
+        assertThat(contents(b)).isEqualTo(contents(a));
+        assertThat(b.local.volumes().get("db").labels()).containsEntry("owner", "test");
+
+        writeAll(b);
+        awaitProtection(b, "c");
+        await("the deletion of the VM's own copy", () -> !Files.exists(b.copy(ID)));
+        b.stop();
+        Daemon d = new Daemon("d");
+        restore(d, assign(d));
+        assertThat(contents(d)).isEqualTo(contents(b));
+        assertThat(Files.size(d.local.store().path(ID).resolve("root.qcow2")))
+                .isLessThan(16L * DiskUnits.UNIT);
+    }
+
+    @Test
+    void idleVm_changesNeitherTheStateNorACopy_andRemovalDeletesTheCopies() throws Exception {
+        awaitProtection(a, "b", "c");
+        long index = store.current().index();
+        byte[] root = Files.readAllBytes(daemon("b").copy(ID).resolve("root"));
+        awaitProtection(a, "b", "c");
+        assertThat(store.current().index()).isEqualTo(index);
+        assertThat(daemon("b").copy(ID).resolve("root")).hasBinaryContent(root);
+
+        a.local.store().remove(a.local.store().get(ID));
+        store.commit(new VmChange.RemoveVm(ID, "a", epoch()));
+        await(
+                "the deletion",
+                () -> !Files.exists(daemon("b").copy(ID)) && !Files.exists(daemon("c").copy(ID)));
+    }
+
+    @Test
+    @LongTest
+    void holderThatWasAway_catchesUp_orIsReplaced_andADrainedOneIsEmptied() throws Exception {
+        awaitProtection(a, "b", "c");
+        Daemon c = daemon("c");
+        c.stop();
+        writeAll(a);
+        awaitProtection(a, "b");
+        await(
+                "a report",
+                () -> String.valueOf(info(a).problem()).contains("node 'c': it does not answer"));
+        c.start();
+        awaitProtection(a, "b", "c");
+
+        c.stop();
+        Daemon d = new Daemon("d");
+        awaitProtection(a, "b", "d");
+        c.start();
+        await("the deletion of the replaced copy", () -> !Files.exists(c.copy(ID)));
+
+        store.commit(new MigrationChange.SetDrained("b", true));
+        awaitProtection(a, "c", "d");
+        await("the deletion of the drained copy", () -> !Files.exists(daemon("b").copy(ID)));
+        a.stop();
+        restore(d, assign(d));
+        assertThat(contents(d)).isEqualTo(contents(a));
+    }
+
+    @Test
+    @LongTest
+    void holderThatHasFallenBehind_neverRestoresTheVm() throws Exception {
+        awaitProtection(a, "b", "c");
+        Daemon c = daemon("c");
+        c.stop();
+        writeAll(a);
+        awaitProtection(a, "b");
+        a.stop();
+        daemon("b").stop();
+        c.start();
+        assertThatThrownBy(() -> assign(c))
+                .hasMessageContaining("no recent checkpoint of the VM can be reached");
+
+        daemon("b").start();
+        Fenced fenced = c.recovery().fence(ID, epoch());
+        assertThat(fenced.newest()).containsExactly("b");
+        assertThat(fenced.older()).isEmpty();
+        restore(c, fenced);
+        assertThat(contents(c)).isEqualTo(contents(a));
+    }
+
+    @Test
+    void damagedCopy_isReplacedByTheOtherHolders() throws Exception {
+        awaitProtection(a, "b", "c");
+        a.stop();
+        Daemon b = daemon("b");
+        Fenced fenced = assign(b);
+        try (RandomAccessFile units =
+                new RandomAccessFile(b.copy(ID).resolve("units").toFile(), "rw")) {
+            units.seek(DiskUnits.UNIT);
+            units.write(bytes(100));
+        }
+        restore(b, fenced);
+        assertThat(contents(b)).isEqualTo(contents(a));
+        assertThat(log).anyMatch(line -> line.contains("from node 'b': the checkpoint is damaged"));
+    }
+
+    @Test
+    void restore_refusesToOverwrite_andContinuesAfterACrash() throws Exception {
+        awaitProtection(a, "b", "c");
+        Daemon b = daemon("b");
+        Fenced fenced = assign(b);
+        assertThatThrownBy(() -> b.recovery().restore(ID, fenced, "a", epoch()))
+                .hasMessageContaining("has another copy of the VM");
+        b.local.volumes().create("db", Map.of());
+        assertThatThrownBy(() -> restore(b, fenced))
+                .hasMessageContaining("has a volume 'db' of its own");
+        b.local.volumes().remove("db");
+
+        // The restore fails after the folder has appeared, where the volume would be created.
+        Path volumes = DataFolder.of(b.home).resolve("volumes");
+        CacheFolder.delete(volumes);
+        Files.createSymbolicLink(volumes, Path.of("missing"));
+        assertThatThrownBy(() -> restore(b, fenced)).isInstanceOf(CommandException.class);
+        assertThat(requireNonNull(b.local.store().folder(ID)).place().state())
+                .isEqualTo(Place.State.ARRIVING);
+        Files.delete(volumes);
+        restore(b, fenced);
+        assertThat(contents(b)).isEqualTo(contents(a));
+    }
+
+    @Test
+    void checkpointWithAFileOutsideItsVm_isRefused() throws Exception {
+        awaitProtection(a, "b", "c");
+        CheckpointPeer b = a.service("b", CheckpointPeer.class);
+        Checkpoint good = requireNonNull(b.checkpoint(ID));
+        UnlockedImage.Backing outside = new UnlockedImage.Backing("../other/base", ImageFormat.RAW);
+        for (Checkpoint.Target target :
+                List.of(
+                        new Checkpoint.Target(
+                                Checkpoint.Kind.FILE, "../x", ImageFormat.RAW, null, Map.of()),
+                        new Checkpoint.Target(
+                                Checkpoint.Kind.FILE,
+                                "place.json",
+                                ImageFormat.RAW,
+                                null,
+                                Map.of()),
+                        new Checkpoint.Target(
+                                Checkpoint.Kind.VOLUME, "a/b", ImageFormat.RAW, null, Map.of()),
+                        new Checkpoint.Target(
+                                Checkpoint.Kind.DISK, "x", ImageFormat.NBD, null, Map.of()),
+                        new Checkpoint.Target(
+                                Checkpoint.Kind.DISK, "x", ImageFormat.QCOW2, outside, Map.of()))) {
+            Checkpoint bad =
+                    new Checkpoint(
+                            "shop",
+                            epoch(),
+                            1,
+                            good.taken(),
+                            good.metadata(),
+                            good.spec(),
+                            false,
+                            good.contents(),
+                            List.of(new Checkpoint.Part(target, 0, "")));
+            assertThatThrownBy(() -> b.receive(ID, "a", epoch(), bad, null))
+                    .hasMessageContaining("invalid name or format");
+        }
+    }
+}
