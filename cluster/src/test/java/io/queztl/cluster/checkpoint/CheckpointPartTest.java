@@ -176,7 +176,9 @@ class CheckpointPartTest extends HoldersFixture {
     }
 
     private Fenced assign(Daemon target) throws Exception {
-        store.commit(new FailoverChange.SetWanted(ID, epoch(), true));
+        store.commit(
+                new FailoverChange.SetWanted(
+                        ID, epoch(), store.current().failovers().entry(ID).reports(), true));
         store.commit(new FailoverChange.RevokeLeases(ID, epoch(), null));
         store.commit(new FailoverChange.AssignFailover(ID, epoch(), target.name, "test"));
         return target.recovery().fence(ID, epoch());
@@ -226,6 +228,7 @@ class CheckpointPartTest extends HoldersFixture {
     }
 
     @Test
+    @LongTest
     void idleVm_changesNeitherTheStateNorACopy_andRemovalDeletesTheCopies() throws Exception {
         awaitProtection(a, "b", "c");
         long index = store.current().index();
@@ -292,6 +295,7 @@ class CheckpointPartTest extends HoldersFixture {
     }
 
     @Test
+    @LongTest
     void damagedCopy_isReplacedByTheOtherHolders() throws Exception {
         awaitProtection(a, "b", "c");
         a.stop();
@@ -308,6 +312,7 @@ class CheckpointPartTest extends HoldersFixture {
     }
 
     @Test
+    @LongTest
     void restore_refusesToOverwrite_andContinuesAfterACrash() throws Exception {
         awaitProtection(a, "b", "c");
         Daemon b = daemon("b");
