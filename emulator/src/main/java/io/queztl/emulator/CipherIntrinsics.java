@@ -19,7 +19,21 @@ import javax.crypto.spec.SecretKeySpec;
 public final class CipherIntrinsics {
     private static final AtomicBoolean REQUESTED = new AtomicBoolean();
 
+    private static volatile List<Method> compiled = List.of();
+
     private CipherIntrinsics() {}
+
+    /**
+     * Repeats {@link #compile} for the methods whose code the JVM has discarded, as it does when
+     * they take a path that it has not seen. While C2 is off, nothing else would.
+     */
+    public static void renew() {
+        List<Method> lost =
+                compiled.stream().filter(method -> HotSpot.level(method) != HotSpot.FULL).toList();
+        if (!lost.isEmpty()) {
+            JvmCompilers.optimize(lost);
+        }
+    }
 
     /** Has C2 compile the callers of the intrinsics in the background. */
     public static void compile() {
@@ -41,6 +55,7 @@ public final class CipherIntrinsics {
             callers.addAll(find("GHASH", "update"));
             callers.addAll(find("AESCrypt", "encryptBlock"));
             JvmCompilers.optimize(callers);
+            compiled = callers;
         } catch (GeneralSecurityException | ClassNotFoundException e) {
             JvmCompilers.all(); // a JDK with other internals compiles them once they are hot
         }

@@ -2,34 +2,21 @@ package io.queztl.runner;
 
 import io.queztl.api.LaunchRequest;
 import io.queztl.api.migration.ReceiveRequest;
-import io.queztl.api.spec.AcceleratorChoice;
 import io.queztl.api.spec.VmSpec;
 import io.queztl.base.CommandException;
-import io.queztl.base.DebugLog;
 import io.queztl.base.ErrorCode;
-import io.queztl.base.files.CacheFolder;
 import io.queztl.base.files.Home;
 import io.queztl.base.process.HostIo;
-import io.queztl.guests.stock.StockGuest;
-import io.queztl.runner.cpu.HostKvm;
 import io.queztl.runner.migration.IncomingMigration;
-import io.queztl.store.pool.PoolKey;
 import io.queztl.store.vm.OutputLog;
 import io.queztl.store.vm.PendingFiles;
 import io.queztl.store.vm.StoredVm;
 import io.queztl.store.vm.VmLock;
 import io.queztl.store.vm.VmStore;
-import io.queztl.vmm.config.VmException;
 import java.io.IOException;
-import java.time.Duration;
 
 /** The part of a persistent VM's run that follows its migration into this process. */
 final class IncomingRun {
-    /** Each run of the stock guest shortens the first pauses of the real one, less and less. */
-    private static final int REHEARSALS = 3;
-
-    private static final Duration REHEARSAL_TIME = Duration.ofMillis(500);
-
     private IncomingRun() {}
 
     /**
@@ -53,7 +40,7 @@ final class IncomingRun {
                 IncomingMigration migration = new IncomingMigration(home, lock, request)) {
             // First, so that the source connects and prepares during the warm-up.
             reporter.listening(migration.port());
-            warmUp(home, launch.vm().spec());
+            TargetWarmUp.briefly(home, launch.vm().spec());
             try {
                 return run(home, lock, migration, io, reporter);
             } catch (IOException | RuntimeException e) {
@@ -80,25 +67,6 @@ final class IncomingRun {
                     .persistent(lock)
                     .incoming(migration)
                     .run(ending -> PersistentRun.record(ending, lock, unpacks, io));
-        }
-    }
-
-    /** Runs the code of devices and the software CPU once, if the stock guest needs no download. */
-    private static void warmUp(Home home, VmSpec vm) throws InterruptedException {
-        CacheFolder cache = CacheFolder.of(home);
-        if (vm.accelerator() != AcceleratorChoice.SOFTWARE && HostKvm.trouble(cache).isEmpty()
-                || StockGuest.identity(cache, StockGuest.Flavour.CLOUD) == null) {
-            return;
-        }
-        long end = System.nanoTime() + REHEARSAL_TIME.toNanos();
-        try {
-            for (int i = 0; i < REHEARSALS && System.nanoTime() - end < 0; i++) {
-                new VmRunner(home, PoolKey.anyVm(), HostIo.NONE, RunListener.NONE)
-                        .rehearsal()
-                        .run(ending -> ExitStatus.OK);
-            }
-        } catch (IOException | CommandException | VmException e) {
-            DebugLog.ended(IncomingRun.class, "the warm-up for a migration", e);
         }
     }
 }

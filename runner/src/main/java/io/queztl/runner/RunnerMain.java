@@ -10,6 +10,7 @@ import io.queztl.base.ErrorCode;
 import io.queztl.base.files.Home;
 import io.queztl.base.process.HostSupport;
 import io.queztl.base.process.Privileges;
+import io.queztl.base.process.QueztlProgram;
 import io.queztl.images.disk.Images;
 import io.queztl.linux.DescriptorSocket;
 import io.queztl.runner.migration.MigrationControl;
@@ -60,9 +61,16 @@ public final class RunnerMain {
             Privileges.ofCommand(home);
             Images.setEnvironment(home.environment());
             VmRunner.prepare();
+            boolean standby = System.getProperty(QueztlProgram.STANDBY) != null;
+            if (standby) {
+                TargetWarmUp.untilInput(home, System.in);
+            }
             request = LaunchJson.readRequest(System.in.readNBytes(MAX_REQUEST_BYTES), home);
             if (request.log() == null) {
                 throw new CommandException(ErrorCode.INTERNAL, "the launch request has no 'log'.");
+            }
+            if (standby) {
+                DescriptorSocket.replace(2, request.log());
             }
         } catch (IOException | RuntimeException e) {
             return reject(channel, Failures.classify(e));

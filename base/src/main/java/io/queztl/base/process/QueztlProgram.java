@@ -18,6 +18,9 @@ public final class QueztlProgram {
     /** The system property of a run that the JVM records for the AOT cache. */
     public static final String TRAINING = "queztl.training";
 
+    /** The system property of a runner that is started before its migration is known. */
+    public static final String STANDBY = "queztl.standby";
+
     private static final String MAIN = "io.queztl.cli.Main";
     private static final String RUNNER = "io.queztl.runner.RunnerMain";
 
@@ -52,6 +55,7 @@ public final class QueztlProgram {
                     "-XX:AOTConfiguration=",
                     "-D" + TRAINING + "=",
                     "-D" + POOL + "=",
+                    "-D" + STANDBY + "=",
                     DAEMON_MODULE);
 
     private QueztlProgram() {}
@@ -64,6 +68,13 @@ public final class QueztlProgram {
     /** Returns a runner, which reads a launch request from its standard input. */
     public static ProcessBuilder runner(Home home) {
         return builder(home, RUNNER_IN_MAIN_MODULE, RUNNER);
+    }
+
+    /** Returns a runner that warms up for a migration until it receives a launch request. */
+    public static ProcessBuilder standbyRunner(Home home) {
+        ProcessBuilder builder = runner(home);
+        builder.command().add(1, "-D" + STANDBY + "=true");
+        return builder;
     }
 
     /**

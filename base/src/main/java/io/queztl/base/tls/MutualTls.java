@@ -7,8 +7,8 @@ import java.nio.ByteBuffer;
 import java.security.GeneralSecurityException;
 import java.security.cert.Certificate;
 import java.time.Duration;
-import java.time.Instant;
 import java.time.InstantSource;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Predicate;
 import javax.net.ssl.KeyManager;
 import javax.net.ssl.SSLContext;
@@ -29,6 +29,9 @@ public final class MutualTls {
 
     /** AES-128 is the fastest of the suites, and migrations are bound by the CPU. */
     private static final String SUITE = "TLS_AES_128_GCM_SHA256";
+
+    private static final int WARM_UP_STEPS = 100;
+    private static final AtomicBoolean WARM = new AtomicBoolean();
 
     private final Predicate<String> trusted;
     private final X509ExtendedKeyManager keys;
@@ -64,20 +67,36 @@ public final class MutualTls {
     }
 
     /**
-     * Loads the classes of a handshake, which takes a new JVM about a second. It uses no socket.
+     * Performs a handshake in memory and sends some records, once in a JVM. The first handshake
+     * takes about a second.
      */
     public static void warmUp() {
-        Identity key = Identity.generate();
-        key.credentials(Instant.now());
-        SSLEngine engine = shared(key).context.createSSLEngine();
-        engine.setUseClientMode(true);
-        engine.setEnabledProtocols(new String[] {PROTOCOL});
+        if (!WARM.compareAndSet(false, true)) {
+            return;
+        }
+        SSLContext context = shared(Identity.generate()).context;
+        SSLEngine[] ends = {context.createSSLEngine(), context.createSSLEngine()};
+        ByteBuffer[] wires = {ByteBuffer.allocate(1 << 16), ByteBuffer.allocate(1 << 16)};
+        ByteBuffer plain = ByteBuffer.allocate(1 << 15);
+        for (int i = 0; i < ends.length; i++) {
+            ends[i].setUseClientMode(i == 0);
+            ends[i].setEnabledProtocols(new String[] {PROTOCOL});
+            ends[i].setEnabledCipherSuites(new String[] {SUITE});
+            ends[i].setNeedClientAuth(true);
+        }
         try {
-            engine.wrap(
-                    ByteBuffer.allocate(0),
-                    ByteBuffer.allocate(engine.getSession().getPacketBufferSize()));
+            for (int step = 0; step < WARM_UP_STEPS; step++) {
+                SSLEngine end = ends[step % 2];
+                end.wrap(plain.clear().limit(step % 8 < 2 ? 1 << 14 : 100), wires[step % 2]);
+                ByteBuffer received = wires[1 - step % 2].flip();
+                end.unwrap(received, plain.clear());
+                received.compact();
+                for (Runnable task; (task = end.getDelegatedTask()) != null; ) {
+                    task.run();
+                }
+            }
         } catch (SSLException e) {
-            // A real handshake reports it.
+            throw new IllegalStateException("TLS does not work in this JVM", e);
         }
     }
 

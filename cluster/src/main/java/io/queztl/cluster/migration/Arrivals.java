@@ -44,6 +44,9 @@ final class Arrivals implements MigrationTarget {
     /** How long the runner of an earlier migration of the same VM may take to end. */
     private static final Duration CLEANUP_LIMIT = Duration.ofSeconds(10);
 
+    /** How long a guest that has just arrived does not compete with the start of another runner. */
+    private static final Duration SETTLING = Duration.ofSeconds(2);
+
     private static final int POLL_MILLIS = 50;
 
     private final Cluster cluster;
@@ -83,6 +86,7 @@ final class Arrivals implements MigrationTarget {
                     Demand.of(offer.spec()),
                     cluster.peers().service(cluster.self(), VmOwner.class).report().load(),
                     cluster.store().current().settings());
+            endpoint.expect();
             endpoint.check(runner, offer.options());
         }
         new VmNetworking(cluster).checkTarget(offer.spec());
@@ -283,5 +287,18 @@ final class Arrivals implements MigrationTarget {
     public void conclude(Migration migration) throws IOException, InterruptedException {
         reconciler.concludeAsTarget(migration);
         reconciler.follow(migration.vm());
+        if (vms.folder(migration.vm()) instanceof StoredVm vm && vm.running()) {
+            Thread.startVirtualThread(this::expectAnother);
+        }
+    }
+
+    /** A drain and a rebalancing bring several VMs. */
+    private void expectAnother() {
+        try {
+            Thread.sleep(cluster.scaled(SETTLING));
+            endpoint.expect();
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+        }
     }
 }

@@ -23,6 +23,7 @@ public final class MigrationPart implements ClusterPart {
     private static final long COLLECT_NANOS = TimeUnit.MINUTES.toNanos(30);
 
     private final Cluster cluster;
+    private final MigrationEndpoint endpoint;
     private final Reconciler reconciler;
     private final ContentReceiver content;
     private final Departures departures;
@@ -37,7 +38,7 @@ public final class MigrationPart implements ClusterPart {
     /** Adds the services that other members call. */
     public MigrationPart(Cluster cluster) {
         this.cluster = cluster;
-        MigrationEndpoint endpoint = new MigrationEndpoint(cluster.home());
+        endpoint = new MigrationEndpoint(cluster.home());
         VmCopies copies = new StoredCopies(cluster, endpoint);
         reconciler =
                 new Reconciler(cluster.self(), cluster.store(), copies, this::concludeAtTarget);
@@ -88,6 +89,7 @@ public final class MigrationPart implements ClusterPart {
     @Override
     public void close() {
         departures.close();
+        endpoint.close();
         List.of(ContentPeer.class, MigrationSource.class, MigrationTarget.class)
                 .forEach(cluster.peerServer()::remove);
     }

@@ -47,7 +47,9 @@ final class Connections {
             open.clear();
         }
         lost.clear();
-        before.forEach(each -> lost.put(each, false));
+        for (VmConnection each : before) {
+            lost.put(each, false);
+        }
     }
 
     /** Those that the guest considers open, although they ended with a restore. */
@@ -59,7 +61,9 @@ final class Connections {
     void adopt(List<VmConnection> stillOpen, List<VmConnection> alreadyLost) {
         restore(alreadyLost);
         synchronized (open) {
-            stillOpen.forEach(this::begin);
+            for (VmConnection each : stillOpen) {
+                begin(each);
+            }
         }
     }
 

@@ -13,6 +13,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.LockSupport;
+import java.util.function.Consumer;
 import java.util.function.IntPredicate;
 import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
@@ -59,6 +60,11 @@ public final class Endpoint implements AutoCloseable {
 
     /** The peers that have been sent this VM's claim; the lock of sending it. */
     private final List<PortMesh.Peer> informed = new ArrayList<>();
+
+    // Fields, because linking a lambda would delay the first packet after a migration.
+    private final Consumer<ByteBuffer> toGuest = this::deliver;
+    private final Runnable flusher = this::flush;
+    private final Runnable socketTaker = this::takeSocket;
 
     private volatile Notice.Kind presence;
     private volatile boolean forwarding;
@@ -131,6 +137,9 @@ public final class Endpoint implements AutoCloseable {
             SwitchFolder.Port port = folder.join(PortMesh.MAX_PEERS, taken -> name);
             Endpoint endpoint = new Endpoint(network, self, Notice.Kind.UNREACHABLE, folder, port);
             endpoint.link(source.links());
+            Class<?>[] _ = {
+                AddressTranslation.class, InternetChecksum.class
+            }; // loaded before the downtime
             return endpoint.started();
         } catch (IOException | IllegalArgumentException e) {
             throw cannotJoin(network, e);
@@ -427,7 +436,7 @@ public final class Endpoint implements AutoCloseable {
         connections.adopt(source.open(), source.lost());
         presence = Notice.Kind.PRESENT;
         announce();
-        Thread.ofPlatform().daemon().name("queztl-hand-over").start(this::takeSocket);
+        Thread.ofPlatform().daemon().name("queztl-hand-over").start(socketTaker);
     }
 
     private void takeSocket() {
@@ -494,11 +503,11 @@ public final class Endpoint implements AutoCloseable {
         packet.putLong(ethernet, target << 16 | gatewayMac >>> 32);
         packet.putInt(ethernet + 8, (int) gatewayMac);
         MeshPackets.type(packet, MeshPackets.IPV4);
-        return finisher.finish(packet, guestOffloads, this::deliver);
+        return finisher.finish(packet, guestOffloads, toGuest);
     }
 
     private void deliver(ByteBuffer packet) {
-        guest.deliver(packet, mesh::flush);
+        guest.deliver(packet, flusher);
     }
 
     /** Leaves the network, unless a {@linkplain #handOver hand-over} is about to do so. */

@@ -119,7 +119,7 @@ public final class HotSpot {
     }
 
     /** The level that a method is compiled at, or 0. */
-    static int level(Executable method) {
+    public static int level(Executable method) {
         try {
             return LEVEL == null ? 0 : (int) LEVEL.invokeExact(method, false);
         } catch (Throwable e) {

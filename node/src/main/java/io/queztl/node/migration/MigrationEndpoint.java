@@ -159,6 +159,19 @@ public final class MigrationEndpoint {
     }
 
     /**
+     * Has a runner start and warm up now, for the next {@link #receive} within ten minutes. The
+     * caller must {@link #close} this endpoint.
+     */
+    public void expect() {
+        launcher.standby().prepare();
+    }
+
+    /** Ends the runner of {@link #expect}, if it is unused. */
+    public void close() {
+        launcher.standby().close();
+    }
+
+    /**
      * Starts a runner that waits for a VM whose folder is {@link Place.State#ARRIVING}.
      *
      * @return the port that it listens on

@@ -34,8 +34,15 @@ final class TargetLauncher {
     /** The checks that have passed. A host's CPU and memory do not change, and each costs a JVM. */
     private final Set<TargetCheck> passed = ConcurrentHashMap.newKeySet();
 
+    private final StandbyTarget standby;
+
     TargetLauncher(Home home) {
         this.home = home;
+        standby = new StandbyTarget(home);
+    }
+
+    StandbyTarget standby() {
+        return standby;
     }
 
     /** Asks a runner, since only runners know the accelerators. */
@@ -82,7 +89,15 @@ final class TargetLauncher {
     /** Returns the runner's last event. */
     private LaunchEvent launch(LaunchRequest request, Path log)
             throws IOException, InterruptedException {
-        try (RunnerConnection runner = RunnerConnection.toNewProcess(home, request, log)) {
+        // A migration within one node is an upgrade, and needs a process of the newest Queztl.
+        Process waiting =
+                request.migration() instanceof ReceiveRequest receive && !receive.sameNode()
+                        ? standby.take()
+                        : null;
+        try (RunnerConnection runner =
+                waiting == null
+                        ? RunnerConnection.toNewProcess(home, request, log)
+                        : RunnerConnection.toProcess(home, waiting, request)) {
             while (true) {
                 switch (runner.next(START_TIMEOUT)) {
                     case LaunchEvent.Progress _ -> {}

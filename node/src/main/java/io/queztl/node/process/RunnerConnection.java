@@ -73,17 +73,21 @@ public final class RunnerConnection implements AutoCloseable {
     /** Starts a runner process, and sends it the request. */
     public static RunnerConnection toNewProcess(Home home, LaunchRequest request, Path log)
             throws IOException {
-        byte[] bytes = LaunchJson.write(request, home);
         Path folder = request.vm().folder();
         Process process =
                 QueztlProgram.runner(home)
                         .directory(folder == null ? null : folder.toFile())
                         .redirectError(ProcessBuilder.Redirect.appendTo(log.toFile()))
                         .start();
+        return toProcess(home, process, request);
+    }
+
+    /** Sends the request to a runner process that waits for one. */
+    public static RunnerConnection toProcess(Home home, Process process, LaunchRequest request) {
         RunnerConnection connection =
                 new RunnerConnection(process, events -> readLines(process, events));
         try (OutputStream in = process.getOutputStream()) {
-            in.write(bytes);
+            in.write(LaunchJson.write(request, home));
         } catch (IOException e) {
             // The process has ended, which the reader finds, too.
             DebugLog.ended(RunnerConnection.class, "the launch request", e);

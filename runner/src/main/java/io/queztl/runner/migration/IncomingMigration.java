@@ -90,6 +90,11 @@ public final class IncomingMigration implements VmSource, AutoCloseable {
         listener = new MigrationSockets.Listener(request.ticket(), request.listen());
     }
 
+    /** Loads and compiles the code of the connection. */
+    public static void warmUp() {
+        MigrationSockets.warmUp();
+    }
+
     /** The port that it listens on. */
     public int port() {
         return listener.port();

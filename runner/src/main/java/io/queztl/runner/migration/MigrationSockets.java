@@ -39,6 +39,7 @@ final class MigrationSockets {
     private static final int MAX_HANDSHAKES = 16;
 
     private static final int POLL_MILLIS = 200;
+    private static final int RENEW_MILLIS = 50;
 
     /** What a connection carries; the ordinal is sent. */
     enum Role {
@@ -54,18 +55,29 @@ final class MigrationSockets {
     }
 
     private static MigrationConnection of(TlsConnection connection) {
+        Thread.ofPlatform().daemon().name("queztl-migration-tls").start(() -> keepFast(connection));
         return new MigrationConnection(connection.in(), connection.out(), connection);
+    }
+
+    private static void keepFast(TlsConnection connection) {
+        try {
+            while (!connection.tcp().isClosed()) {
+                CipherIntrinsics.renew();
+                Thread.sleep(RENEW_MILLIS);
+            }
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+        }
     }
 
     /** Loads and compiles TLS in the background, while the target's process starts. */
     static void prepare() {
-        Thread.ofPlatform()
-                .daemon()
-                .name("queztl-migration-tls")
-                .start(() -> {
-                    CipherIntrinsics.compile();
-                    MutualTls.warmUp();
-                });
+        Thread.ofPlatform().daemon().name("queztl-migration-tls").start(MigrationSockets::warmUp);
+    }
+
+    static void warmUp() {
+        CipherIntrinsics.compile();
+        MutualTls.warmUp();
     }
 
     /** Connects the source to its target. */

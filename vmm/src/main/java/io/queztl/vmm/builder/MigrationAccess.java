@@ -234,11 +234,12 @@ public final class MigrationAccess {
     }
 
     /**
-     * Starts the machine as the same one that ran at the source.
+     * Returns a task that starts the machine as the same one that ran at the source.
      *
      * @param paused whether the user had paused it there
      */
-    public void start(boolean paused) {
-        saver.undisturbed(() -> machine.release(paused));
+    public Runnable starter(boolean paused) {
+        Runnable release = () -> machine.release(paused);
+        return () -> saver.undisturbed(release);
     }
 }

@@ -23,6 +23,8 @@ import org.jspecify.annotations.Nullable;
  * none is sent once the guest has started.
  */
 public final class MigrationReceiver implements AutoCloseable {
+    private static final Runnable NOTHING = () -> {};
+
     private final FrameStream stream;
     private final StreamWatch watch;
     private final TargetExtensions extensions;
@@ -128,6 +130,12 @@ public final class MigrationReceiver implements AutoCloseable {
      */
     public void run(VirtualMachine machine, HandOver here) throws MigrationException {
         MigrationAccess access = machine.migration();
+        // Linking a lambda or loading a class takes a millisecond, so none is left for the
+        // downtime.
+        Runnable start = access.starter(false);
+        Runnable startPaused = access.starter(true);
+        Consumer<TargetExtension> started = TargetExtension::started;
+        HandedOverFiles files = new HandedOverFiles(access, offer());
         boolean paused;
         try {
             access.begin();
@@ -140,15 +148,15 @@ public final class MigrationReceiver implements AutoCloseable {
             throw fail(e, true);
         }
         long go = System.nanoTime();
-        takeOver(machine, here);
+        takeOver(machine, files, here);
         decided = true;
         if (absent == null) {
             access.finish();
             complete.complete(null);
         }
-        access.start(paused);
+        (paused ? startPaused : start).run();
         long startNanos = System.nanoTime() - go;
-        extensions.notifyEach(TargetExtension::started);
+        extensions.notifyEach(started);
         try {
             steps.accept(MigrationStep.TARGET_STARTED);
             stream.write(FrameType.RAN, FrameStream.fields().putLong(startNanos));
@@ -186,7 +194,7 @@ public final class MigrationReceiver implements AutoCloseable {
         stream.signal(FrameType.READY);
         steps.accept(MigrationStep.TARGET_READY_SENT);
         readExtensionsUntil(FrameType.GO);
-        watch.onTick(() -> {});
+        watch.onTick(NOTHING);
         return paused;
     }
 
@@ -197,8 +205,8 @@ public final class MigrationReceiver implements AutoCloseable {
         }
     }
 
-    private void takeOver(VirtualMachine machine, HandOver here) throws MigrationException {
-        HandedOverFiles files = new HandedOverFiles(machine.migration(), offer());
+    private void takeOver(VirtualMachine machine, HandedOverFiles files, HandOver here)
+            throws MigrationException {
         boolean committed = false;
         try {
             steps.accept(MigrationStep.TARGET_GO);

@@ -129,7 +129,9 @@ public final class MigratableNetwork extends DelegatingNetwork
     @Override
     public void flush(int queue) {
         if (!tethers.isEmpty()) {
-            tethers.forEach(Tether::flush);
+            for (Tether tether : tethers) {
+                tether.flush();
+            }
         }
         super.flush(queue);
     }
@@ -137,7 +139,9 @@ public final class MigratableNetwork extends DelegatingNetwork
     @Override
     public void receiverReady() {
         if (!tethers.isEmpty()) {
-            tethers.forEach(Tether::receiverReady);
+            for (Tether tether : tethers) {
+                tether.receiverReady();
+            }
         }
         super.receiverReady();
     }

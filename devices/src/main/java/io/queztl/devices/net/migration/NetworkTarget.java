@@ -97,7 +97,9 @@ public final class NetworkTarget {
 
     /** Listens on the published ports, which the source serves until then. */
     public void publishPorts() {
-        interfaces.forEach(IncomingInterface::publishPorts);
+        for (IncomingInterface each : interfaces) {
+            each.publishPorts();
+        }
     }
 
     /** The migration has failed. */

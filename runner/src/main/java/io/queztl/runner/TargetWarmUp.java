@@ -1,0 +1,69 @@
+package io.queztl.runner;
+
+import io.queztl.api.spec.AcceleratorChoice;
+import io.queztl.api.spec.VmSpec;
+import io.queztl.base.CommandException;
+import io.queztl.base.DebugLog;
+import io.queztl.base.files.CacheFolder;
+import io.queztl.base.files.Home;
+import io.queztl.base.process.HostIo;
+import io.queztl.guests.stock.StockGuest;
+import io.queztl.runner.cpu.HostKvm;
+import io.queztl.runner.migration.IncomingMigration;
+import io.queztl.store.pool.PoolKey;
+import io.queztl.vmm.config.VmException;
+import java.io.IOException;
+import java.io.InputStream;
+import java.time.Duration;
+
+/**
+ * Runs the code of TLS, devices and the software CPU before a migrating guest arrives, so that the
+ * JVM has loaded and compiled it. For the runner's main thread.
+ */
+final class TargetWarmUp {
+    /** Each run of the stock guest shortens the first pauses of the real one, less and less. */
+    private static final int REHEARSALS = 3;
+
+    private static final Duration BRIEF = Duration.ofMillis(500);
+
+    private static int rehearsed;
+
+    private TargetWarmUp() {}
+
+    /** Warms up a standby runner, until that is done or its launch request has arrived. */
+    static void untilInput(Home home, InputStream request) throws IOException {
+        IncomingMigration.warmUp();
+        while (request.available() == 0 && rehearse(home, AcceleratorChoice.AUTO)) {
+            rehearsed++;
+        }
+    }
+
+    /** Warms up a runner whose source is waiting. */
+    static void briefly(Home home, VmSpec vm) {
+        long end = System.nanoTime() + BRIEF.toNanos();
+        while (System.nanoTime() - end < 0 && rehearse(home, vm.accelerator())) {
+            rehearsed++;
+        }
+    }
+
+    /** Runs the stock guest once, unless that is of no use or needs a download. */
+    private static boolean rehearse(Home home, AcceleratorChoice accelerator) {
+        CacheFolder cache = CacheFolder.of(home);
+        if (rehearsed == REHEARSALS
+                || accelerator != AcceleratorChoice.SOFTWARE && HostKvm.trouble(cache).isEmpty()
+                || StockGuest.identity(cache, StockGuest.Flavour.CLOUD) == null) {
+            return false;
+        }
+        try {
+            new VmRunner(home, PoolKey.anyVm(), HostIo.NONE, RunListener.NONE)
+                    .rehearsal()
+                    .run(ending -> ExitStatus.OK);
+            return true;
+        } catch (IOException | CommandException | VmException e) {
+            DebugLog.ended(TargetWarmUp.class, "the warm-up for a migration", e);
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+        }
+        return false;
+    }
+}
