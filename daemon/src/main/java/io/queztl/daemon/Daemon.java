@@ -8,6 +8,8 @@ import io.queztl.base.QueztlVersion;
 import io.queztl.base.files.DataFolder;
 import io.queztl.base.files.Home;
 import io.queztl.base.files.RuntimeFolder;
+import io.queztl.base.process.AotCache;
+import io.queztl.base.process.QueztlProgram;
 import io.queztl.base.process.ShutdownHook;
 import io.queztl.cluster.ClusterHost;
 import io.queztl.docker.DockerService;
@@ -19,6 +21,7 @@ import io.queztl.node.Supervision;
 import io.queztl.node.Supervisor;
 import java.io.IOException;
 import java.io.PrintStream;
+import java.io.UncheckedIOException;
 import java.net.InetSocketAddress;
 import java.nio.channels.FileChannel;
 import java.nio.file.Files;
@@ -54,6 +57,21 @@ public final class Daemon implements DaemonService {
 
     @Override
     public void run(Home home, Options options, PrintStream err) throws InterruptedException {
+        if (!QueztlProgram.isTraining()) {
+            run(home, options, err, null);
+            return;
+        }
+        DaemonTraining training = new DaemonTraining();
+        try {
+            run(training.home(1), options, err, training);
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
+        }
+    }
+
+    private static void run(
+            Home home, Options options, PrintStream err, @Nullable DaemonTraining training)
+            throws InterruptedException {
         InetSocketAddress address = Listeners.address(options);
         Path folder = RuntimeFolder.of(home).path();
         try (FileChannel lock =
@@ -70,7 +88,7 @@ public final class Daemon implements DaemonService {
             }
             ServiceLog log = new ServiceLog(err, options.jsonLog());
             log.captureLoggers();
-            serve(home, options, folder.resolve(SOCKET), address, log);
+            serve(home, options, folder.resolve(SOCKET), address, log, training);
         } catch (IOException e) {
             throw new CommandException(
                     ErrorCode.HOST_FAILURE,
@@ -85,7 +103,8 @@ public final class Daemon implements DaemonService {
             Options options,
             Path socket,
             @Nullable InetSocketAddress address,
-            ServiceLog log)
+            ServiceLog log,
+            @Nullable DaemonTraining training)
             throws IOException, InterruptedException {
         Access access = Access.of(DataFolder.of(home).resolve("daemon/token"));
         // No bound: handlers block, and the task that would wake one must not queue behind them.
@@ -110,7 +129,13 @@ public final class Daemon implements DaemonService {
         LocalNode node = new LocalNode(home, new Launcher(home), starts, Supervision.NONE);
         DaemonPart part = new DaemonPart();
         ClusterHost cluster =
-                new ClusterHost(node, joined -> List.of(part.join(joined)), log::write);
+                new ClusterHost(
+                        node,
+                        joined -> {
+                            AotCache.makeForDaemon(home);
+                            return List.of(part.join(joined));
+                        },
+                        log::write);
         Router router = router(access, cluster.node(), node, part, tasks, server);
         router.add(
                 "POST",
@@ -153,6 +178,10 @@ public final class Daemon implements DaemonService {
                 log.write(
                         "listening on %s for clients with the token; 'queztl web' prints the URL and the token."
                                 .formatted(listeners.url()));
+            }
+            if (training != null) {
+                training.run(socket);
+                return;
             }
             while (!end.await(CHECK_SECONDS, TimeUnit.SECONDS)) {
                 long idle = System.nanoTime() - router.lastNanos();

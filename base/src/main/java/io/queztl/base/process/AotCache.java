@@ -27,6 +27,11 @@ public final class AotCache {
     private static final String SCRIPT = "queztl.script";
 
     private static final String OPTION = "-XX:AOTCache=";
+
+    /** A JVM that rejects the cache runs without it, and need not say so. */
+    private static final List<String> QUIET =
+            List.of("-Xlog:disable", "-Xlog:all=error,aot*=off:stderr");
+
     private static final String TRAINING_MAIN = "io.queztl.runner.TrainingMain";
 
     /** A training run that has not ended after this time has failed. */
@@ -79,9 +84,59 @@ public final class AotCache {
                 && !command.isEmpty()
                 && command.stream().noneMatch(argument -> argument.startsWith(OPTION))
                 && file.toFile().length() > 0) {
-            // A JVM that rejects the cache runs without it, and need not say so.
-            command.addAll(
-                    1, List.of(OPTION + file, "-Xlog:disable", "-Xlog:all=error,aot*=off:stderr"));
+            command.addAll(1, QUIET);
+            command.add(1, OPTION + file);
+        }
+    }
+
+    /** Removes the script's caches from a command. */
+    static void removeFrom(List<String> command) {
+        String file = System.getProperty(FILE);
+        if (file != null && command.removeAll(List.of(OPTION + file, OPTION + ofDaemon(file)))) {
+            command.removeAll(QUIET);
+        }
+    }
+
+    /** Gives a daemon's command the daemon's cache, since the JVM rejects one of other modules. */
+    static void useDaemons(List<String> command) {
+        if (System.getProperty(FILE) instanceof String file && QueztlProgram.isMainModule()) {
+            removeFrom(command);
+            addTo(command, ofDaemon(file));
+        }
+    }
+
+    private static Path ofDaemon(String file) {
+        return Path.of(file.replaceFirst("[.]aot$", ".daemon.aot"));
+    }
+
+    /**
+     * Starts the training run of the daemon's cache, unless that exists or is being built. With it,
+     * a member of a cluster starts in less than half the time. Returns at once.
+     */
+    public static void makeForDaemon(Home home) {
+        String file = System.getProperty(FILE);
+        try {
+            if (file != null
+                    && QueztlProgram.isMainModule()
+                    && !QueztlProgram.isTraining()
+                    && claim(ofDaemon(file))) {
+                ProcessBuilder builder = QueztlProgram.daemon(home);
+                builder.command()
+                        .addAll(
+                                0,
+                                List.of(
+                                        "sh",
+                                        "-c",
+                                        "sleep %d\n%s".formatted(DELAY_SECONDS, TRAIN),
+                                        ofDaemon(file).toString()));
+                builder.environment()
+                        .keySet()
+                        .removeIf(name ->
+                                name.startsWith("QUEZTL_") || name.equals("XDG_RUNTIME_DIR"));
+                start(builder);
+            }
+        } catch (IOException | CommandException e) {
+            DebugLog.ended(AotCache.class, "a training run for the daemon's AOT cache", e);
         }
     }
 

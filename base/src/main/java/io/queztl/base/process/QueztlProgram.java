@@ -112,6 +112,7 @@ public final class QueztlProgram {
             command.set(path + 1, jars + ":" + jars + "/daemon");
             command.add(path + 2, DAEMON_MODULE);
         }
+        AotCache.useDaemons(command);
         command.addAll(1, SERVICE_OPTIONS);
         command.addAll(List.of("daemon", "--idle"));
         return builder;
@@ -157,6 +158,7 @@ public final class QueztlProgram {
             }
             if (argument.equals(MAIN) || argument.endsWith("/" + MAIN)) {
                 command.set(0, ProcessHandle.current().info().command().orElse(command.getFirst()));
+                AotCache.removeFrom(command);
                 AotCache.addTo(command);
                 return command;
             }

@@ -1,0 +1,93 @@
+package io.queztl.daemon;
+
+import io.queztl.api.Node;
+import io.queztl.api.cluster.NodeAddress;
+import io.queztl.base.files.DataFolder;
+import io.queztl.base.files.Home;
+import io.queztl.base.process.QueztlProgram;
+import io.queztl.cluster.ClusterHost;
+import io.queztl.node.DaemonClient;
+import io.queztl.node.LocalNode;
+import java.io.IOException;
+import java.io.OutputStream;
+import java.net.UnixDomainSocketAddress;
+import java.nio.channels.Channels;
+import java.nio.channels.SocketChannel;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.ThreadLocalRandom;
+
+/**
+ * The training run for the daemon's AOT cache: a cluster of three nodes in this process, in a
+ * temporary folder and on loopback addresses. It runs no VM.
+ */
+final class DaemonTraining {
+    private static final List<String> ROUTES =
+            List.of("/v1/cluster", "/v1/vms", "/v1/networks", "/metrics");
+
+    /** A file that the JVM's option names; the cache is built only if it exists. */
+    private final Path marker = Path.of(System.getProperty(QueztlProgram.TRAINING));
+
+    private final String subnet =
+            "127.%d.%d."
+                    .formatted(
+                            ThreadLocalRandom.current().nextInt(1, 100),
+                            ThreadLocalRandom.current().nextInt(256));
+
+    /** Returns the folders of a node, which are not the user's. */
+    Home home(int node) throws IOException {
+        Path folder = DataFolder.createPrivate(marker.resolveSibling("n" + node));
+        return new Home(
+                Map.of(
+                        "XDG_RUNTIME_DIR",
+                        folder.toString(),
+                        "XDG_DATA_HOME",
+                        folder.toString(),
+                        "XDG_CACHE_HOME",
+                        folder.toString(),
+                        "QUEZTL_CLUSTER_TIME_SCALE",
+                        "20"));
+    }
+
+    /** Exercises the running daemon of node 1. */
+    void run(Path socket) throws IOException, InterruptedException {
+        Node first = new DaemonClient(home(1)).service(Node.class);
+        first.cluster().init("n1", address(1));
+        try (ClusterHost second = new ClusterHost(new LocalNode(home(2)), _ -> List.of(), _ -> {});
+                ClusterHost third =
+                        new ClusterHost(new LocalNode(home(3)), _ -> List.of(), _ -> {})) {
+            int number = 2;
+            for (ClusterHost host : List.of(second, third)) {
+                host.start();
+                host.node()
+                        .cluster()
+                        .join(
+                                first.cluster().token(Duration.ofHours(1)),
+                                "n" + number,
+                                address(number++),
+                                _ -> {});
+            }
+            for (String route : ROUTES) {
+                get(socket, route);
+            }
+        }
+        Files.createFile(marker);
+    }
+
+    private NodeAddress address(int node) {
+        return new NodeAddress(subnet + node, NodeAddress.DEFAULT_PORT);
+    }
+
+    private static void get(Path socket, String route) throws IOException {
+        try (SocketChannel channel = SocketChannel.open(UnixDomainSocketAddress.of(socket))) {
+            String request =
+                    "GET %s HTTP/1.1\r\nHost: queztl\r\nConnection: close\r\n\r\n".formatted(route);
+            Channels.newOutputStream(channel).write(request.getBytes(StandardCharsets.US_ASCII));
+            Channels.newInputStream(channel).transferTo(OutputStream.nullOutputStream());
+        }
+    }
+}
