@@ -9,6 +9,8 @@
     <dependency><groupId>io.queztl</groupId><artifactId>queztl-vmm</artifactId></dependency>
     <dependency><groupId>org.tukaani</groupId><artifactId>xz</artifactId></dependency>
     <dependency><groupId>io.airlift</groupId><artifactId>aircompressor-v3</artifactId></dependency>
+    <!-- For its one-node Ceph. -->
+    <dependency><groupId>io.queztl</groupId><artifactId>queztl-testkit</artifactId></dependency>
   </dependencies>
   <build>
     <plugins>
