@@ -13,7 +13,11 @@ import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.Objects;
+import java.util.Set;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -36,11 +40,52 @@ final class SeparateHosts implements AutoCloseable {
             print(1000 * min(once() for _ in range(5)))
             """;
 
+    /** Listens on ports of loopback in namespaces, and connects to the same ports outside. */
+    private static final String RELAY =
+            """
+            import ctypes, socket, sys, threading
+            def enter(namespace):
+                assert ctypes.CDLL(None).setns(namespace.fileno(), 0) == 0
+            def copy(source, target):
+                try:
+                    while data := source.recv(1 << 16):
+                        target.sendall(data)
+                except OSError:
+                    pass
+                try:
+                    target.shutdown(socket.SHUT_RDWR)
+                except OSError:
+                    pass
+            def serve(server):
+                while True:
+                    near = server.accept()[0]
+                    far = socket.create_connection(server.getsockname())
+                    for ends in (near, far), (far, near):
+                        ends[0].setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+                        threading.Thread(target=copy, args=ends).start()
+            outside, servers = open("/proc/self/ns/net"), []
+            for name in sys.argv[1].split():
+                enter(open("/run/netns/" + name))
+                servers += [socket.create_server(("127.0.0.1", int(port))) for port in sys.argv[2].split()]
+            enter(outside)
+            for server in servers:
+                threading.Thread(target=serve, args=[server]).start()
+            print(flush=True)
+            """;
+
+    private final String timeScale;
     private final Path folder;
     private final List<Namespace> namespaces = new ArrayList<>();
     private @Nullable Process delayLine;
+    private @Nullable Process relay;
 
+    /** Creates hosts whose time limits suit a busy machine. */
     SeparateHosts() throws IOException {
+        this("5");
+    }
+
+    SeparateHosts(String timeScale) throws IOException {
+        this.timeScale = timeScale;
         folder = Files.createTempDirectory(Path.of("/tmp"), "qh");
         Files.setPosixFilePermissions(folder, PosixFilePermissions.fromString("rwxr-xr-x"));
     }
@@ -63,21 +108,7 @@ final class SeparateHosts implements AutoCloseable {
         cable(2, 3);
         delayedCable();
         for (int host = 1; host <= 3; host++) {
-            for (int other = 1; other <= 3; other++) {
-                if (other != host) {
-                    namespace(host).run("ip", "link", "set", "to" + other, "up");
-                    namespace(host)
-                            .run(
-                                    "ip",
-                                    "route",
-                                    "add",
-                                    address(other),
-                                    "dev",
-                                    "to" + other,
-                                    "src",
-                                    address(host));
-                }
-            }
+            connect(host, true);
         }
         double roundTrip =
                 Double.parseDouble(
@@ -85,6 +116,48 @@ final class SeparateHosts implements AutoCloseable {
         System.out.printf("a round trip between hosts 1 and 3 takes %.1f ms%n", roundTrip);
         assertThat(roundTrip).isGreaterThanOrEqualTo(10);
         install();
+    }
+
+    /** Plugs in both cables of a host, or pulls them. */
+    void connect(int host, boolean up) throws Exception {
+        for (int other = 1; other <= 3; other++) {
+            if (other == host) {
+                continue;
+            }
+            namespace(host).run("ip", "link", "set", "to" + other, up ? "up" : "down");
+            if (up) {
+                namespace(host)
+                        .run(
+                                "ip",
+                                "route",
+                                "add",
+                                address(other),
+                                "dev",
+                                "to" + other,
+                                "src",
+                                address(host));
+            }
+        }
+    }
+
+    /** Lets all hosts reach servers that the test runs on these ports of its own loopback. */
+    void relay(Set<String> ports) throws IOException {
+        String names = namespaces.stream().map(Namespace::name).collect(Collectors.joining(" "));
+        relay =
+                new ProcessBuilder("python3", "-c", RELAY, names, String.join(" ", ports))
+                        .redirectError(ProcessBuilder.Redirect.INHERIT)
+                        .start();
+        assertThat(relay.getInputStream().read()).as("the relay's first line").isEqualTo('\n');
+    }
+
+    /** Returns a path that all hosts can read. */
+    Path shared(String name) {
+        return folder.resolve(name);
+    }
+
+    /** Returns a host's Home, for reading its files. */
+    Home home(int host) {
+        return new Home(Map.of("XDG_DATA_HOME", folder(host).toString()));
     }
 
     private Namespace namespace(int host) {
@@ -173,22 +246,22 @@ final class SeparateHosts implements AutoCloseable {
                                 .kernel()
                                 .getParent());
         for (int host = 1; host <= 3; host++) {
-            Path cache = Files.createDirectories(home(host).resolve(".cache/queztl"));
+            Path cache = Files.createDirectories(folder(host).resolve(".cache/queztl"));
             Tool.run("cp", "-RLp", stock.toString(), cache.toString());
-            Tool.run("chmod", "700", home(host).toString());
-            Tool.run("chown", "-R", USER + ":" + USER, home(host).toString());
+            Tool.run("chmod", "700", folder(host).toString());
+            Tool.run("chown", "-R", USER + ":" + USER, folder(host).toString());
         }
     }
 
-    private Path home(int host) {
+    private Path folder(int host) {
         return folder.resolve("host" + host);
     }
 
     /** Runs commands on a host. */
     OwnFolders on(int host) {
-        String home = home(host).toString();
+        String home = folder(host).toString();
         return new OwnFolders(
-                home(host),
+                folder(host),
                 namespace(host)
                         .inside(
                                 List.of(
@@ -205,7 +278,7 @@ final class SeparateHosts implements AutoCloseable {
                                         "XDG_RUNTIME_DIR=" + home,
                                         "XDG_DATA_HOME=" + home,
                                         "QUEZTL_AOT=off",
-                                        "QUEZTL_CLUSTER_TIME_SCALE=5",
+                                        "QUEZTL_CLUSTER_TIME_SCALE=" + timeScale,
                                         folder.resolve("queztl/queztl").toString())));
     }
 
@@ -249,9 +322,9 @@ final class SeparateHosts implements AutoCloseable {
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
         } finally {
-            if (delayLine != null) {
-                delayLine.destroyForcibly().onExit().join();
-            }
+            Stream.of(delayLine, relay)
+                    .filter(Objects::nonNull)
+                    .forEach(process -> process.destroyForcibly().onExit().join());
             for (Namespace namespace : namespaces) {
                 namespace.close();
             }
