@@ -219,7 +219,11 @@ class FailoverChaosTest {
         pause(random.nextInt(1000));
         Set<String> boots = records.boots();
         List<ProcessHandle> processes = hosts.processes(host);
-        strikes.add(new Strike(Instant.now(), checkpoint, records.acknowledged().lastEntry().getKey().boot()));
+        strikes.add(
+                new Strike(
+                        Instant.now(),
+                        checkpoint,
+                        records.acknowledged().lastEntry().getKey().boot()));
         long begun = System.nanoTime();
         switch (fault) {
             case KILL -> FailingCluster.signal("KILL", processes);

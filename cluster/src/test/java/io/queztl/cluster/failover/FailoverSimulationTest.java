@@ -67,7 +67,13 @@ final class FailoverSimulationTest {
         assertThat(run(3)).isEqualTo(run(3));
     }
 
+    @Test
+    void graceWithoutARecord_isFound() {
+        plantedFault_isFound(Fault.UNRECORDED_GRACE);
+    }
+
     @ParameterizedTest
+    @LongTest
     @EnumSource(mode = EnumSource.Mode.EXCLUDE, names = "NONE")
     void plantedFault_isFound(Fault fault) {
         Throwable found = null;

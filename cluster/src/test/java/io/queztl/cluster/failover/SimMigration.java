@@ -128,6 +128,9 @@ final class SimMigration {
                 to.end();
             }
             later(target, () -> target.host.settle(migration.vm(), migration.id()));
+            if (world.mishap(50)) {
+                world.after(world.between(0, SimWorld.SECOND), () -> world.strike(target));
+            }
         }
         later(source, this::finish);
     }
@@ -140,6 +143,7 @@ final class SimMigration {
         from.sending = false;
         if (world.linked(source, target)
                 && !target.host.isFrozen()
+                && !world.mishap(50)
                 && arrival() instanceof SimHost.Folder to
                 && to.runner != null
                 && to.runner.runsGuest) {

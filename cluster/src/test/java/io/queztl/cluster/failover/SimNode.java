@@ -201,6 +201,9 @@ final class SimNode implements ClusterStore {
                     if ((world.confirms(this, term) || world.fault == Fault.UNCONFIRMED_GRANT)
                             && world.linked(this, node)) {
                         reply.accept(seen.grant(node.name, request.stopping(), SimWorld.TIMES));
+                        if (world.mishap(10) && world.mishap(10)) {
+                            world.strike(node);
+                        }
                     }
                 });
     }
@@ -427,7 +430,7 @@ final class SimNode implements ClusterStore {
     @Override
     public ClusterState commit(Change change) {
         latest();
-        if (world.mishap(8)) {
+        if (world.mishap(change instanceof FailoverChange.RevokeLeases ? 30 : 8)) {
             world.after(world.between(0, 15 * SimWorld.SECOND), () -> world.apply(change));
             throw unavailable();
         }

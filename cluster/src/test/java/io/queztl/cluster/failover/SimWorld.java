@@ -10,6 +10,7 @@ import io.queztl.cluster.state.Change;
 import io.queztl.cluster.state.CheckpointChange;
 import io.queztl.cluster.state.CheckpointHolders;
 import io.queztl.cluster.state.ClusterState;
+import io.queztl.cluster.state.FailoverChange;
 import io.queztl.cluster.state.Member;
 import io.queztl.cluster.state.VmChange;
 import io.queztl.cluster.state.VmRecord;
@@ -244,6 +245,13 @@ final class SimWorld {
     ClusterState apply(Change change) {
         state = change.apply(state).at(state.index() + 1);
         count(change.getClass().getSimpleName());
+        // Trouble is most telling right after a step of a failover.
+        if (change instanceof FailoverChange.RevokeLeases revoke && mishap(40)) {
+            SimNode holder = node(Objects.requireNonNull(state.vms().get(revoke.vm())).node());
+            after(0, () -> strike(holder));
+        } else if (change instanceof FailoverChange.AssignFailover assign && mishap(10)) {
+            after(latency(), () -> strike(node(assign.node())));
+        }
         return state;
     }
 
@@ -271,7 +279,7 @@ final class SimWorld {
     }
 
     /** Many outages end just when the leader loses patience. */
-    private void strike(SimNode node) {
+    void strike(SimNode node) {
         if (healed) {
             return;
         }
@@ -279,12 +287,13 @@ final class SimWorld {
                 random.nextBoolean()
                         ? between(6 * SECOND, 10 * SECOND)
                         : between(SECOND, 30 * SECOND);
-        switch (random.nextInt(8)) {
+        switch (random.nextInt(9)) {
             case 0 -> node.crash(duration);
             case 1 -> node.killDaemon(duration);
             case 2 -> node.stopDaemon(random.nextInt(4) == 0 ? 70 * SECOND : duration);
             case 3 -> node.freeze(duration, random.nextBoolean());
             case 4 -> node.host.freeze(duration);
+            case 6 -> node.freeze(2 * duration, true);
             case 5 -> cut(node, anyNode(), duration);
             default -> nodes.values().forEach(other -> cut(node, other, duration));
         }
