@@ -201,7 +201,7 @@ final class SimNode implements ClusterStore {
                     if ((world.confirms(this, term) || world.fault == Fault.UNCONFIRMED_GRANT)
                             && world.linked(this, node)) {
                         reply.accept(seen.grant(node.name, request.stopping(), SimWorld.TIMES));
-                        if (world.mishap(10) && world.mishap(10)) {
+                        if (world.mishap(1)) {
                             world.strike(node);
                         }
                     }

@@ -34,6 +34,14 @@ class LimitedNetworkTest {
     }
 
     @Test
+    void withoutAPermit_packetsAreDropped() {
+        network.send(packet());
+        permitted = false;
+        network.send(packet());
+        assertThat(outside.sent).hasSize(1);
+    }
+
+    @Test
     void whoHasTooMuchForTheGuest_comesBackLater() throws Exception {
         network.start(guest);
         in.rate(10 * FRAME);
