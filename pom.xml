@@ -46,6 +46,10 @@
     <!-- The newest that has the module for Unix sockets. -->
     <jetty.version>12.1.10</jetty.version>
     <lint.more></lint.more>
+    <!-- ./dev sets queztl.built once the launcher's modules are built. Maven would compile them again for the tests,
+         because it then resolves their dependencies to folders and not to jars. -->
+    <queztl.built>false</queztl.built>
+    <maven.main.skip>${queztl.built}</maven.main.skip>
     <test.jvmArgs>-Xmx2g --sun-misc-unsafe-memory-access=allow -XX:+UseSerialGC --enable-native-access=ALL-UNNAMED,io.queztl.linux</test.jvmArgs>
   </properties>
 

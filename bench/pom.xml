@@ -4,6 +4,7 @@
   <parent><groupId>io.queztl</groupId><artifactId>queztl-parent</artifactId><version>0.1.0-SNAPSHOT</version></parent>
   <artifactId>queztl-bench</artifactId>
   <name>Queztl bench</name>
+  <properties><maven.main.skip>false</maven.main.skip></properties>
   <dependencies>
     <dependency><groupId>io.queztl</groupId><artifactId>queztl-cli</artifactId></dependency>
     <dependency><groupId>io.queztl</groupId><artifactId>queztl-vmm</artifactId></dependency>

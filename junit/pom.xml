@@ -5,6 +5,7 @@
   <artifactId>queztl-junit</artifactId>
   <name>Queztl JUnit</name>
   <description>Gives each test a fresh copy of a virtual machine that has booted.</description>
+  <properties><maven.main.skip>false</maven.main.skip></properties>
   <dependencies>
     <dependency><groupId>io.queztl</groupId><artifactId>queztl</artifactId></dependency>
     <!-- The tests have their own, of JUnit 5 or 6. -->

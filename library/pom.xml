@@ -5,6 +5,7 @@
   <artifactId>queztl</artifactId>
   <name>Queztl</name>
   <description>Virtual machines for Java programs and their tests, without KVM and without root.</description>
+  <properties><maven.main.skip>false</maven.main.skip></properties>
   <dependencies>
     <dependency><groupId>io.queztl</groupId><artifactId>queztl-node</artifactId></dependency>
     <!-- The VMs' processes run it. -->

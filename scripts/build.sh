@@ -17,9 +17,10 @@ start=$(date +%s)
 printf 'Building Queztl with %s ... ' "$JAVA_HOME" >&2
 touch target/build.started
 sources=$(scripts/is-built.sh --sources)
-rm -rf target/dist
+# Maven would not notice that the tests were compiled against older classes.
+rm -rf target/dist ./*/target/test-classes
 if MAVEN_OPTS="${MAVEN_OPTS:--XX:+UseSerialGC -XX:TieredStopAtLevel=1 -Xshare:auto}" \
-    ./mvnw -B -ntp -Dstyle.color=never package -DskipTests -Dmaven.test.skip=true "$@" \
+    ./mvnw -B -ntp -Dstyle.color=never --threads 1C package -DskipTests -Dmaven.test.skip=true "$@" \
     >target/build.log 2>&1 &&
     "$JAVA_HOME/bin/java" -XX:+UseSerialGC -XX:TieredStopAtLevel=1 scripts/ModernClasses.java \
         target/dist/*.jar >>target/build.log 2>&1; then

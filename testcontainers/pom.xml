@@ -6,6 +6,7 @@
   <name>Queztl for Testcontainers</name>
   <description>Has Testcontainers find an engine that comes with the tests: no Docker, no root, no KVM.</description>
   <properties>
+    <maven.main.skip>false</maven.main.skip>
     <!-- Tests may run on older JVMs than the engine. -->
     <maven.compiler.release>17</maven.compiler.release>
   </properties>

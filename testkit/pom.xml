@@ -4,6 +4,7 @@
   <parent><groupId>io.queztl</groupId><artifactId>queztl-parent</artifactId><version>0.1.0-SNAPSHOT</version></parent>
   <artifactId>queztl-testkit</artifactId>
   <name>Queztl testkit</name>
+  <properties><maven.main.skip>false</maven.main.skip></properties>
   <dependencies>
     <dependency><groupId>io.queztl</groupId><artifactId>queztl-linux</artifactId></dependency>
     <dependency><groupId>io.queztl</groupId><artifactId>queztl-machine</artifactId></dependency>
