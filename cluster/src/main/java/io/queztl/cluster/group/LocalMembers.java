@@ -16,6 +16,7 @@ import io.queztl.cluster.state.GroupMember.Phase;
 import io.queztl.cluster.state.VmRecord;
 import io.queztl.node.LocalNode;
 import io.queztl.node.VmRegistry;
+import io.queztl.store.network.Reservation;
 import io.queztl.store.vm.StoredDefinition;
 import io.queztl.store.vm.StoredVm;
 import java.io.IOException;
@@ -134,10 +135,12 @@ final class LocalMembers {
         }
         StoredVm vm = local.store().find(id);
         if (member.phase() == Phase.DRAINING && vm != null) {
-            spawn(
-                    leaving,
-                    id,
-                    () -> retire(vm, Duration.ofSeconds(group.policy().drainTimeoutSeconds())));
+            // No link leads connections to a group without ports and networks, or reports on it.
+            int seconds =
+                    group.networking().equals(Reservation.NONE)
+                            ? 0
+                            : group.policy().drainTimeoutSeconds();
+            spawn(leaving, id, () -> retire(vm, Duration.ofSeconds(seconds)));
         } else if (member.phase() == Phase.STARTING
                 && (vm == null || vm.run() == null)
                 && member.revision() == group.target().number()

@@ -216,7 +216,6 @@ final class Templates implements AutoCloseable {
     private boolean isLikelyNode(ClusterState state, Group group) {
         List<GroupMember> members = group.members();
         if (group.removing()
-                || group.policy().max() <= group.status().desired()
                 || members.stream()
                         .noneMatch(member ->
                                 member.phase() == Phase.SERVING
@@ -243,10 +242,11 @@ final class Templates implements AutoCloseable {
                         .toList();
         return used.contains(cluster.self())
                 ? suitable.contains(cluster.self())
-                : suitable.stream()
-                        .filter(node -> !used.contains(node))
-                        .limit(SPARE_NODES)
-                        .anyMatch(cluster.self()::equals);
+                : group.policy().max() > group.status().desired()
+                        && suitable.stream()
+                                .filter(node -> !used.contains(node))
+                                .limit(SPARE_NODES)
+                                .anyMatch(cluster.self()::equals);
     }
 
     private static void delete(Future<Template> future) {
