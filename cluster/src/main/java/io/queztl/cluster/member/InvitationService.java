@@ -10,7 +10,6 @@ import io.queztl.cluster.state.ClusterState;
 import io.queztl.cluster.state.Member;
 import io.queztl.cluster.state.VmRecord;
 import java.time.Duration;
-import java.util.Comparator;
 import java.util.List;
 
 /** Issues tokens to nodes that join by themselves, and makes room for one that lost its files. */
@@ -37,7 +36,14 @@ final class InvitationService implements Invitations {
                         "the cluster has another node '%s', at %s; choose another name with --name."
                                 .formatted(name, earlier.address()));
             }
-            List<String> lost = lostVms(state, name);
+            List<String> lost =
+                    state.vms().values().stream()
+                            .filter(vm -> vm.node().equals(name))
+                            .map(VmRecord::name)
+                            .sorted()
+                            .toList();
+            // Refused until the node's VMs that fail over have done so.
+            service.leave(name, true);
             member.node()
                     .log()
                     .accept(
@@ -45,30 +51,7 @@ final class InvitationService implements Invitations {
                                     .formatted(
                                             name,
                                             lost.isEmpty() ? "none" : String.join(", ", lost)));
-            service.leave(name, true);
         }
         return service.token(VALIDITY);
-    }
-
-    /**
-     * Returns the names of the VMs whose records go when a node is removed.
-     *
-     * @throws CommandException if a failover could still save one
-     */
-    static List<String> lostVms(ClusterState state, String node) {
-        List<VmRecord> vms =
-                state.vms().values().stream()
-                        .filter(vm -> vm.node().equals(node))
-                        .sorted(Comparator.comparing(VmRecord::name))
-                        .toList();
-        for (VmRecord vm : vms) {
-            if (vm.placement().failsOver()) {
-                throw new CommandException(
-                        ErrorCode.UNAVAILABLE,
-                        "VM '%s' of this node's lost files has not failed over yet; wait, or give it up with 'queztl cluster leave --force %s' on a member."
-                                .formatted(vm.name(), node));
-            }
-        }
-        return vms.stream().map(VmRecord::name).toList();
     }
 }

@@ -1,32 +1,47 @@
 package io.queztl.cluster.member;
 
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.queztl.api.spec.PlacementSpec;
-import io.queztl.cluster.state.ClusterState;
+import io.queztl.api.cluster.ClusterStatus;
+import io.queztl.api.cluster.Invitations;
+import io.queztl.api.cluster.NodeAddress;
+import io.queztl.api.cluster.NodeInfo;
+import io.queztl.base.ErrorCode;
+import io.queztl.base.files.CacheFolder;
 import io.queztl.cluster.state.TestRecords;
-import io.queztl.cluster.state.VmRecord;
-import java.util.stream.Collectors;
-import java.util.stream.Stream;
+import io.queztl.cluster.state.VmChange;
 import org.junit.jupiter.api.Test;
 
-class InvitationTest {
-    private static ClusterState with(VmRecord... vms) {
-        return ClusterState.EMPTY.withVms(
-                Stream.of(vms).collect(Collectors.toMap(VmRecord::id, vm -> vm)));
-    }
-
+class InvitationTest extends NodesFixture {
     @Test
-    void nodeWithoutItsFiles_isNotRemovedBeforeItsVmsHaveFailedOver() {
-        VmRecord plain = TestRecords.vm("1", "plain", "a");
-        VmRecord ha =
-                TestRecords.vm("2", "vital", "a")
-                        .withPlacement(PlacementSpec.DEFAULT.withHa(PlacementSpec.Ha.ON));
-        assertThatThrownBy(() -> InvitationService.lostVms(with(plain, ha), "a"))
-                .hasMessageContaining("'vital'")
-                .hasMessageContaining("leave --force a");
-        assertThat(InvitationService.lostVms(with(plain, ha.placed("b", 2, null)), "a"))
-                .containsExactly("plain");
+    void nodeWithoutItsFiles_replacesItsFormerSelf_butNoRunningNode() throws Exception {
+        TestNode a = founder();
+        Invitations invitations = a.service().invitations();
+        TestNode b = node();
+        b.join(invitations.invite(b.name, b.address));
+        a.store().commit(new VmChange.AddVm(TestRecords.vm("1", "plain", b.name)));
+        refused(
+                ErrorCode.CONFLICT,
+                "another node 'b'",
+                () -> invitations.invite(b.name, b.address));
+        refused(
+                ErrorCode.CONFLICT,
+                "another node 'a'",
+                () -> invitations.invite(a.name, a.address));
+
+        b.stop();
+        CacheFolder.delete(b.files());
+        b.start();
+        await("b's silence", () -> !a.status().nodes().getLast().reachable());
+        NodeAddress elsewhere = node().address;
+        refused(
+                ErrorCode.CONFLICT,
+                "another node 'b'",
+                () -> invitations.invite(b.name, elsewhere));
+
+        ClusterStatus joined = b.join(invitations.invite(b.name, b.address));
+        assertThat(joined.id()).isEqualTo(a.status().id());
+        assertThat(joined.nodes()).hasSize(2).allMatch(NodeInfo::reachable);
+        assertThat(a.log).anyMatch(line -> line.endsWith("VMs lost with it: plain."));
     }
 }
