@@ -1,9 +1,7 @@
 package io.queztl.api;
 
 import io.queztl.api.cluster.ClusterService;
-import io.queztl.api.cluster.GroupService;
 import io.queztl.api.cluster.MigrationService;
-import io.queztl.api.cluster.NoGroups;
 import io.queztl.api.control.ExecClient;
 import io.queztl.api.control.Follower;
 import io.queztl.api.control.Operation;

@@ -1,8 +1,8 @@
 package io.queztl.cluster;
 
+import io.queztl.api.GroupService;
 import io.queztl.api.Node;
 import io.queztl.api.cluster.ClusterService;
-import io.queztl.api.cluster.GroupService;
 import io.queztl.api.cluster.Invitations;
 import io.queztl.api.cluster.MigrationService;
 import io.queztl.api.rpc.RpcServer;

@@ -1,9 +1,9 @@
 package io.queztl.cluster;
 
+import io.queztl.api.GroupService;
+import io.queztl.api.NoGroups;
 import io.queztl.api.Node;
-import io.queztl.api.cluster.GroupService;
 import io.queztl.api.cluster.MigrationService;
-import io.queztl.api.cluster.NoGroups;
 import io.queztl.cluster.checkpoint.CheckpointPart;
 import io.queztl.cluster.failover.FailoverPart;
 import io.queztl.cluster.group.GroupLeader;

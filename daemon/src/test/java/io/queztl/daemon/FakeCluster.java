@@ -1,5 +1,6 @@
 package io.queztl.daemon;
 
+import io.queztl.api.GroupService;
 import io.queztl.api.HostUsage;
 import io.queztl.api.Node;
 import io.queztl.api.VmDefinition;
@@ -10,7 +11,6 @@ import io.queztl.api.cluster.ClusterStatus;
 import io.queztl.api.cluster.DrainResult;
 import io.queztl.api.cluster.GroupInfo;
 import io.queztl.api.cluster.GroupPolicy;
-import io.queztl.api.cluster.GroupService;
 import io.queztl.api.cluster.MigrationOptions;
 import io.queztl.api.cluster.MigrationProgress;
 import io.queztl.api.cluster.MigrationResult;

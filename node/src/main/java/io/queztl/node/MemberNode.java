@@ -1,5 +1,6 @@
 package io.queztl.node;
 
+import io.queztl.api.GroupService;
 import io.queztl.api.Node;
 import io.queztl.api.SnapshotService;
 import io.queztl.api.VmDefinition;
@@ -8,7 +9,6 @@ import io.queztl.api.VmEvent;
 import io.queztl.api.VmInfo;
 import io.queztl.api.VmUpdate;
 import io.queztl.api.cluster.ClusterService;
-import io.queztl.api.cluster.GroupService;
 import io.queztl.api.control.Follower;
 import io.queztl.api.resource.NetworkService;
 import io.queztl.base.CommandException;

@@ -16,7 +16,7 @@ import org.jspecify.annotations.Nullable;
  * @param cpuPercent the average CPU use of those that have been measured; null if none has
  * @param failures how often members have failed since the group was last healthy for a minute
  * @param problem why members are missing or a roll-out has halted
- * @param ports the published ports, as in {@link VmInfo#ports}
+ * @param ports the published ports, as in {@code queztl ps}
  * @param addresses the group's address in each of its networks, by the network's name
  * @param members oldest first
  * @param events the latest decisions, oldest first

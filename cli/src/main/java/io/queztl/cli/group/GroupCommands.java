@@ -1,10 +1,10 @@
 package io.queztl.cli.group;
 
+import io.queztl.api.GroupService;
 import io.queztl.api.VmDefinition;
 import io.queztl.api.VmDefinitionJson;
 import io.queztl.api.cluster.GroupInfo;
 import io.queztl.api.cluster.GroupPolicy;
-import io.queztl.api.cluster.GroupService;
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
 import io.queztl.base.files.Home;

@@ -1,7 +1,7 @@
 package io.queztl.cli.group;
 
+import io.queztl.api.GroupService;
 import io.queztl.api.cluster.GroupInfo;
-import io.queztl.api.cluster.GroupService;
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
 import io.queztl.base.process.HostIo;

@@ -1,9 +1,9 @@
 package io.queztl.cluster.group;
 
+import io.queztl.api.GroupService;
 import io.queztl.api.VmDefinition;
 import io.queztl.api.cluster.GroupInfo;
 import io.queztl.api.cluster.GroupPolicy;
-import io.queztl.api.cluster.GroupService;
 import io.queztl.api.spec.Guest;
 import io.queztl.api.spec.PublishedPorts;
 import io.queztl.api.spec.VmSpec;

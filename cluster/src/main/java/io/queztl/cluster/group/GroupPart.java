@@ -1,7 +1,7 @@
 package io.queztl.cluster.group;
 
+import io.queztl.api.GroupService;
 import io.queztl.api.VmDefinition;
-import io.queztl.api.cluster.GroupService;
 import io.queztl.base.CommandException;
 import io.queztl.cluster.content.GuestSupply;
 import io.queztl.cluster.group.Sighting.Condition;

@@ -1,6 +1,7 @@
-package io.queztl.api.cluster;
+package io.queztl.api;
 
-import io.queztl.api.VmDefinition;
+import io.queztl.api.cluster.GroupInfo;
+import io.queztl.api.cluster.GroupPolicy;
 import java.io.IOException;
 import java.util.List;
 import java.util.function.Consumer;

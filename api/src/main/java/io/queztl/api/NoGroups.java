@@ -1,6 +1,7 @@
-package io.queztl.api.cluster;
+package io.queztl.api;
 
-import io.queztl.api.VmDefinition;
+import io.queztl.api.cluster.GroupInfo;
+import io.queztl.api.cluster.GroupPolicy;
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
 import java.util.List;
