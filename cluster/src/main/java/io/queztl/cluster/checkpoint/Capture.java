@@ -155,9 +155,11 @@ final class Capture implements AutoCloseable {
                         target.backing() == null
                                 ? MigratableImage.Baseline.ZEROES
                                 : MigratableImage.Baseline.BACKING);
+        // The time of a block device does not show that a run has written it.
+        String run = disk && vm.run() instanceof VmRun last ? " " + last.number() : "";
         boolean log = item.file().equals(vm.log()) || item.file().equals(OutputLog.file(vm));
         return new DeltaSender.Source(
-                new Checkpoint.Part(target, image.size(), file.stamp()),
+                new Checkpoint.Part(target, image.size(), file.stamp() + run),
                 log ? new LogEnd(image) : image,
                 false);
     }

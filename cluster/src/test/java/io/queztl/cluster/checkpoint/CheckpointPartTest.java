@@ -274,6 +274,37 @@ class CheckpointPartTest extends HoldersFixture {
 
     @Test
     @LongTest
+    void holderWithAFullDisk_isReported_keepsItsCheckpoint_andCatchesUp() throws Exception {
+        Path data = Files.createDirectories(DataFolder.of(daemon("c").home));
+        Prerequisites.require(command("mount", "-t", "tmpfs", "-o", "size=160M,mode=700", "tmpfs", data.toString()), "only root can mount a tmpfs");
+        try {
+            awaitProtection(a, "b", "c");
+            Checkpoint before = a.service("c", CheckpointPeer.class).checkpoint(ID);
+            Path ballast = data.resolve("ballast");
+            assertThat(command("dd", "if=/dev/zero", "of=" + ballast, "bs=1M")).as("fills the disk").isFalse();
+            writeAll(a);
+            awaitProtection(a, "b");
+            await("a report", () -> String.valueOf(info(a).problem()).matches(".*node 'c'.*(space|are free).*"));
+            assertThat(a.service("c", CheckpointPeer.class).fence(ID, epoch()))
+                    .extracting(CheckpointPeer.Held::checkpoint)
+                    .isEqualTo(before);
+            Files.delete(ballast);
+            awaitProtection(a, "b", "c");
+            a.stop();
+            restore(daemon("c"), assign(daemon("c")));
+            assertThat(contents(daemon("c"))).isEqualTo(contents(a));
+        } finally {
+            stopAll();
+            assertThat(command("umount", "--lazy", data.toString())).isTrue();
+        }
+    }
+
+    private static boolean command(String... words) throws Exception {
+        return new ProcessBuilder(words).start().waitFor() == 0;
+    }
+
+    @Test
+    @LongTest
     void holderThatHasFallenBehind_neverRestoresTheVm() throws Exception {
         awaitProtection(a, "b", "c");
         Daemon c = daemon("c");
