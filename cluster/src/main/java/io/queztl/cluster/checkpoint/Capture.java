@@ -17,6 +17,7 @@ import io.queztl.store.checkpoint.DeltaSender;
 import io.queztl.store.checkpoint.UnitStream;
 import io.queztl.store.vm.OutputLog;
 import io.queztl.store.vm.StoredVm;
+import io.queztl.store.vm.VmRun;
 import java.io.IOException;
 import java.nio.file.NoSuchFileException;
 import java.time.Instant;

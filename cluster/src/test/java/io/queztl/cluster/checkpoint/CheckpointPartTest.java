@@ -34,6 +34,7 @@ import io.queztl.store.vm.StoredDefinition;
 import io.queztl.store.vm.StoredVm;
 import io.queztl.store.volume.VolumeStore;
 import io.queztl.testkit.LongTest;
+import io.queztl.testkit.Prerequisites;
 import io.queztl.testkit.random.Seeds;
 import io.queztl.vmm.config.DeviceConfig;
 import io.queztl.vmm.config.DiskConfig;
@@ -276,15 +277,30 @@ class CheckpointPartTest extends HoldersFixture {
     @LongTest
     void holderWithAFullDisk_isReported_keepsItsCheckpoint_andCatchesUp() throws Exception {
         Path data = Files.createDirectories(DataFolder.of(daemon("c").home));
-        Prerequisites.require(command("mount", "-t", "tmpfs", "-o", "size=160M,mode=700", "tmpfs", data.toString()), "only root can mount a tmpfs");
+        Prerequisites.require(
+                command(
+                        "mount",
+                        "-t",
+                        "tmpfs",
+                        "-o",
+                        "size=160M,mode=700",
+                        "tmpfs",
+                        data.toString()),
+                "only root can mount a tmpfs");
         try {
             awaitProtection(a, "b", "c");
             Checkpoint before = a.service("c", CheckpointPeer.class).checkpoint(ID);
             Path ballast = data.resolve("ballast");
-            assertThat(command("dd", "if=/dev/zero", "of=" + ballast, "bs=1M")).as("fills the disk").isFalse();
+            assertThat(command("dd", "if=/dev/zero", "of=" + ballast, "bs=1M"))
+                    .as("fills the disk")
+                    .isFalse();
             writeAll(a);
             awaitProtection(a, "b");
-            await("a report", () -> String.valueOf(info(a).problem()).matches(".*node 'c'.*(space|are free).*"));
+            await(
+                    "a report",
+                    () ->
+                            String.valueOf(info(a).problem())
+                                    .matches(".*node 'c'.*(space|are free).*"));
             assertThat(a.service("c", CheckpointPeer.class).fence(ID, epoch()))
                     .extracting(CheckpointPeer.Held::checkpoint)
                     .isEqualTo(before);
