@@ -288,6 +288,8 @@ class CheckpointPartTest extends HoldersFixture {
                         data.toString()),
                 "only root can mount a tmpfs");
         try {
+            daemon("c").stop(); // its socket is in that folder, too
+            daemon("c").start();
             awaitProtection(a, "b", "c");
             Checkpoint before = a.service("c", CheckpointPeer.class).checkpoint(ID);
             Path ballast = data.resolve("ballast");
