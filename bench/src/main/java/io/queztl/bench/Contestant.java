@@ -27,7 +27,7 @@ enum Contestant {
             line.addAll(List.of("--initrd", machine.initrd().toString()));
             line.addAll(List.of("--append", "quiet"));
             for (Machine.Disk disk : machine.disks()) {
-                line.addAll(List.of("--disk", disk.file() + ",format=" + disk.format()));
+                line.addAll(List.of("--disk", disk.location() + ",format=" + disk.format()));
             }
             for (Machine.Network network : machine.networks()) {
                 boolean user = network.tap().isEmpty();
@@ -64,8 +64,11 @@ enum Contestant {
             for (Machine.Disk disk : machine.disks()) {
                 line.add("-drive");
                 line.add(
-                        "file=%s,format=%s,if=virtio,cache=writeback"
-                                .formatted(disk.file(), disk.format()));
+                        disk.format().equals("rbd")
+                                ? "file=%s,format=raw,if=virtio,cache=none"
+                                        .formatted(disk.location())
+                                : "file=%s,format=%s,if=virtio,cache=writeback"
+                                        .formatted(disk.location(), disk.format()));
             }
             return line;
         }

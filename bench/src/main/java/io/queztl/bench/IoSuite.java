@@ -25,7 +25,7 @@ final class IoSuite {
     /** The kernel's modules that the guest loads. */
     static final List<List<String>> MODULES = List.of(StockModules.DISK);
 
-    private static final int DISK_BYTES = 256 << 20;
+    static final int DISK_BYTES = 256 << 20;
     private static final int CLUSTER = 65536;
 
     /** The items of both formats. */
@@ -51,9 +51,9 @@ final class IoSuite {
      *
      * @param kibibytes the amount of work
      */
-    private static Item fio(String format, String rw, int depth, String block, int kibibytes) {
+    static Item fio(String format, String rw, int depth, String block, int kibibytes) {
         String name = "%s-%s-%s-%d".formatted(format, rw, block, depth);
-        String device = format.equals("raw") ? "/dev/vda" : "/dev/vdb";
+        String device = format.equals("qcow2") ? "/dev/vdb" : "/dev/vda";
         String command =
                 "fio --name=x --filename=%s --rw=%s --bs=%s --iodepth=%d --io_size=%%dk"
                         + " --ioengine=libaio --direct=1 --norandommap --randrepeat=1"
@@ -75,17 +75,24 @@ final class IoSuite {
         Images.createQcow2(qcow2, DISK_BYTES, CLUSTER, 3);
         fill(raw, ImageFormat.RAW);
         fill(qcow2, ImageFormat.QCOW2);
-        return List.of(new Machine.Disk(raw, "raw"), new Machine.Disk(qcow2, "qcow2"));
+        return List.of(
+                new Machine.Disk(raw.toString(), "raw"),
+                new Machine.Disk(qcow2.toString(), "qcow2"));
     }
 
     private static void fill(Path file, ImageFormat format) throws IOException {
+        try (DiskImage image = Images.open(file, format, ImageOptions.WRITABLE)) {
+            fill(image);
+        }
+    }
+
+    /** Fills an image with random data. */
+    static void fill(DiskImage image) throws IOException {
         byte[] data = new byte[1 << 20];
         Random random = new Random(1);
-        try (DiskImage image = Images.open(file, format, ImageOptions.WRITABLE)) {
-            for (long at = 0; at < DISK_BYTES; at += data.length) {
-                random.nextBytes(data);
-                image.write(at, MemorySegment.ofArray(data));
-            }
+        for (long at = 0; at < DISK_BYTES; at += data.length) {
+            random.nextBytes(data);
+            image.write(at, MemorySegment.ofArray(data));
         }
     }
 }

@@ -36,6 +36,11 @@ record Item(String name, Group group, String command, int count) {
 
     /** The command with its amount of work. */
     String command(boolean quick) {
-        return command.formatted(quick ? Math.max(1, count / 4) : count);
+        return command.formatted(amount(quick));
+    }
+
+    /** The amount of work. */
+    int amount(boolean quick) {
+        return quick ? Math.max(1, count / 4) : count;
     }
 }

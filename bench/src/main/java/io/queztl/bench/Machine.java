@@ -15,12 +15,12 @@ import java.util.List;
 record Machine(
         Path kernel, Path initrd, List<Disk> disks, List<Network> networks, List<String> prefix) {
     /**
-     * A disk, with the host's page cache behind it.
+     * A disk: a file with the host's page cache behind it, or an image in Ceph.
      *
-     * @param file the image
-     * @param format {@code raw} or {@code qcow2}
+     * @param location the image
+     * @param format {@code raw}, {@code qcow2} or {@code rbd}
      */
-    record Disk(Path file, String format) {}
+    record Disk(String location, String format) {}
 
     /**
      * A network interface.

@@ -53,7 +53,7 @@ public final class Main {
             return;
         }
         if (words.contains("--list")) {
-            Suite.all(words.contains("--io"))
+            Suite.all(words.contains("--io"), words.contains("--rbd"))
                     .forEach(i -> System.out.printf("%-22s %s%n", i.name(), i.command(false)));
             return;
         }
@@ -108,7 +108,7 @@ public final class Main {
         List<Machine.Disk> disks = List.of();
         if (options.io()) {
             tree = DebianTree.IO.obtain(cache, Main::progress);
-            disks = IoSuite.makeDisks(folder);
+            disks = options.rbd() ? RbdSuite.makeDisks(folder) : IoSuite.makeDisks(folder);
         } else if (!items.isEmpty()) {
             tree = DebianTree.TOOLS.obtain(cache, Main::progress);
             programs.add(GuestProgram.compile(folder));
@@ -173,6 +173,9 @@ public final class Main {
         }
         Report report = new Report(boots, items, results);
         System.out.print(report.text());
+        if (options.rbd()) {
+            System.out.print(RbdSuite.rates(items, results, options.quick()));
+        }
         Path json = options.json();
         if (json != null) {
             Files.writeString(json, report.json());

@@ -18,6 +18,7 @@ import org.jspecify.annotations.Nullable;
  * @param peer measure QEMU
  * @param json where to write all figures; null for nowhere
  * @param io measure disks and networks instead of programs
+ * @param rbd measure a disk in Ceph, as the only part of {@code io}
  * @param restore measure how quickly saved guests are restored instead
  * @param exits measure what exits from KVM cost instead
  * @param migrate measure live migrations instead
@@ -32,6 +33,7 @@ record Options(
         boolean peer,
         @Nullable Path json,
         boolean io,
+        boolean rbd,
         boolean restore,
         boolean exits,
         boolean migrate,
@@ -46,6 +48,7 @@ record Options(
 
               --io              disks (fio on raw and qcow2 images) and networks (iperf3 through the
                                 monitor's own network and TAP)
+              --rbd             fio on an image in a Ceph of its own, beside QEMU's rbd driver
               --restore         how soon saved guests of 256 MiB and 1 GiB go on
               --exits           what it costs that a guest under KVM reaches a device, beside a C program
               --migrate         live migrations of idle and busy guests of 512 MiB and 4 GiB
@@ -79,6 +82,7 @@ record Options(
         boolean peer = true;
         Path json = null;
         boolean io = false;
+        boolean rbd = false;
         boolean restore = false;
         boolean exits = false;
         boolean migrate = false;
@@ -90,6 +94,7 @@ record Options(
             switch (option) {
                 case "--only" -> only = pattern(value(option, left));
                 case "--io" -> io = true;
+                case "--rbd" -> rbd = true;
                 case "--restore" -> restore = true;
                 case "--exits" -> exits = true;
                 case "--migrate" -> migrate = true;
@@ -104,7 +109,7 @@ record Options(
             }
         }
         boolean kinds =
-                Stream.of(io, restore, migrate, soak > 0).filter(chosen -> chosen).count() > 1;
+                Stream.of(io, rbd, restore, migrate, soak > 0).filter(chosen -> chosen).count() > 1;
         if (!queztl && (!peer || soak > 0) || kinds) {
             throw new IllegalArgumentException("these options leave nothing to run");
         }
@@ -115,7 +120,8 @@ record Options(
                 queztl,
                 peer && soak == 0,
                 json,
-                io,
+                io || rbd,
+                rbd,
                 restore,
                 exits,
                 migrate,

@@ -93,14 +93,17 @@ final class Suite {
                 .formatted(name, hex + hex, hex);
     }
 
-    /** All items, or all of {@code --io}. */
-    static List<Item> all(boolean io) {
+    /** All items, or all of {@code --io} or {@code --rbd}. */
+    static List<Item> all(boolean io, boolean rbd) {
+        if (rbd) {
+            return RbdSuite.ITEMS;
+        }
         return io ? Stream.concat(IoSuite.ITEMS.stream(), NetSuite.ITEMS.stream()).toList() : ITEMS;
     }
 
     /** The items that the options ask for. */
     static List<Item> selected(Options options) {
-        return all(options.io()).stream()
+        return all(options.io(), options.rbd()).stream()
                 .filter(i -> !options.restore() && options.only().matcher(i.name()).find())
                 .toList();
     }

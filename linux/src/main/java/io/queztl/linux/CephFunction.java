@@ -21,7 +21,8 @@ import org.jspecify.annotations.Nullable;
  * first call.
  */
 enum CephFunction {
-    RADOS_CONF_GET,
+    RADOS_BLOCKLIST_ADD,
+RADOS_CONF_GET,
     RADOS_CONF_PARSE_ARGV,
     RADOS_CONF_READ_FILE,
     RADOS_CONF_SET,

@@ -31,8 +31,7 @@ final class CephSession implements AutoCloseable {
     static final int EPERM = 1, ENOENT = 2, EACCES = 13, EBUSY = 16, EEXIST = 17, EROFS = 30;
     static final int ENOTEMPTY = 39, ESHUTDOWN = 108, ETIMEDOUT = 110;
 
-    /** How long a client whose lock was broken stays blocklisted; Ceph's default is one hour. */
-    private static final long BLOCKLIST_SECONDS = TimeUnit.DAYS.toSeconds(365);
+    
 
     private static final Map<String, String> OVERRIDES =
             Map.of(
@@ -40,7 +39,8 @@ final class CephSession implements AutoCloseable {
                     "rbd_cache", "false",
                     "rados_osd_op_timeout", "0",
                     "rbd_blocklist_on_break_lock", "true",
-                    "rbd_blocklist_expire_seconds", Long.toString(BLOCKLIST_SECONDS),
+                    // With any other value, librbd of Ceph 16 fails to break locks.
+"rbd_blocklist_expire_seconds", "0",
                     "rbd_move_parent_to_trash_on_remove", "true");
 
     /** Calls of librbd. */
