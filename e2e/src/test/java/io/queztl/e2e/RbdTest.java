@@ -19,7 +19,8 @@ import java.util.List;
 import java.util.Objects;
 import java.util.function.Predicate;
 import java.util.regex.Pattern;
-import org.junit.jupiter.api.AfterAll;import java.util.zip.CRC32C;
+import java.util.zip.CRC32C;
+import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
@@ -223,25 +224,36 @@ class RbdTest {
     }
 
     @Test
-void lockOfAHolderThatDiedElsewhere_isTakenOver() throws Exception {
- String disk = created("orphan");
- queztl.done(run("orphan", disk, COUNT));
- awaitProgress(queztl, "orphan");
- ProcessHandle holder = holder(disk);
- String address = Objects.requireNonNull(ceph.describe(RbdName.parse(disk)).holder()).address();
- String header = server.run("rbd", "info", "vms/orphan").replaceFirst("(?s).*rbd_data(\\.\\w+).*", "rbd_header$1");
- String note = "1 %s far other 7 1".formatted(address);
- CRC32C crc = new CRC32C();
- crc.update(note.getBytes(StandardCharsets.US_ASCII));
- server.run("rados", "-p", TestCeph.POOL, "setxattr", header, "queztl.holder", "%s %08x".formatted(note, crc.getValue()));
- holder.destroyForcibly();
- holder.onExit().get();
+    void lockOfAHolderThatDiedElsewhere_isTakenOver() throws Exception {
+        String disk = created("orphan");
+        queztl.done(run("orphan", disk, COUNT));
+        awaitProgress(queztl, "orphan");
+        ProcessHandle holder = holder(disk);
+        String address =
+                Objects.requireNonNull(ceph.describe(RbdName.parse(disk)).holder()).address();
+        String header =
+                server.run("rbd", "info", "vms/orphan")
+                        .replaceFirst("(?s).*rbd_data(\\.\\w+).*", "rbd_header$1");
+        String note = "1 %s far other 7 1".formatted(address);
+        CRC32C crc = new CRC32C();
+        crc.update(note.getBytes(StandardCharsets.US_ASCII));
+        server.run(
+                "rados",
+                "-p",
+                TestCeph.POOL,
+                "setxattr",
+                header,
+                "queztl.holder",
+                "%s %08x".formatted(note, crc.getValue()));
+        holder.destroyForcibly();
+        holder.onExit().get();
 
- assertThat(queztl.done("run", "--disk", disk, "--exec", "head -n 1 /dev/vda")).isEqualToIgnoringWhitespace("0");
- assertThat(server.run("ceph", "osd", "blocklist", "ls")).contains(address);
-}
+        assertThat(queztl.done("run", "--disk", disk, "--exec", "head -n 1 /dev/vda"))
+                .isEqualToIgnoringWhitespace("0");
+        assertThat(server.run("ceph", "osd", "blocklist", "ls")).contains(address);
+    }
 
-@Test
+    @Test
     void silentOrFullCeph_pausesTheGuest() throws Exception {
         String disk = created("paused");
         queztl.done(run("paused", disk, COUNT));

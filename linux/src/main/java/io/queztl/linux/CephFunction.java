@@ -22,7 +22,7 @@ import org.jspecify.annotations.Nullable;
  */
 enum CephFunction {
     RADOS_BLOCKLIST_ADD,
-RADOS_CONF_GET,
+    RADOS_CONF_GET,
     RADOS_CONF_PARSE_ARGV,
     RADOS_CONF_READ_FILE,
     RADOS_CONF_SET,

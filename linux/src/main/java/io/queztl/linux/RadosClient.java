@@ -74,11 +74,13 @@ public final class RadosClient implements AutoCloseable {
     }
 
     /** Makes the cluster refuse the client at an address for some time. */
-public void blocklist(String address, long seconds) {
- try (Arena arena = Arena.ofConfined()) { RADOS_BLOCKLIST_ADD.call(handle, text(arena, address), seconds); }
-}
+    public void blocklist(String address, long seconds) {
+        try (Arena arena = Arena.ofConfined()) {
+            RADOS_BLOCKLIST_ADD.call(handle, text(arena, address), seconds);
+        }
+    }
 
-/** Fetches the newest map of the cluster, which includes the blocklist. */
+    /** Fetches the newest map of the cluster, which includes the blocklist. */
     public void awaitLatestMap() {
         RADOS_WAIT_FOR_LATEST_OSDMAP.call(handle);
     }

@@ -31,17 +31,20 @@ final class CephSession implements AutoCloseable {
     static final int EPERM = 1, ENOENT = 2, EACCES = 13, EBUSY = 16, EEXIST = 17, EROFS = 30;
     static final int ENOTEMPTY = 39, ESHUTDOWN = 108, ETIMEDOUT = 110;
 
-    
-
     private static final Map<String, String> OVERRIDES =
             Map.of(
                     // With a cache, a full pool or a broken lock would lose completed writes.
-                    "rbd_cache", "false",
-                    "rados_osd_op_timeout", "0",
-                    "rbd_blocklist_on_break_lock", "true",
+                    "rbd_cache",
+                    "false",
+                    "rados_osd_op_timeout",
+                    "0",
+                    "rbd_blocklist_on_break_lock",
+                    "true",
                     // With any other value, librbd of Ceph 16 fails to break locks.
-"rbd_blocklist_expire_seconds", "0",
-                    "rbd_move_parent_to_trash_on_remove", "true");
+                    "rbd_blocklist_expire_seconds",
+                    "0",
+                    "rbd_move_parent_to_trash_on_remove",
+                    "true");
 
     /** Calls of librbd. */
     interface Step<T extends @Nullable Object> {

@@ -32,9 +32,9 @@ record RbdLock(CephSession session, RbdName name, RbdHandle image) {
     private static final int LOOKS = 20, LOOK_MILLIS = 100;
 
     /** librbd blocklists for an hour, after which a frozen process could write again. */
-private static final long BLOCKLIST_SECONDS = TimeUnit.DAYS.toSeconds(365);
+    private static final long BLOCKLIST_SECONDS = TimeUnit.DAYS.toSeconds(365);
 
-/** Takes the lock. */
+    /** Takes the lock. */
     void acquire() throws IOException {
         if (!image.lockable()) {
             throw new CephException(
@@ -64,9 +64,12 @@ private static final long BLOCKLIST_SECONDS = TimeUnit.DAYS.toSeconds(365);
             }
             throw e;
         }
-        // An owner that released the lock by itself, and may want it back, still has the image open.
-if (owner != null && !image.watchers().contains(owner)) { session.client().blocklist(owner, BLOCKLIST_SECONDS); }
-// No OSD may serve this client before it knows that an earlier holder is blocklisted.
+        // An owner that released the lock by itself, and may want it back, still has the image
+        // open.
+        if (owner != null && !image.watchers().contains(owner)) {
+            session.client().blocklist(owner, BLOCKLIST_SECONDS);
+        }
+        // No OSD may serve this client before it knows that an earlier holder is blocklisted.
         session.client().awaitLatestMap();
         owner = image.lockOwner();
         if (owner != null) {
@@ -115,15 +118,22 @@ if (owner != null && !image.watchers().contains(owner)) { session.client().block
 
     /** Blocklists an owner and removes its lock, unless it has released it. */
     void breakLock(String owner) throws IOException {
-LockHolder holder = holder(owner);
-boolean ended = holder != null && holder.hasEnded();
+        LockHolder holder = holder(owner);
+        boolean ended = holder != null && holder.hasEnded();
         session.checkWanted();
         try {
-            image.breakLock(owner); } catch (LinuxException e) { if (owner.equals(image.lockOwner())) { throw e; } return; }
-// A process that has ended cannot write again.
-if (!ended) { session.client().blocklist(owner, BLOCKLIST_SECONDS); } }
-
-
+            image.breakLock(owner);
+        } catch (LinuxException e) {
+            if (owner.equals(image.lockOwner())) {
+                throw e;
+            }
+            return;
+        }
+        // A process that has ended cannot write again.
+        if (!ended) {
+            session.client().blocklist(owner, BLOCKLIST_SECONDS);
+        }
+    }
 
     private @Nullable LockHolder holder(String owner) {
         LockHolder holder = LockHolder.parse(image.attribute(ATTRIBUTE));

@@ -8,10 +8,11 @@ import io.queztl.testkit.LongTest;
 import io.queztl.testkit.TestCeph;
 import io.queztl.testkit.random.Seeds;
 import java.io.IOException;
-import java.lang.foreign.Arena;import java.time.LocalDate;
+import java.lang.foreign.Arena;
 import java.lang.foreign.MemorySegment;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.LocalDate;
 import java.util.Arrays;
 import java.util.HashMap;
 import java.util.List;
@@ -20,6 +21,7 @@ import java.util.Objects;
 import java.util.Random;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.locks.LockSupport;
+import java.util.regex.Pattern;
 import org.assertj.core.api.ThrowableAssert.ThrowingCallable;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
@@ -211,9 +213,13 @@ class CephTest {
             Ceph.Holder holder = Objects.requireNonNull(ceph.describe(name).holder());
             assertThat(holder.ended()).isFalse();
             ceph.breakLock(name, holder);
-String expiry = server.run("ceph", "osd", "blocklist", "ls").replaceFirst("(?s).*" + Pattern.quote(holder.address()) + " (.{10}).*", "$1");
-assertThat(LocalDate.parse(expiry)).isAfter(LocalDate.now().plusDays(300));
-try (DiskImage next = ceph.open(name, false)) {
+            String expiry =
+                    server.run("ceph", "osd", "blocklist", "ls")
+                            .replaceFirst(
+                                    "(?s).*" + Pattern.quote(holder.address()) + " (.{10}).*",
+                                    "$1");
+            assertThat(LocalDate.parse(expiry)).isAfter(LocalDate.now().plusDays(300));
+            try (DiskImage next = ceph.open(name, false)) {
                 ceph.breakLock(name, holder);
                 put(next, 3);
                 fails(Kind.FENCED, "was broken", () -> put(old, 4));
@@ -225,20 +231,22 @@ try (DiskImage next = ceph.open(name, false)) {
     }
 
     @Test
-void holderElsewhere_refusesByItself() throws Exception {
- RbdName name = created("elsewhere");
- try (DiskImage first = ceph.open(name, false)) {
-  String address = Objects.requireNonNull(ceph.describe(name).holder()).address();
-  try (CephSession session = new CephSession(name, server.environment())) {
-   String note = new LockHolder(address, "far", "other", 7, 1).note();
-   session.run("change", () -> session.open(name, false).setAttribute("queztl.holder", note));
-  }
-  fails(Kind.IN_USE, "in use by process 7 on far", () -> ceph.open(name, false));
-  put(first, 1);
- }
-}
+    void holderElsewhere_refusesByItself() throws Exception {
+        RbdName name = created("elsewhere");
+        try (DiskImage first = ceph.open(name, false)) {
+            String address = Objects.requireNonNull(ceph.describe(name).holder()).address();
+            try (CephSession session = new CephSession(name, server.environment())) {
+                String note = new LockHolder(address, "far", "other", 7, 1).note();
+                session.run(
+                        "change",
+                        () -> session.open(name, false).setAttribute("queztl.holder", note));
+            }
+            fails(Kind.IN_USE, "in use by process 7 on far", () -> ceph.open(name, false));
+            put(first, 1);
+        }
+    }
 
-@Test
+    @Test
     void lock_isHandedOverAndTakenBack() throws Exception {
         RbdName name = created("moved");
         try (MigratableImage source =
