@@ -1,9 +1,11 @@
 package io.queztl.e2e;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.queztl.api.Node;
 import io.queztl.api.cluster.ClusterService;
+import io.queztl.api.cluster.MigrationOptions;
 import io.queztl.node.DaemonClient;
 import java.util.ArrayList;
 import java.util.List;
@@ -50,7 +52,10 @@ class ClusterSchedulingTest extends ClusterFixture {
                             4,
                             "node2 has VM 'free' (anti-affinity)",
                             run("third", "--anti-affinity", "free"));
-            node(1).refused(2, "node 'node3' lacks the label zone=a", "migrate", "free", "node3");
+            assertThatThrownBy(() ->
+                            vms.migrations()
+                                    .migrate("free", "node3", MigrationOptions.DEFAULT, _ -> {}))
+                    .hasMessageContaining("node 'node3' lacks the label zone=a");
 
             service.label("node3", Map.of("zone", "a"), List.of());
             service.configure("rebalance-interval", "1");

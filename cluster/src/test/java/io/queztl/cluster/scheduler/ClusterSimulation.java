@@ -30,12 +30,15 @@ import java.util.function.Supplier;
  * Runs the scheduler, the rebalancer and the autoscaler on a {@link World} in simulated time, and
  * checks the bounds after each step. The VMs start on 70% of the nodes, and the others join. For 40
  * minutes VMs come and go, nodes fail, and the groups' loads swing. Then the loads are steady but
- * for noise, and in the last 20 of 100 minutes nothing may move or scale.
+ * for noise, which may cause one more step of a group, and never a second. The noise ends after 70
+ * minutes, and in the last 20 of 100 nothing may move or scale.
  */
 final class ClusterSimulation {
     private static final int STEP_SECONDS = 20;
     private static final int JOIN = 5 * 60;
     private static final int STEADY = 40 * 60;
+    private static final int CAUGHT_UP = 50 * 60;
+    private static final int NOISELESS = 70 * 60;
     private static final int SETTLED = 80 * 60;
     private static final int END = 100 * 60;
     private static final int VMS_PER_NODE = 20;
@@ -47,6 +50,7 @@ final class ClusterSimulation {
         final double phase;
         final Deque<String> members = new ArrayDeque<>();
         int desired = 20;
+        int lateSteps;
         Autoscaler.History history = Autoscaler.History.startingAt(0, desired);
 
         Group(PlacementSpec placement, double phase) {
@@ -209,7 +213,11 @@ final class ClusterSimulation {
             List<Double> percents = new ArrayList<>();
             for (int i = 0; i < group.members.size(); i++) {
                 percents.add(
-                        Math.min(load / group.members.size() * random.nextDouble(0.97, 1.03), 100));
+                        Math.min(
+                                load
+                                        / group.members.size()
+                                        * (now < NOISELESS ? random.nextDouble(0.97, 1.03) : 1),
+                                100));
             }
             Autoscaler.Decision decision =
                     timed(
@@ -225,6 +233,10 @@ final class ClusterSimulation {
             if (decision.desired() != group.desired) {
                 assertThat(now).as("the time of the last step of a group").isLessThan(SETTLED);
                 count(decision.desired() > group.desired ? "groups grown" : "groups shrunk");
+                group.lateSteps += now >= CAUGHT_UP ? 1 : 0;
+                assertThat(group.lateSteps)
+                        .as("the steps of a group under a steady load")
+                        .isLessThan(2);
                 changed.add(group);
             }
             group.desired = decision.desired();
