@@ -69,7 +69,8 @@ class StoredClusterTest extends NodesFixture {
         Files.writeString(
                 member, Files.readString(member).replace("127.99.250.1", a.address.host()));
 
-        a.start();
+        // A newer node would record its version at once, which is a further change.
+        a.start(version);
         ClusterState state = a.store().latest();
 
         assertThat(state.members()).containsOnlyKeys("a");
@@ -79,6 +80,9 @@ class StoredClusterTest extends NodesFixture {
         assertThat(state.networks().vms()).hasSize(1);
         LedgerFormat format = new LedgerFormat(a.home, ClusterState.VERSION);
         assertThat(state).isEqualTo(new LedgerFile(data.resolve("last"), format).read().state());
+
+        a.start();
+        await("the node's version", () -> a.store().current().supports(ClusterState.VERSION));
         assertThat(a.store().commit(mark("new")).roster().tokens()).hasSize(2);
         return state;
     }
