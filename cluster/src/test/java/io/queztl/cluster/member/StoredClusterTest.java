@@ -82,6 +82,7 @@ class StoredClusterTest extends NodesFixture {
         assertThat(state).isEqualTo(new LedgerFile(data.resolve("last"), format).read().state());
 
         a.start();
+        await("the restart", a.service()::isRunning);
         await("the node's version", () -> a.store().current().supports(ClusterState.VERSION));
         assertThat(a.store().commit(mark("new")).roster().tokens()).hasSize(2);
         return state;
