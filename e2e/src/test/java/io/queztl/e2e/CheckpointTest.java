@@ -77,7 +77,7 @@ class CheckpointTest extends ClusterFixture {
 
     private void write(int unit) throws Exception {
         shell(
-                "busybox dd if=/dev/urandom of=/dev/vdb bs=64k seek=%d count=2 2>/dev/null; echo %1$d >>/marks"
+                "busybox dd if=/dev/urandom of=/dev/vdb bs=64k seek=%d count=2 conv=fsync 2>/dev/null; echo %1$d >>/marks"
                         .formatted(unit));
     }
 

@@ -18,7 +18,6 @@ import java.nio.file.attribute.BasicFileAttributes;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
-import java.util.Objects;
 import java.util.TreeMap;
 
 /**
@@ -100,13 +99,9 @@ record CheckpointPlan(
 
     private static Item item(String name, Path file, FolderSurvey survey) throws IOException {
         if (survey.disks().get(name) instanceof FolderSurvey.Disk disk) {
-            Checkpoint.Kind kind =
-                    disk.persistent() == null
-                            ? Checkpoint.Kind.DISK
-                            : Checkpoint.Kind.PERSISTENT_DISK;
-            String called = Objects.requireNonNullElse(disk.persistent(), name);
             return new Item(
-                    new Checkpoint.Target(kind, called, disk.format(), null, Map.of()),
+                    new Checkpoint.Target(
+                            Checkpoint.Kind.DISK, name, disk.format(), null, Map.of()),
                     file,
                     disk.overlay());
         }

@@ -12,7 +12,6 @@ import io.queztl.base.files.Home;
 import io.queztl.base.json.Json;
 import io.queztl.cluster.content.ContentReceiver;
 import io.queztl.cluster.migration.FolderSurvey;
-import io.queztl.guests.oci.RootDisk;
 import io.queztl.images.disk.DiskImage;
 import io.queztl.images.disk.DiskUnits;
 import io.queztl.images.disk.ImageFormat;
@@ -39,15 +38,13 @@ import java.util.Objects;
 
 /**
  * Creates a VM's folder from a checkpoint. The folder appears in one step, as {@code ARRIVING},
- * with the disks that belong outside it in {@code .restoring/KIND/NAME/disk}. Those are then moved
- * into place, and the folder becomes {@code HERE}. A later call continues after a crash.
+ * with each disk volume in {@code .restoring/NAME/disk}. Those are then moved into place, and the
+ * folder becomes {@code HERE}. A later call continues after a crash.
  */
 final class FolderRestore {
     private static final String STAGE = ".restoring";
     private static final String DISK = "disk";
     private static final String LABELS = "labels.json";
-    private static final List<Checkpoint.Kind> OUTSIDE =
-            List.of(Checkpoint.Kind.PERSISTENT_DISK, Checkpoint.Kind.VOLUME);
 
     private final Home home;
     private final VmStore vms;
@@ -66,7 +63,7 @@ final class FolderRestore {
         for (Checkpoint.Part part : checkpoint.parts()) {
             Checkpoint.Target target = part.target();
             valid &=
-                    OUTSIDE.contains(target.kind())
+                    target.kind() == Checkpoint.Kind.VOLUME
                             ? VolumePaths.isName(target.name()) && target.backing() == null
                             : FolderSurvey.isCopied(target.name())
                                     && hasBacking(checkpoint, target);
@@ -142,7 +139,11 @@ final class FolderRestore {
             throw conflict("this node has another VM '%s'; rename it", name);
         }
         for (Checkpoint.Part part : checkpoint.parts()) {
-            requireFree(part.target().kind(), part.target().name());
+            if (part.target().kind() == Checkpoint.Kind.VOLUME
+                    && volumes.find(part.target().name()) != null) {
+                throw conflict(
+                        "this node has a volume '%s' of its own; delete it", part.target().name());
+            }
         }
         StoredVm vm =
                 vms.create(
@@ -160,37 +161,20 @@ final class FolderRestore {
         finish(vm, name);
     }
 
-    private Path outside(Checkpoint.Kind kind, String name) {
-        return kind == Checkpoint.Kind.VOLUME
-                ? VolumePaths.disk(home, name)
-                : RootDisk.persistentFile(name, home);
+    private static Path stage(StoredVm vm, String volume) {
+        return vm.folder().resolve(STAGE).resolve(volume).resolve(DISK);
     }
 
-    private void requireFree(Checkpoint.Kind kind, String name) {
-        if (kind == Checkpoint.Kind.VOLUME && volumes.find(name) != null) {
-            throw conflict("this node has a volume '%s' of its own; delete it", name);
-        }
-        if (kind == Checkpoint.Kind.PERSISTENT_DISK && Files.exists(outside(kind, name))) {
-            throw conflict(
-                    "this node has a persistent disk of its own in %s; delete it",
-                    outside(kind, name));
-        }
-    }
-
-    private static Path stage(StoredVm vm, Checkpoint.Kind kind) {
-        return vm.folder().resolve(STAGE).resolve(kind.name());
-    }
-
-    private static List<String> staged(StoredVm vm, Checkpoint.Kind kind) {
-        String[] names = stage(vm, kind).toFile().list();
+    private static List<String> stagedVolumes(StoredVm vm) {
+        String[] names = vm.folder().resolve(STAGE).toFile().list();
         return names == null ? List.of() : List.of(names);
     }
 
     private static void write(Checkpoint.Target target, DiskUnits units, StoredVm draft)
             throws IOException {
         Path file =
-                OUTSIDE.contains(target.kind())
-                        ? stage(draft, target.kind()).resolve(target.name()).resolve(DISK)
+                target.kind() == Checkpoint.Kind.VOLUME
+                        ? stage(draft, target.name())
                         : draft.folder().resolve(target.name());
         Files.createDirectories(Objects.requireNonNull(file.getParent()));
         if (target.kind() == Checkpoint.Kind.VOLUME) {
@@ -231,23 +215,16 @@ final class FolderRestore {
     }
 
     private void finish(StoredVm vm, String name) throws IOException {
-        for (Checkpoint.Kind kind : OUTSIDE) {
-            for (String disk : staged(vm, kind)) {
-                Path file = stage(vm, kind).resolve(disk).resolve(DISK);
-                if (!Files.exists(file)) {
-                    continue; // moved before a crash
-                }
-                if (kind == Checkpoint.Kind.VOLUME) {
-                    volumes.createForDisk(
-                            disk,
-                            VmFile.read(file.resolveSibling(LABELS), Checkpoint.Target.class)
-                                    .labels());
-                }
-                DurableFiles.createFolders(Objects.requireNonNull(outside(kind, disk).getParent()));
-                DurableFiles.move(file, outside(kind, disk));
-                DurableFiles.sync(
-                        outside(kind, disk)); // it was copied if that is another file system
+        for (String volume : stagedVolumes(vm)) {
+            Path file = stage(vm, volume);
+            if (Files.exists(file)) { // or it was moved before a crash
+                volumes.createForDisk(
+                        volume,
+                        VmFile.read(file.resolveSibling(LABELS), Checkpoint.Target.class).labels());
+                DurableFiles.move(file, VolumePaths.disk(home, volume));
             }
+            DurableFiles.sync(
+                    VolumePaths.disk(home, volume)); // a move to another file system copies
         }
         vms.adopt(vm, name);
         vm.place(vm.place().with(Place.State.HERE));
@@ -255,23 +232,18 @@ final class FolderRestore {
     }
 
     /**
-     * Deletes an unfinished folder, and the disks that it has put outside. No guest has run on
-     * them.
+     * Deletes an unfinished folder, and the volumes that it has created. No guest has used them.
      */
     void discard(StoredVm vm) throws IOException {
-        for (Checkpoint.Kind kind : OUTSIDE) {
-            for (String disk : staged(vm, kind)) {
-                Path staged = stage(vm, kind).resolve(disk);
-                if (!Files.exists(staged.resolve(DISK))) {
-                    DurableFiles.delete(outside(kind, disk));
-                }
-                if (kind == Checkpoint.Kind.VOLUME
-                        && volumes.find(disk) instanceof VolumeInfo volume
-                        && volume.disk() instanceof VolumeInfo.Disk empty
-                        && !empty.shared()
-                        && !Files.exists(outside(kind, disk))) {
-                    volumes.remove(volume);
-                }
+        for (String name : stagedVolumes(vm)) {
+            // The volume is another's if both it and the stage have a disk.
+            boolean ours =
+                    !Files.exists(stage(vm, name)) || !Files.exists(VolumePaths.disk(home, name));
+            if (ours
+                    && volumes.find(name) instanceof VolumeInfo volume
+                    && volume.disk() instanceof VolumeInfo.Disk disk
+                    && !disk.shared()) {
+                volumes.remove(volume);
             }
         }
         vms.discard(vm);

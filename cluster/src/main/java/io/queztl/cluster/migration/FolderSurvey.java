@@ -8,7 +8,6 @@ import io.queztl.store.vm.VmMetadata;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.Map;
-import org.jspecify.annotations.Nullable;
 
 /**
  * The files that a VM would have in its folder on another node, whether it is running or not.
@@ -34,9 +33,8 @@ public record FolderSurvey(
      * A writable disk.
      *
      * @param overlay whether its backing file is followed
-     * @param persistent the name of a {@code --persist} disk, else null
      */
-    public record Disk(ImageFormat format, boolean overlay, @Nullable String persistent) {}
+    public record Disk(ImageFormat format, boolean overlay) {}
 
     /**
      * Lists the files of a VM, without opening its disks.

@@ -227,6 +227,9 @@ final class MigrationPlan {
     }
 
     private void addPersistentDisk(String name) throws IOException {
+        if (surveyed != null) {
+            throw tied("the persistent disk '%s'".formatted(name));
+        }
         Path file = RootDisk.persistentFile(name, node.home());
         if (!Files.exists(file)) {
             return;
@@ -244,9 +247,7 @@ final class MigrationPlan {
         }
         persistentDisk = name;
         addWritable(
-                FolderFiles.PERSISTENT_DISK,
-                file,
-                new FolderSurvey.Disk(ImageFormat.QCOW2, false, name));
+                FolderFiles.PERSISTENT_DISK, file, new FolderSurvey.Disk(ImageFormat.QCOW2, false));
     }
 
     /** The runners copy the disks of a running VM. */
@@ -315,7 +316,7 @@ final class MigrationPlan {
         if (attach(file, "disk%d.%s".formatted(attached.size(), disk.format()))
                 instanceof String name) {
             if (written) {
-                addWritable(name, file, new FolderSurvey.Disk(disk.format(), disk.overlay(), null));
+                addWritable(name, file, new FolderSurvey.Disk(disk.format(), disk.overlay()));
             } else {
                 contents.put(name, file);
             }

@@ -52,8 +52,6 @@ final class FailoverRules {
             case Guest.Debian debian when debian.persist() != null -> throw persistent();
             case Guest.Image image when image.publishAll() ->
                     throw refusal("the ports of --publish-all", "choose the ports with -p");
-            case Guest.Firmware firmware when firmware.variables() != null ->
-                    throw refusal("the file " + firmware.variables(), "leave it out");
             default -> {}
         }
         if (!spec.inspection().equals(spec.inspection().ofMachine())) {

@@ -386,6 +386,23 @@ class CheckpointPartTest extends HoldersFixture {
     }
 
     @Test
+    @LongTest
+    void restoreThatIsGivenUp_leavesNeitherFolderNorVolume() throws Exception {
+        awaitProtection(a, "b", "c");
+        Daemon b = daemon("b");
+        Fenced fenced = assign(b);
+        // It fails at its last step, where the VM would get its name.
+        Path names = Files.createDirectories(DataFolder.of(b.home).resolve("vms")).resolve("names");
+        Files.createFile(names);
+        assertThatThrownBy(() -> restore(b, fenced)).hasMessageContaining("cannot name the VM");
+        assertThat(VolumePaths.disk(b.home, "db")).exists();
+
+        store.commit(new FailoverChange.DeclineFailover(ID, epoch(), null));
+        await("the deletion", () -> b.local.store().folder(ID) == null);
+        assertThat(b.local.volumes().find("db")).isNull();
+    }
+
+    @Test
     void checkpointWithAFileOutsideItsVm_isRefused() throws Exception {
         awaitProtection(a, "b", "c");
         CheckpointPeer b = a.service("b", CheckpointPeer.class);

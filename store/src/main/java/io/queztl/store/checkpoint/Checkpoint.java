@@ -43,8 +43,6 @@ public record Checkpoint(
         FILE,
         /** A disk in the VM's folder. */
         DISK,
-        /** The {@code --persist} disk with the part's name. */
-        PERSISTENT_DISK,
         /** The disk volume with the part's name. */
         VOLUME
     }
