@@ -19,6 +19,7 @@ import io.queztl.node.LocalNode;
 import io.queztl.node.StartQueue;
 import io.queztl.node.Supervision;
 import io.queztl.node.Supervisor;
+import java.io.Closeable;
 import java.io.IOException;
 import java.io.PrintStream;
 import java.io.UncheckedIOException;
@@ -51,6 +52,7 @@ public final class Daemon implements DaemonService {
     private static final String SOCKET = "queztld";
     private static final long IDLE_NANOS = TimeUnit.MINUTES.toNanos(5);
     private static final int CHECK_SECONDS = 10;
+    private static final int CLOSE_SECONDS = 20;
 
     /** For the service loader. */
     public Daemon() {}
@@ -95,6 +97,16 @@ public final class Daemon implements DaemonService {
                     "cannot create the daemon's socket in %s: %s."
                             .formatted(folder, e.getMessage()),
                     e);
+        }
+    }
+
+    /** The JVM halts when its hooks return, and a member must first get the grace for its VMs. */
+    private static void endInOrder(CountDownLatch end, CountDownLatch closed) {
+        end.countDown();
+        try {
+            boolean _ = closed.await(CLOSE_SECONDS, TimeUnit.SECONDS);
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
         }
     }
 
@@ -162,9 +174,11 @@ public final class Daemon implements DaemonService {
                         .unstarted(() -> supervisor.run(!options.idle()));
         Thread events =
                 Thread.ofPlatform().daemon().name("queztl-log").unstarted(() -> log.follow(node));
+        CountDownLatch closed = new CountDownLatch(1);
         try (docker;
-                cluster;
-                ShutdownHook _ = ShutdownHook.add("queztl-daemon", end::countDown)) {
+                ShutdownHook _ = ShutdownHook.add("queztl-daemon", () -> endInOrder(end, closed));
+                Closeable _ = closed::countDown;
+                cluster) {
             cluster.start();
             start(server);
 

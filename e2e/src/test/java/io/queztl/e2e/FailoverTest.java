@@ -285,6 +285,7 @@ class FailoverTest {
         node.refused(USAGE, "leave out --rm and --local", "run", "-d", "--ha", "--local");
         node.refused(USAGE, "expected 'on', 'off' or 'unfenced'", "run", "-d", "--ha=maybe");
         node.refused(USAGE, "the folder " + folder, "run", "-d", "--ha", "-v", folder + ":/m");
+        node.done("volume", "create", "plain");
         node.refused(USAGE, "the folder volume 'plain'", "run", "-d", "--ha", "-v", "plain:/m");
         node.refused(USAGE, "--ha=unfenced", "run", "-d", "--ha", "--disk", "nbd://127.0.0.1:1/x");
 

@@ -27,12 +27,6 @@ final class NodeChoice {
         this.workloads = workloads;
         answering = loads.stream().map(NodeLoad::node).collect(Collectors.toSet());
         scheduler = new Scheduler(state, loads);
-        for (VmRecord vm : state.vms().values()) {
-            if (state.failovers().entry(vm.id()).pending() instanceof Failovers.Pending pending
-                    && pending.assigned()) {
-                scheduler.assume(workloads.apply(vm), vm.node(), false);
-            }
-        }
     }
 
     /**

@@ -6,6 +6,7 @@ import io.queztl.api.VmDefinition;
 import io.queztl.api.VmDetails;
 import io.queztl.api.VmEvent;
 import io.queztl.api.VmInfo;
+import io.queztl.api.VmRef;
 import io.queztl.api.VmUpdate;
 import io.queztl.api.control.Follower;
 import io.queztl.api.resource.NetworkService;
@@ -90,7 +91,19 @@ public final class ClusterNode extends RoutingNode {
         try {
             super.start(vm, progress);
         } catch (CommandException e) {
-            super.start(new FailoverRequests(cluster).awaitNode(vm, e, progress), progress);
+            startAfterFailover(new FailoverRequests(cluster).awaitNode(vm, e, progress), progress);
+        }
+    }
+
+    /** The VM's new node is starting it too, and one of the two starts is refused. */
+    private void startAfterFailover(String id, Consumer<String> progress)
+            throws IOException, InterruptedException {
+        try {
+            super.start(id, progress);
+        } catch (CommandException e) {
+            if (e.code() != ErrorCode.CONFLICT || !get(id).active()) {
+                throw e;
+            }
         }
     }
 
@@ -120,6 +133,20 @@ public final class ClusterNode extends RoutingNode {
                                 route.named(
                                         owner(Objects.requireNonNull(route.member()))
                                                 .update(key, change)));
+    }
+
+    /** A VM that fails over can be started and removed without its node. */
+    @Override
+    public VmRef resolve(String vm) {
+        try {
+            return super.resolve(vm);
+        } catch (CommandException e) {
+            VmRecord record = recordIfSilent(vm, e);
+            if (!record.placement().failsOver()) {
+                throw e;
+            }
+            return new VmRef(record.id(), record.name());
+        }
     }
 
     @Override
