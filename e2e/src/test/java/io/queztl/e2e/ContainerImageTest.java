@@ -211,6 +211,7 @@ class ContainerImageTest {
         Queztl.Result result =
                 run(
                         pod.options("containers"),
+                        "--rm",
                         "--network=container:sidecar",
                         "--entrypoint=sh",
                         IMAGE,
