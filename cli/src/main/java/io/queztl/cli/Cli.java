@@ -120,7 +120,7 @@ public final class Cli extends CommandGroup {
                             new CommandLine(new ImageCommand(home, io)), io, new LocalNode(home));
             case "kernel" -> KernelCommands.line(io, home);
             case "network" -> NetworkCommands.line(io, Nodes.of(home));
-            case "volume" -> VolumeCommands.line(io, new LocalNode(home));
+            case "volume" -> VolumeCommands.line(io, Nodes.of(home));
             case "pool" -> PoolCommand.line(home, io);
             case "daemon" -> new CommandLine(new DaemonCommand(home, io));
             case "doctor" -> new CommandLine(new DoctorCommand(home, io));

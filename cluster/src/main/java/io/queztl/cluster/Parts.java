@@ -48,6 +48,7 @@ record Parts(Node node, MigrationService migrations, GroupService groups, List<C
 
         ViewPart view = new ViewPart(cluster);
         all.add(view);
+        all.addAll(view.storage());
         Node node = view.node();
 
         MigrationPart migration = new MigrationPart(cluster);

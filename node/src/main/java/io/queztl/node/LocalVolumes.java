@@ -8,6 +8,8 @@ import io.queztl.api.spec.VolumePaths;
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
 import io.queztl.base.files.Home;
+import io.queztl.images.disk.ImageFormat;
+import io.queztl.store.cluster.MemberFile;
 import io.queztl.store.vm.StoredVm;
 import io.queztl.store.vm.VmStore;
 import io.queztl.store.volume.VolumeStore;
@@ -51,6 +53,9 @@ final class LocalVolumes implements VolumeService {
     @Override
     public VolumeInfo resize(String name, long bytes) {
         VolumeInfo volume = volumes.get(name);
+        if (volume.shared()) {
+            throw ofCluster(name);
+        }
         volume.requireDisk().checkGrowth(name, bytes);
         if (volumes.isLocked(volume)) {
             throw new CommandException(
@@ -88,13 +93,19 @@ final class LocalVolumes implements VolumeService {
     @Override
     public List<VolumeInfo> unused() {
         return list().stream()
-                .filter(volume -> volume.damage() == null && users(volume.name()).isEmpty())
+                .filter(volume ->
+                        volume.damage() == null
+                                && !volume.shared()
+                                && users(volume.name()).isEmpty())
                 .toList();
     }
 
     @Override
     public void remove(String name) {
         VolumeInfo volume = volumes.get(name);
+        if (volume.shared() && MemberFile.exists(home)) {
+            throw ofCluster(name);
+        }
         List<String> users = persistentUsers(name);
         if (!users.isEmpty()) {
             throw new CommandException(
@@ -103,6 +114,13 @@ final class LocalVolumes implements VolumeService {
                             .formatted(name, String.join(", ", users)));
         }
         volumes.remove(volume);
+    }
+
+    private static CommandException ofCluster(String name) {
+        return new CommandException(
+                ErrorCode.CONFLICT,
+                "volume '%s' is on RBD and belongs to a cluster; change it with 'queztl volume' on a member."
+                        .formatted(name));
     }
 
     private List<String> persistentUsers(String volume) {
@@ -131,7 +149,10 @@ final class LocalVolumes implements VolumeService {
     private @Nullable String volumeOf(DeviceConfig device) {
         return switch (device) {
             case ShareConfig share -> VolumePaths.nameAround(share.folder());
-            case DiskConfig disk -> DiskVolumes.name(disk, home);
+            case DiskConfig disk
+                    when DiskVolumes.name(disk, home) instanceof String name
+                            && volumes.isMirrored(name) == (disk.format() == ImageFormat.RBD) ->
+                    name;
             default -> null;
         };
     }

@@ -11,6 +11,7 @@ import io.queztl.api.VmUpdate;
 import io.queztl.api.cluster.ClusterService;
 import io.queztl.api.control.Follower;
 import io.queztl.api.resource.NetworkService;
+import io.queztl.api.resource.VolumeService;
 import io.queztl.base.CommandException;
 import io.queztl.base.DebugLog;
 import io.queztl.store.cluster.MemberFile;
@@ -129,5 +130,10 @@ final class MemberNode extends RoutingNode {
     @Override
     public GroupService groups() {
         return new DaemonClient(local.home()).service(GroupService.class);
+    }
+
+    @Override
+    public VolumeService volumes() {
+        return new MemberVolumes(local.volumes(), daemon.volumes());
     }
 }

@@ -6,6 +6,7 @@ import io.queztl.api.VmInfo;
 import io.queztl.api.spec.DiskVolumes;
 import io.queztl.api.spec.Guest;
 import io.queztl.api.spec.PublishedPorts;
+import io.queztl.api.spec.SharedRoot;
 import io.queztl.api.spec.VmSpec;
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
@@ -87,6 +88,9 @@ final class Rollback {
     }
 
     private void check() {
+        if (SharedRoot.of(definition.spec()) != null) {
+            throw refused(vm.title(), "its root disk is on RBD; restore the snapshot as a new VM");
+        }
         String mismatch = CloneSpec.mismatch(definition.spec(), manifest.spec());
         if (mismatch == null && hasAnotherImage()) {
             mismatch = "it has another version of the image";

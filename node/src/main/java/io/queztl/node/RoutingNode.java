@@ -14,7 +14,6 @@ import io.queztl.api.cluster.MigrationService;
 import io.queztl.api.control.Operation;
 import io.queztl.api.control.VmStream;
 import io.queztl.api.resource.ImageService;
-import io.queztl.api.resource.VolumeService;
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
 import java.io.IOException;
@@ -25,7 +24,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * The part of a cluster member's {@link Node} that sends each call for one VM to the node that has
- * the VM. Images and volumes are those of this node.
+ * the VM. Images are those of this node.
  */
 public abstract class RoutingNode implements Node {
     private final LocalNode local;
@@ -144,11 +143,6 @@ public abstract class RoutingNode implements Node {
             Thread.currentThread().interrupt();
             throw new InterruptedIOException("interrupted while waiting for VM '%s'".formatted(vm));
         }
-    }
-
-    @Override
-    public VolumeService volumes() {
-        return local.volumes();
     }
 
     @Override

@@ -115,6 +115,11 @@ public record VolumeInfo(
         return disk;
     }
 
+    /** Whether it is a disk volume on RBD. */
+    public boolean shared() {
+        return disk != null && disk.shared();
+    }
+
     /** The JSON object that the command line and REST show. */
     public Map<String, Object> json() {
         Map<String, Object> members = new LinkedHashMap<>();

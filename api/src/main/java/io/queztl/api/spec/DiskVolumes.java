@@ -1,7 +1,9 @@
 package io.queztl.api.spec;
 
+import io.queztl.base.CommandException;
 import io.queztl.base.files.Home;
 import io.queztl.images.disk.ImageFormat;
+import io.queztl.images.disk.RbdName;
 import io.queztl.vmm.config.DiskConfig;
 import java.nio.file.InvalidPathException;
 import java.nio.file.Path;
@@ -17,13 +19,28 @@ public final class DiskVolumes {
     private static final String FILLED = "queztl-disk-";
     private static final String UNFILLED = "queztl-nocopy-";
 
+    private static final String IMAGE = "queztl-volume-";
+
     private DiskVolumes() {}
 
     /** Returns the disk of a VM's volume with this index. */
     static DiskConfig device(Volume volume, String location, int index) {
         String serial = (volume.copy() ? FILLED : UNFILLED) + index;
+        boolean shared = location.startsWith("rbd:");
+        if (shared && !volume.writable()) {
+            // Ceph cannot keep a writer away from an image that another VM only reads.
+            throw CommandException.usage(
+                    "--volume: a disk volume on RBD cannot be read-only; leave 'ro' out for %s."
+                            .formatted(volume.path()));
+        }
         return new DiskConfig(
-                location, ImageFormat.RAW, !volume.writable(), serial, false, false, false);
+                location,
+                shared ? ImageFormat.RBD : ImageFormat.RAW,
+                !volume.writable(),
+                serial,
+                false,
+                false,
+                false);
     }
 
     /**
@@ -67,6 +84,22 @@ public final class DiskVolumes {
 
     /** Returns the name of the volume that a disk is; null if it is none. */
     public static @Nullable String name(DiskConfig disk, Home home) {
-        return localName(disk, home);
+        if (disk.format() != ImageFormat.RBD) {
+            return localName(disk, home);
+        }
+        String image = RbdName.parse(disk.location()).image();
+        int end = image.lastIndexOf('-');
+        return image.startsWith(IMAGE) && end > IMAGE.length()
+                ? image.substring(IMAGE.length(), end)
+                : null;
+    }
+
+    /**
+     * Returns the name of a volume's RBD image.
+     *
+     * @param unique letters and digits that no earlier volume of this name had
+     */
+    public static String imageName(String volume, String unique) {
+        return IMAGE + volume + "-" + unique;
     }
 }

@@ -47,13 +47,7 @@ public final class GuestSupply {
         VmSpec spec = definition.spec();
         CacheFolder cache = CacheFolder.of(cluster.home());
         if (spec.guest() instanceof Guest.Image image) {
-            ImageStore images = new ImageStore(cache, cluster.home(), progress);
-            ImageReference reference = ImageReference.parse(image.image());
-            switch (image.pull()) {
-                case ALWAYS -> images.pull(reference);
-                case MISSING -> images.obtain(reference);
-                case NEVER -> images.stored(reference);
-            }
+            new ImageStore(cache, cluster.home(), progress).obtain(image);
             spec =
                     spec.booting(
                             image.pull() == Guest.Pull.ALWAYS

@@ -5,6 +5,7 @@ import io.queztl.api.migration.RunnerDescription;
 import io.queztl.api.spec.AcceleratorChoice;
 import io.queztl.api.spec.DiskVolumes;
 import io.queztl.api.spec.Guest;
+import io.queztl.api.spec.SharedRoot;
 import io.queztl.api.spec.VmSpec;
 import io.queztl.api.spec.VmSpecJson;
 import io.queztl.api.spec.VolumePaths;
@@ -414,7 +415,8 @@ final class MigrationPlan {
 
     /** Returns whether the next boot needs the image of the image store. */
     boolean needsImage() {
-        return persistentDisk(spec) != null || !RootDisk.hasDisk(vm.folder());
+        return persistentDisk(spec) != null
+                || !RootDisk.hasDisk(vm.folder()) && SharedRoot.of(spec) == null;
     }
 
     Belongings belongings(Migration migration) {

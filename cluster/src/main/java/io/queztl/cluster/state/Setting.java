@@ -2,6 +2,7 @@ package io.queztl.cluster.state;
 
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
+import io.queztl.images.disk.RbdName;
 import java.util.function.UnaryOperator;
 import java.util.stream.Stream;
 
@@ -12,6 +13,11 @@ public enum Setting {
             "15",
             "the seconds between two disk checkpoints of an --ha VM",
             text -> number(text, 1, 86_400)),
+    STORAGE(
+            "storage",
+            Setting.LOCAL,
+            "where new persistent VMs and disk volumes have their disks: local, or rbd:POOL",
+            Setting::storage),
     CPU_OVERCOMMIT(
             "cpu-overcommit",
             Setting.UNLIMITED,
@@ -51,6 +57,9 @@ public enum Setting {
 
     /** The value of a ratio that sets no limit. */
     public static final String UNLIMITED = "unlimited";
+
+    /** The value of {@link #STORAGE} for files on each node. */
+    public static final String LOCAL = "local";
 
     private final String key;
     private final String defaultValue;
@@ -125,6 +134,15 @@ public enum Setting {
             return text;
         }
         throw new IllegalArgumentException("a ratio from 0.1 to 999, such as 1.5, or 'unlimited'");
+    }
+
+    private static String storage(String text) {
+        try {
+            return text.equals(LOCAL) ? text : RbdName.parsePool(text).toString();
+        } catch (IllegalArgumentException e) {
+            throw new IllegalArgumentException(
+                    "'local' or rbd:POOL[/NAMESPACE][:id=USER][:conf=FILE]", e);
+        }
     }
 
     private static String onOrOff(String text) {

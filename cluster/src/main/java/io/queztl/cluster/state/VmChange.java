@@ -27,7 +27,7 @@ public sealed interface VmChange extends Change {
             }
             requireFree(state, vm.name(), vm.id());
             PlacementRules.require(state, vm, vm.node());
-            return state.withVm(vm.id(), vm);
+            return state.withVm(vm.id(), vm).withVolumes(state.volumes().vmAdded(vm));
         }
     }
 
@@ -52,7 +52,8 @@ public sealed interface VmChange extends Change {
     }
 
     /**
-     * Drops the record of a VM that its node has deleted; does nothing if there is none.
+     * Drops the record of a VM that its node has deleted, and has its root disk on RBD deleted;
+     * does nothing if there is none.
      *
      * @param epoch that of the record when the VM was found missing. A VM that has left and come
      *     back since has another.
@@ -68,7 +69,7 @@ public sealed interface VmChange extends Change {
             if (vm.epoch() != epoch) {
                 throw migrated(vm);
             }
-            return state.withVm(id, null);
+            return state.withVm(id, null).withVolumes(state.volumes().vmDeleted(vm));
         }
     }
 

@@ -10,6 +10,7 @@ import io.queztl.api.VmRef;
 import io.queztl.api.VmUpdate;
 import io.queztl.api.control.Follower;
 import io.queztl.api.resource.NetworkService;
+import io.queztl.api.resource.VolumeService;
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
 import io.queztl.cluster.member.Cluster;
@@ -38,12 +39,14 @@ public final class ClusterNode extends RoutingNode {
 
     private final Cluster cluster;
     private final VmOwner own;
+    private final VolumeService volumes;
     private final Placement placement;
 
-    ClusterNode(Cluster cluster, VmOwner own) {
+    ClusterNode(Cluster cluster, VolumeService volumes, VmOwner own) {
         super(cluster.local(), new VmLocator(cluster));
         this.cluster = cluster;
         this.own = own;
+        this.volumes = volumes;
         placement = new Placement(cluster);
     }
 
@@ -223,5 +226,10 @@ public final class ClusterNode extends RoutingNode {
     @Override
     public NetworkService networks() {
         return new ClusterNetworks(cluster);
+    }
+
+    @Override
+    public VolumeService volumes() {
+        return volumes;
     }
 }

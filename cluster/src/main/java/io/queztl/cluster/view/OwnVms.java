@@ -12,6 +12,7 @@ import io.queztl.api.spec.PlacementSpec;
 import io.queztl.cluster.member.Cluster;
 import io.queztl.cluster.scheduler.Demand;
 import io.queztl.cluster.state.VmRecord;
+import io.queztl.cluster.storage.RootDisks;
 import io.queztl.node.LocalNode;
 import io.queztl.node.VmPresence;
 import io.queztl.node.VmRegistry;
@@ -39,8 +40,10 @@ final class OwnVms implements VmOwner {
     private final LocalNode local;
     private final VmAdmission admission;
     private final RecordKeeper records;
+    private final RootDisks roots;
 
-    OwnVms(Cluster cluster, Instant joined) {
+    OwnVms(Cluster cluster, Instant joined, RootDisks roots) {
+        this.roots = roots;
         this.cluster = cluster;
         local = cluster.local();
         admission = new VmAdmission(cluster);
@@ -100,23 +103,33 @@ final class OwnVms implements VmOwner {
     @Override
     public VmInfo create(String id, VmDefinition vm, String origin)
             throws IOException, InterruptedException {
-        admission.admit(
-                new VmAdmission.Request(id, vm, origin, false),
+        roots.admit(
+                id,
+                vm,
                 _ -> {},
-                (_, named) -> local.create(named, id, _ -> {}).title());
+                rooted ->
+                        admission.admit(
+                                new VmAdmission.Request(id, rooted, origin, false),
+                                _ -> {},
+                                (_, named) -> local.create(named, id, _ -> {}).title()));
         return local.get(id);
     }
 
     @Override
     public String run(String id, VmDefinition vm, String origin, Consumer<String> progress)
             throws IOException, InterruptedException {
-        return admission.admit(
-                new VmAdmission.Request(id, vm, origin, true),
+        return roots.admit(
+                id,
+                vm,
                 progress,
-                (_, named) ->
-                        named.autoRemove()
-                                ? local.run(named, progress)
-                                : local.run(named, id, _ -> {}, progress));
+                rooted ->
+                        admission.admit(
+                                new VmAdmission.Request(id, rooted, origin, true),
+                                progress,
+                                (_, named) ->
+                                        named.autoRemove()
+                                                ? local.run(named, progress)
+                                                : local.run(named, id, _ -> {}, progress)));
     }
 
     @Override

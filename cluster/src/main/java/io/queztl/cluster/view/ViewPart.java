@@ -4,22 +4,36 @@ import io.queztl.api.Node;
 import io.queztl.cluster.member.Cluster;
 import io.queztl.cluster.member.ClusterPart;
 import io.queztl.cluster.state.ClusterState;
+import io.queztl.cluster.storage.CephImages;
+import io.queztl.cluster.storage.ImageCollector;
+import io.queztl.cluster.storage.RbdVolumes;
+import io.queztl.cluster.storage.RootDisks;
+import io.queztl.cluster.storage.VolumeMirror;
 import io.queztl.node.VmRegistry;
 import io.queztl.store.cluster.MemberFile;
 import java.nio.file.Path;
 import java.time.Instant;
+import java.util.List;
 
 /** Serves this node's VMs to the other members, and keeps their records up to date. */
 public final class ViewPart implements ClusterPart {
     private final Cluster cluster;
     private final OwnVms own;
     private final ClusterNode node;
+    private final List<ClusterPart> storage;
 
     /** Adds the services of a member. */
     public ViewPart(Cluster cluster) {
         this.cluster = cluster;
-        own = new OwnVms(cluster, joined(cluster));
-        node = new ClusterNode(cluster, own);
+        CephImages images = new CephImages(cluster);
+        VolumeMirror mirror = new VolumeMirror(cluster);
+        storage = List.of(mirror, new ImageCollector(cluster, images));
+        own = new OwnVms(cluster, joined(cluster), new RootDisks(cluster, images));
+        node =
+                new ClusterNode(
+                        cluster,
+                        new ClusterVolumes(cluster, new RbdVolumes(cluster, images), mirror),
+                        own);
         cluster.peerServer().add(Node.class, cluster.local());
         cluster.peerServer().add(VmOwner.class, own);
     }
@@ -28,6 +42,11 @@ public final class ViewPart implements ClusterPart {
     private static Instant joined(Cluster cluster) {
         Path file = MemberFile.folder(cluster.home()).resolve("member.json");
         return Instant.ofEpochMilli(file.toFile().lastModified());
+    }
+
+    /** Returns the parts that follow the disks on RBD which this one creates. */
+    public List<ClusterPart> storage() {
+        return storage;
     }
 
     /** Returns the node that reaches all VMs of the cluster. */

@@ -36,18 +36,22 @@ public final class ImageMetadata {
     /** Reads them from the image store; empty if the image is not there. */
     public static Map<String, String> stored(Home home, String image) {
         try {
-            ImageStore.Image stored =
+            return of(
                     new ImageStore(CacheFolder.of(home), home, line -> {})
-                            .stored(ImageReference.parse(image));
-            Map<String, String> files =
-                    read(
-                            stored.disk().resolveSibling("."),
-                            List.of(ImageFiles.FACTS, ImageFiles.CONFIG));
-            files.put(ImageStore.DIGEST, stored.digest());
-            return files;
+                            .stored(ImageReference.parse(image)));
         } catch (CommandException | IOException e) {
             return Map.of();
         }
+    }
+
+    /** Reads those of an image in the image store. */
+    public static Map<String, String> of(ImageStore.Image stored) throws IOException {
+        Map<String, String> files =
+                read(
+                        stored.disk().resolveSibling("."),
+                        List.of(ImageFiles.FACTS, ImageFiles.CONFIG));
+        files.put(ImageStore.DIGEST, stored.digest());
+        return files;
     }
 
     private static Map<String, String> read(Path folder, List<String> names) throws IOException {

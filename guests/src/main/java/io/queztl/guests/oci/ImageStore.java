@@ -1,6 +1,7 @@
 package io.queztl.guests.oci;
 
 import io.queztl.api.spec.Digest;
+import io.queztl.api.spec.Guest;
 import io.queztl.api.spec.ImageConfig;
 import io.queztl.api.spec.ImageReference;
 import io.queztl.base.CommandException;
@@ -136,6 +137,16 @@ public final class ImageStore {
                     Image image = find(reference, true);
                     return image != null ? image : pull(reference);
                 });
+    }
+
+    /** Returns the image of a guest, and pulls it as the guest's policy says. */
+    public Image obtain(Guest.Image guest) {
+        ImageReference reference = ImageReference.parse(guest.image());
+        return switch (guest.pull()) {
+            case ALWAYS -> pull(reference);
+            case MISSING -> obtain(reference);
+            case NEVER -> stored(reference);
+        };
     }
 
     /** Returns the named image, which must be stored. */

@@ -151,6 +151,9 @@ public final class DebianGuest {
 
     private DiskConfig disk(CacheFolder cache, TempFiles files, Consumer<String> progress)
             throws IOException {
+        if (devices.root() instanceof DiskConfig root) {
+            return root;
+        }
         String persist = debian.persist();
         if (persist == null) {
             return files.rootDisk(files.hasRootDisk() ? files.folder() : image(cache, progress));

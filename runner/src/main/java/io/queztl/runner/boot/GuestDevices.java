@@ -2,6 +2,7 @@ package io.queztl.runner.boot;
 
 import io.queztl.api.spec.DiskVolumes;
 import io.queztl.api.spec.Guest;
+import io.queztl.api.spec.SharedRoot;
 import io.queztl.api.spec.VmSpec;
 import io.queztl.base.files.CacheFolder;
 import io.queztl.base.files.Home;
@@ -24,12 +25,14 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The devices of a VM, and what Queztl's boot scripts need to know about them: drivers, networks
  * and shares to mount.
  *
- * @param all the devices
+ * @param all the devices, without the root disk
+ * @param root the root disk if it is on RBD; else null
  * @param mounts the mount points of shares, by tag, as in {@link VmSpec}
  * @param agent whether the guest starts the agent for {@code exec} and similar commands
  * @param piped whether the agent carries the streams of the guest's command
@@ -37,6 +40,7 @@ import java.util.function.Consumer;
  */
 public record GuestDevices(
         List<DeviceConfig> all,
+        @Nullable DiskConfig root,
         Map<String, String> mounts,
         boolean agent,
         boolean piped,
@@ -50,6 +54,11 @@ public record GuestDevices(
                             ? resolved(home, share, spec.guest())
                             : device);
         }
+        DiskConfig root =
+                !all.isEmpty() && all.getFirst() instanceof DiskConfig ? SharedRoot.of(spec) : null;
+        if (root != null) {
+            all.removeFirst();
+        }
         boolean agent = all.stream().anyMatch(AgentConfig.class::isInstance);
         boolean prebooted = Preboot.supports(home, spec);
         if ((piped || prebooted) && !agent) {
@@ -60,7 +69,7 @@ public record GuestDevices(
         }
         // A pre-booted stock guest receives its command through the agent, too.
         boolean carried = piped || prebooted && spec.guest() instanceof Guest.Stock;
-        return new GuestDevices(all, spec.mounts(), agent, carried, prebooted);
+        return new GuestDevices(all, root, spec.mounts(), agent, carried, prebooted);
     }
 
     /** Chooses a share's protocol, and whether the guest fills it with the image's files. */
@@ -114,7 +123,7 @@ public record GuestDevices(
         List<DeviceConfig> others = new ArrayList<>(all);
         others.replaceAll(device ->
                 device instanceof ShareConfig s ? s.with(s.fill(), Protocol.NINEP) : device);
-        return new GuestDevices(others, mounts, agent, piped, prebooted);
+        return new GuestDevices(others, root, mounts, agent, piped, prebooted);
     }
 
     /** Returns the drivers to load: only those with a device, since loading takes time. */

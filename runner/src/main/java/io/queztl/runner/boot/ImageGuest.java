@@ -13,15 +13,19 @@ import io.queztl.base.files.Home;
 import io.queztl.base.process.HostIo;
 import io.queztl.guests.oci.Account;
 import io.queztl.guests.oci.ContainerStart;
+import io.queztl.guests.oci.ImageMetadata;
 import io.queztl.guests.oci.ImageStore;
+import io.queztl.guests.oci.RbdMetadata;
 import io.queztl.guests.oci.RootDisk;
 import io.queztl.guests.stock.RootInitramfs;
 import io.queztl.guests.stock.StockGuest;
 import io.queztl.guests.stock.StockModules;
+import io.queztl.images.disk.Ceph;
 import io.queztl.images.disk.DiskImage;
 import io.queztl.images.disk.ImageFormat;
 import io.queztl.images.disk.ImageOptions;
 import io.queztl.images.disk.Images;
+import io.queztl.images.disk.RbdName;
 import io.queztl.images.ext4.Ext4Reader;
 import io.queztl.images.partition.DiskSlice;
 import io.queztl.linux.Terminal;
@@ -166,26 +170,44 @@ public final class ImageGuest {
     /** A persistent VM that has run before keeps the image that its disk was created from. */
     private ImageStore.Image image() throws IOException {
         ImageReference reference = ImageReference.parse(image.image());
+        if (devices.root() instanceof DiskConfig root) {
+            return ofSharedRoot(reference, root);
+        }
         Path vmFolder = files.vmFolder();
         if (vmFolder != null && image.persist() == null && files.hasRootDisk()) {
             return ImageStore.readMetadata(reference, vmFolder);
         }
-        ImageStore.Image pulled = pull(store(home, progress), reference);
+        ImageStore.Image pulled = store(home, progress).obtain(image);
         if (vmFolder != null) {
             ImageStore.copyMetadata(pulled, vmFolder);
         }
         return pulled;
     }
 
-    private ImageStore.Image pull(ImageStore store, ImageReference reference) {
-        return switch (image.pull()) {
-            case ALWAYS -> store.pull(reference);
-            case MISSING -> store.obtain(reference);
-            case NEVER -> store.stored(reference);
-        };
+    /** A node that boots the VM for the first time reads the image's metadata from Ceph. */
+    private ImageStore.Image ofSharedRoot(ImageReference reference, DiskConfig root)
+            throws IOException {
+        Path folder = files.vmFolder() instanceof Path own ? own : files.folder();
+        if (ImageMetadata.ofVm(folder).isEmpty()) {
+            try {
+                ImageMetadata.write(
+                        RbdMetadata.read(
+                                new Ceph(home.environment()), RbdName.parse(root.location())),
+                        folder);
+            } catch (IOException e) {
+                throw new CommandException(
+                        ErrorCode.HOST_FAILURE,
+                        "cannot use the root disk: %s.".formatted(Images.reason(e)),
+                        e);
+            }
+        }
+        return ImageStore.readMetadata(reference, folder);
     }
 
     private DiskConfig disk(Path file) throws IOException {
+        if (devices.root() instanceof DiskConfig root) {
+            return root;
+        }
         String persist = image.persist();
         return persist == null
                 ? files.rootDisk(file)

@@ -1,6 +1,7 @@
 package io.queztl.runner.start;
 
 import io.queztl.api.spec.Guest;
+import io.queztl.api.spec.SharedRoot;
 import io.queztl.api.spec.VmSpec;
 import io.queztl.base.DebugLog;
 import io.queztl.base.files.Home;
@@ -91,8 +92,8 @@ public final class VmFactory implements AutoCloseable {
             // A persistent Debian VM that has run before boots the kernel on its own disk.
             boolean ownKernel =
                     spec.guest() instanceof Guest.Debian
-                            && vmFolder != null
-                            && RootDisk.hasDisk(vmFolder);
+                            && (vmFolder != null && RootDisk.hasDisk(vmFolder)
+                                    || SharedRoot.of(spec) != null);
             bootCache = ownKernel ? null : BootCache.of(home, spec, accelerator.name());
         }
         return bootCache;

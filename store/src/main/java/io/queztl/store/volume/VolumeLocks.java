@@ -6,6 +6,7 @@ import io.queztl.api.spec.VolumePaths;
 import io.queztl.base.CommandException;
 import io.queztl.base.files.Home;
 import io.queztl.base.files.LockFile;
+import io.queztl.images.disk.ImageFormat;
 import io.queztl.vmm.config.DiskConfig;
 import io.queztl.vmm.config.ShareConfig;
 import java.nio.file.Path;
@@ -32,7 +33,10 @@ public final class VolumeLocks implements AutoCloseable {
             }
             for (DiskConfig disk :
                     resumed ? List.<DiskConfig>of() : spec.devices(DiskConfig.class)) {
-                if (DiskVolumes.name(disk, home) instanceof String name) {
+                // A volume on RBD works without its entry on this node.
+                if (DiskVolumes.name(disk, home) instanceof String name
+                        && (disk.format() != ImageFormat.RBD
+                                || VolumeStore.of(home).isMirrored(name))) {
                     locks.use(VolumePaths.folder(home, name));
                 }
             }

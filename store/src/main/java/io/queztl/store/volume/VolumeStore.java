@@ -168,6 +168,11 @@ public final class VolumeStore {
         }
     }
 
+    /** Whether a name is that of one of the cluster's volumes on RBD; see {@link #mirror}. */
+    public boolean isMirrored(String name) {
+        return find(name) instanceof VolumeInfo volume && volume.shared();
+    }
+
     /** Rejects an invalid name of a volume. */
     public static void checkName(String name) {
         if (!VolumePaths.isName(name)) {

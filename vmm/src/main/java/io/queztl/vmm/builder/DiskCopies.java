@@ -2,6 +2,7 @@ package io.queztl.vmm.builder;
 
 import io.queztl.images.disk.CopyBeforeWrite;
 import io.queztl.images.disk.ImageException;
+import io.queztl.images.disk.ImageFormat;
 import io.queztl.images.disk.MomentCopy;
 import io.queztl.vmm.config.DiskConfig;
 import io.queztl.vmm.config.VmException;
@@ -32,6 +33,12 @@ final class DiskCopies implements AutoCloseable {
             CopyBeforeWrite image = disks.get(i).image();
             if (!SavedMachine.has(config)) {
                 continue;
+            }
+            if (config.format() == ImageFormat.RBD) {
+                throw new VmException(
+                        VmException.Code.CONFIGURATION,
+                        "cannot save or fork a VM that writes a disk on RBD; 'queztl disk snapshot' saves the disk %s alone."
+                                .formatted(config.location()));
             }
             if (image.remote()) {
                 throw new VmException(
