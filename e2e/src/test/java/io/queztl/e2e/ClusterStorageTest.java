@@ -93,7 +93,9 @@ class ClusterStorageTest {
     void disks_stayInCeph_andNothingLeaks() throws Exception {
         OwnFolders first = cluster.node(1);
         OwnFolders second = cluster.node(2);
-        second.done("volume", "create", "--disk", "--size", "64M", "etc"); interruptAt("storage-filling"); interruptAt("storage-cloned");
+        second.done("volume", "create", "--disk", "--size", "64M", "etc");
+        interruptAt("storage-filling");
+        interruptAt("storage-cloned");
         first.done(run("db", "-v", "etc:/etc"));
         cluster.await(
                 "no image of the killed daemons",
