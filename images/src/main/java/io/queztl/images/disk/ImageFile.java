@@ -44,8 +44,8 @@ final class ImageFile implements Closeable {
 
         int users = 1;
 
-        /** False while all its users are {@link #unlocked}. */
-        boolean locked;
+        /** Null while all its users are {@link #unlocked}. */
+        @Nullable FileLock lock;
 
         /** Another process has truncated the file regardless, so its content is unknown. */
         volatile boolean cut;
@@ -109,9 +109,8 @@ final class ImageFile implements Closeable {
                 if (!readOnly || !shared.readOnly) {
                     throw inUse(path, readOnly);
                 }
-                if (locked && !shared.locked) {
-                    lock(path, shared.channel, true);
-                    shared.locked = true;
+                if (locked && shared.lock == null) {
+                    shared.lock = lock(path, shared.channel, true);
                 }
                 shared.users++;
                 return new ImageFile(path, key, shared);
@@ -123,12 +122,10 @@ final class ImageFile implements Closeable {
                                     path, StandardOpenOption.READ, StandardOpenOption.WRITE);
             boolean done = false;
             try {
-                if (locked) {
-                    lock(path, channel, readOnly);
-                }
+                FileLock lock = locked ? lock(path, channel, readOnly) : null;
                 long length = attributes.isRegularFile() ? channel.size() : 0;
                 shared = new Shared(channel, host(path, key, readOnly), readOnly, length);
-                shared.locked = locked;
+                shared.lock = lock;
                 IN_USE.put(key, shared);
                 done = true;
                 return new ImageFile(path, key, shared);
@@ -140,7 +137,8 @@ final class ImageFile implements Closeable {
         }
     }
 
-    private static void lock(Path path, FileChannel channel, boolean readOnly) throws IOException {
+    private static FileLock lock(Path path, FileChannel channel, boolean readOnly)
+            throws IOException {
         FileLock lock;
         try {
             lock = readOnly ? channel.tryLock(QEMU_NO_OTHER_WRITER, 1, true) : channel.tryLock();
@@ -149,6 +147,17 @@ final class ImageFile implements Closeable {
         }
         if (lock == null) {
             throw inUse(path, readOnly);
+        }
+        return lock;
+    }
+
+    /** Takes the lock again, after this process has closed another descriptor of the file. */
+    void relock() throws IOException {
+        synchronized (IN_USE) {
+            if (shared.lock instanceof FileLock lost) {
+                lost.release();
+                shared.lock = lock(path, shared.channel, shared.readOnly);
+            }
         }
     }
 

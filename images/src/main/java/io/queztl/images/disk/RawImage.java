@@ -31,6 +31,8 @@ public final class RawImage implements DiskImage {
         try {
             if (!options.readOnly()) {
                 FormatRule.checkRaw(file);
+                // The JDK opens and closes a file to reach its extended attributes.
+                file.relock();
             }
             RawImage image = new RawImage(file, options.readOnly(), file.length());
             done = true;

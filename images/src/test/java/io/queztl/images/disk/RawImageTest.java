@@ -170,4 +170,16 @@ class RawImageTest {
             assertThat(image.deleted()).contains(file.toString()).contains("cp /proc/");
         }
     }
+
+    @Test
+    void writer_holdsTheKernelsLock(@TempDir Path own) throws IOException {
+        Path file = own.resolve("locked.raw");
+        Images.createRaw(file, 1 << 20);
+        String inode = ":" + Files.getAttribute(file, "unix:ino") + " ";
+
+        try (DiskImage _ = Images.open(file, ImageFormat.RAW, ImageOptions.WRITABLE)) {
+            assertThat(Files.readAllLines(Path.of("/proc/locks")))
+                    .anyMatch(line -> line.contains(" WRITE ") && line.contains(inode));
+        }
+    }
 }
