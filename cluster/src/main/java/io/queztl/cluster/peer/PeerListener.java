@@ -43,6 +43,9 @@ public final class PeerListener implements AutoCloseable {
     private final Set<Socket> open = ConcurrentHashMap.newKeySet();
     private final Deque<Socket> strangers = new ConcurrentLinkedDeque<>();
 
+    private final Thread acceptor =
+            Thread.ofPlatform().daemon().name("queztl-peers").unstarted(this::acceptAll);
+
     private PeerListener(
             ServerSocket listener,
             Identity identity,
@@ -74,7 +77,7 @@ public final class PeerListener implements AutoCloseable {
             throw e;
         }
         PeerListener listener = new PeerListener(socket, identity, isMember, server);
-        Thread.ofPlatform().daemon().name("queztl-peers").start(listener::acceptAll);
+        listener.acceptor.start();
         return listener;
     }
 
@@ -119,6 +122,11 @@ public final class PeerListener implements AutoCloseable {
     @Override
     public void close() throws IOException {
         listener.close();
+        try {
+            acceptor.join(); // the port is in use until its call of accept has returned
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+        }
         for (Socket socket : open) {
             socket.close();
         }
