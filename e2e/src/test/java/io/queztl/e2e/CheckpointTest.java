@@ -214,7 +214,7 @@ class CheckpointTest extends ClusterFixture {
 
     @Test
     @LongTest
-    void firmwareVariables_areHeld_whileTheVmRuns() throws Exception {
+    void firmwareVariables_areHeld_andRestMetricsAndTheWebConsoleSaySo() throws Exception {
         Path variables = files.resolve("vars.fd");
         run("--firmware", "ovmf", "--firmware-vars", variables.toString());
         byte[] first = Files.readAllBytes(variables);
@@ -224,5 +224,18 @@ class CheckpointTest extends ClusterFixture {
                         () -> !Arrays.equals(first, Files.readAllBytes(variables)));
         node(1).done("pause", VM);
         assertHeld(Map.of("attached/variables", variables));
+
+        Api api = Api.ofWebConsole(node(2).done("web").strip());
+        assertThat(api.done("GET", "/v1/vms/" + VM).at("/checkpoint/nodes").toString())
+                .isEqualTo("[\"node2\",\"node3\"]");
+        assertThat(api.ask("GET", "/metrics", null, Map.of()).body())
+                .containsPattern("queztl_vm_checkpoint_age_seconds\\{.*vm=\"kept\"} \\d")
+                .containsPattern("queztl_vm_checkpoint_copies\\{.*vm=\"kept\"} 2");
+        try (Browser browser = Browser.start(files)) {
+            browser.open(node(2).done("web").strip());
+            browser.await("document.body.textContent.includes('kept')");
+            browser.value("location.hash = '#/vm/kept'");
+            browser.await("document.body.textContent.includes(' old, on node2 and node3.')");
+        }
     }
 }
