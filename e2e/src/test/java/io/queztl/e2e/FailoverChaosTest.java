@@ -132,7 +132,7 @@ class FailoverChaosTest {
                 Set.copyOf(
                         RecordDisk.read(
                                 Images.open(
-                                        Path.of(location),
+                                        vm.metadata().folder().resolve(location),
                                         ImageFormat.RAW,
                                         new ImageOptions(true, false))));
         Duration worst = Duration.ZERO;
