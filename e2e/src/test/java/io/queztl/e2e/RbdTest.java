@@ -2,6 +2,10 @@ package io.queztl.e2e;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.queztl.Disk;
+import io.queztl.Vm;
+import io.queztl.VmBuilder;
+import io.queztl.VmHost;
 import io.queztl.images.disk.Ceph;
 import io.queztl.images.disk.DiskImage;
 import io.queztl.images.disk.RbdName;
@@ -293,6 +297,19 @@ class RbdTest {
             server.continueOsd();
         }
         checkRecords(queztl, "paused", disk);
+    }
+
+    @Test
+    void library_attachesAnImage() throws Exception {
+        String disk = created("library");
+        VmBuilder builder = VmHost.of(queztl.builder().environment()).builder();
+        try (Vm vm =
+                builder.disk(Disk.rbd(server.location("library").substring("rbd:".length())))
+                        .build()) {
+            vm.boot();
+            vm.exec("sh", "-c", "echo java | dd of=/dev/vda conv=sync,fsync");
+        }
+        assertThat(sector(disk, 0)).isEqualTo("java");
     }
 
     @Test

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.queztl.images.disk.ImageFormat;
+import java.util.Map;
 import org.junit.jupiter.api.Test;
 
 class DiskConfigTest {
@@ -16,6 +17,36 @@ class DiskConfigTest {
         assertThatThrownBy(() -> DiskConfig.parse("a,b.raw,format=raw"))
                 .hasMessageContaining("'b.raw'")
                 .hasMessageContaining("',,'");
+    }
+
+    @Test
+    void rbdName_isTheFormat_andRefusesWhatNeedsAFile() {
+        assertThat(DiskConfig.parse("rbd:pool/a.raw@one:id=me,ro"))
+                .isEqualTo(
+                        new DiskConfig(
+                                "rbd:pool/a.raw@one:id=me",
+                                ImageFormat.RBD,
+                                true,
+                                "",
+                                false,
+                                false,
+                                false));
+        Map.of(
+                        "rbd:pool",
+                        "invalid RBD name",
+                        "file,format=rbd",
+                        "invalid RBD name",
+                        "rbd:p/a,format=raw",
+                        "takes no format=raw",
+                        "rbd:p/a,snapshot",
+                        "cannot use 'snapshot'",
+                        "rbd:p/a,backing",
+                        "cannot use 'backing'",
+                        "rbd:p/a@one",
+                        "add ',ro'")
+                .forEach((text, message) ->
+                        assertThatThrownBy(() -> DiskConfig.parse(text))
+                                .hasMessageContaining(message));
     }
 
     @Test
