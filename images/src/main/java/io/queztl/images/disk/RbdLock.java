@@ -64,11 +64,6 @@ record RbdLock(CephSession session, RbdName name, RbdHandle image) {
             }
             throw e;
         }
-        // An owner that released the lock by itself, and may want it back, still has the image
-        // open.
-        if (owner != null && !image.watchers().contains(owner)) {
-            session.client().blocklist(owner, BLOCKLIST_SECONDS);
-        }
         // No OSD may serve this client before it knows that an earlier holder is blocklisted.
         session.client().awaitLatestMap();
         owner = image.lockOwner();
@@ -117,23 +112,14 @@ record RbdLock(CephSession session, RbdName name, RbdHandle image) {
     }
 
     /** Blocklists an owner and removes its lock, unless it has released it. */
-    void breakLock(String owner) throws IOException {
-        LockHolder holder = holder(owner);
-        boolean ended = holder != null && holder.hasEnded();
-        session.checkWanted();
-        try {
-            image.breakLock(owner);
-        } catch (LinuxException e) {
-            if (owner.equals(image.lockOwner())) {
-                throw e;
-            }
-            return;
-        }
-        // A process that has ended cannot write again.
-        if (!ended) {
-            session.client().blocklist(owner, BLOCKLIST_SECONDS);
-        }
-    }
+void breakLock(String owner) throws IOException {
+ LockHolder holder = holder(owner);
+ if (!owner.equals(image.lockOwner())) { return; }
+ session.checkWanted();
+ // Before librbd does, since Ceph keeps the first expiry. A process that has ended needs no more.
+ if (holder == null || !holder.hasEnded()) { session.client().blocklist(owner, BLOCKLIST_SECONDS); }
+ try { image.breakLock(owner); } catch (LinuxException e) { if (owner.equals(image.lockOwner())) { throw e; } }
+}
 
     private @Nullable LockHolder holder(String owner) {
         LockHolder holder = LockHolder.parse(image.attribute(ATTRIBUTE));
