@@ -112,14 +112,25 @@ record RbdLock(CephSession session, RbdName name, RbdHandle image) {
     }
 
     /** Blocklists an owner and removes its lock, unless it has released it. */
-void breakLock(String owner) throws IOException {
- LockHolder holder = holder(owner);
- if (!owner.equals(image.lockOwner())) { return; }
- session.checkWanted();
- // Before librbd does, since Ceph keeps the first expiry. A process that has ended needs no more.
- if (holder == null || !holder.hasEnded()) { session.client().blocklist(owner, BLOCKLIST_SECONDS); }
- try { image.breakLock(owner); } catch (LinuxException e) { if (owner.equals(image.lockOwner())) { throw e; } }
-}
+    void breakLock(String owner) throws IOException {
+        LockHolder holder = holder(owner);
+        if (!owner.equals(image.lockOwner())) {
+            return;
+        }
+        session.checkWanted();
+        // Before librbd does, since Ceph keeps the first expiry. A process that has ended needs no
+        // more.
+        if (holder == null || !holder.hasEnded()) {
+            session.client().blocklist(owner, BLOCKLIST_SECONDS);
+        }
+        try {
+            image.breakLock(owner);
+        } catch (LinuxException e) {
+            if (owner.equals(image.lockOwner())) {
+                throw e;
+            }
+        }
+    }
 
     private @Nullable LockHolder holder(String owner) {
         LockHolder holder = LockHolder.parse(image.attribute(ATTRIBUTE));
