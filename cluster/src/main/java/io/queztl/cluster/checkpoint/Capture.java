@@ -64,7 +64,7 @@ final class Capture implements AutoCloseable {
         ControlClient client = null;
         try {
             if (vm.running()) {
-                client = ControlClient.connect(RuntimeFolder.of(node.home()), vm.title());
+                client = connect(node, vm);
                 // A process that answers has created its disks, so the plan will list them all.
                 Operations.ask(client, new Operation.Info());
             }
@@ -76,6 +76,15 @@ final class Capture implements AutoCloseable {
             throw new Failure(e);
         }
         runner = client;
+    }
+
+    private static ControlClient connect(LocalNode node, StoredVm vm) throws IOException {
+        try {
+            return ControlClient.connect(RuntimeFolder.of(node.home()), vm.title());
+        } catch (CommandException e) {
+            throw new IOException(
+                    "the VM is starting or ending, or has lost its control socket", e);
+        }
     }
 
     CheckpointPlan plan() {
