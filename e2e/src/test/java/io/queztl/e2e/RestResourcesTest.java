@@ -95,6 +95,21 @@ class RestResourcesTest extends OwnFoldersFixture {
             api.done("DELETE", path);
             api.refused(404, "GET", path, null);
         }
+
+        assertThat(refused(400, "/v1/volumes", "{'name':'db','sizeBytes':33554432}"))
+                .contains("needs 'disk'");
+        assertThat(
+                        post("/v1/volumes", "{'name':'db','disk':true,'sizeBytes':33554432}")
+                                .path("disk")
+                                .asString())
+                .endsWith("disk.raw");
+        assertThat(
+                        post("/v1/volumes/db/resize", "{'sizeBytes':67108864}")
+                                .path("sizeBytes")
+                                .asLong())
+                .isEqualTo(64 << 20);
+        assertThat(refused(400, "/v1/volumes/db/resize", "{'sizeBytes':33554432}"))
+                .contains("cannot shrink");
     }
 
     @Test
