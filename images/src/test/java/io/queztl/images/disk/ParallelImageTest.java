@@ -36,7 +36,9 @@ class ParallelImageTest {
     @TempDir Path folder = Path.of("");
 
     @ParameterizedTest
-    @EnumSource(ImageFormat.class)
+    @EnumSource(
+            value = ImageFormat.class,
+            names = {"RAW", "QCOW2", "NBD"}) // CephTest has RBD
     void threads_withSectorsOfTheirOwn_findWhatTheyWrote(ImageFormat format) throws Exception {
         Path path = folder.resolve("disk");
         if (format == ImageFormat.QCOW2) {
