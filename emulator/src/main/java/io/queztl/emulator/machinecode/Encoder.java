@@ -177,6 +177,8 @@ abstract class Encoder {
         Operand o = i.row.operands.get(n);
         boolean aligned = i.row.semantics.endsWith("Aligned");
         boolean needed = o.aligned() || o.kind() == Operand.Kind.MEMORY && i.operandSize(n) == 16;
+        // Intel's CPUs fault on an unaligned operand of SHA; the interpreter, like AMD's, does not.
+        needed |= i.row.semantics.startsWith("Sha.");
         return aligned || !i.vex && needed ? i.wide ? 32 : 16 : 1;
     }
 
