@@ -107,6 +107,15 @@ class RegionTest {
         if (!filter.isEmpty()) {
             all.removeIf(r -> !(r + " " + r.semantics()).matches(filter));
         }
+        if (form == CodeForm.HOST && IntelDifferences.apply()) {
+            // The interpreter sets undefined flags as AMD's CPUs do, and later instructions read
+            // them.
+            System.out.println(
+                    "left to DifferentialTest on Intel's CPUs: undefined flags, dot products");
+            all.removeIf(new UndefinedFlags()::differ);
+            all.removeIf(r ->
+                    r.semantics().matches(".*[.]dpp[sd]")); // they return another of several NaNs
+        }
         RandomBlocks.Rows rows = new RandomBlocks.Rows(all, mode);
         Dice pool = new Dice(seed);
         ValuePools pools = new ValuePools(pool);

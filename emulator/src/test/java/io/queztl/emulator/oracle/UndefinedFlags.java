@@ -7,6 +7,7 @@ import java.nio.charset.StandardCharsets;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 
 /** Which flags the SDM leaves undefined after an instruction: {@code undefined-flags.txt}. */
 final class UndefinedFlags {
@@ -72,6 +73,14 @@ final class UndefinedFlags {
             }
         }
         return m;
+    }
+
+    /**
+     * Whether vendors may set a row's flags differently. All clear AF after a logical operation.
+     */
+    boolean differ(IsaRow row) {
+        return entries.containsKey(row.mnemonic())
+                && !Set.of("AND", "OR", "XOR", "TEST").contains(row.mnemonic());
     }
 
     /** The masked count of a shift or rotate. */
