@@ -42,6 +42,7 @@ import org.junit.jupiter.api.Test;
 /** A running VM migrates between two Homes; no daemon and no cluster take part. */
 class RunnerMigrationTest extends TwoHostsFixture {
     @Test
+    @LongTest
     void imageGuest_continuesItsRunAtTheTarget_andRefusesChangesMeanwhile() throws Exception {
         a.cli.done(
                 "run",

@@ -3,6 +3,8 @@ package io.queztl.base.process;
 import io.queztl.base.CommandException;
 import io.queztl.base.DebugLog;
 import io.queztl.base.files.CacheFolder;
+import io.queztl.base.files.DataFolder;
+import io.queztl.base.files.DemoNode;
 import io.queztl.base.files.Home;
 import java.io.File;
 import java.io.IOException;
@@ -97,11 +99,17 @@ public final class AotCache {
         }
     }
 
-    /** Gives a daemon's command the daemon's cache, since the JVM rejects one of other modules. */
-    static void useDaemons(List<String> command) {
+    /**
+     * Gives a daemon's command the daemon's cache, since the JVM rejects one of other modules. That
+     * cache loads Ratis, so only voters and the nodes of a demo get it.
+     */
+    static void useDaemons(List<String> command, Home home) {
         if (System.getProperty(FILE) instanceof String file && QueztlProgram.isMainModule()) {
             removeFrom(command);
-            addTo(command, ofDaemon(file));
+            if (home.environment().containsKey(DemoNode.VARIABLE)
+                    || Files.exists(DataFolder.of(home).resolve("cluster/raft"))) {
+                addTo(command, ofDaemon(file));
+            }
         }
     }
 

@@ -112,7 +112,7 @@ public final class QueztlProgram {
             command.set(path + 1, jars + ":" + jars + "/daemon");
             command.add(path + 2, DAEMON_MODULE);
         }
-        AotCache.useDaemons(command);
+        AotCache.useDaemons(command, home);
         command.addAll(1, SERVICE_OPTIONS);
         command.addAll(List.of("daemon", "--idle"));
         return builder;
