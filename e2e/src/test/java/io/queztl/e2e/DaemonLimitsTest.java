@@ -107,7 +107,15 @@ class DaemonLimitsTest extends OwnFoldersFixture {
         awaitStatus(rest, request("GET /v1/vms", ""), 200);
 
         fill(docker, "/containers/create");
-        awaitStatus(docker, request("GET /_ping", ""), 503);
+        // A ping can take the last place from one of those requests, which is then refused.
+        while (!ask(docker, request("GET /_ping", "")).startsWith("HTTP/1.1 503")) {
+            held.add(
+                    RawHttp.open(
+                            docker,
+                            request("POST /containers/create", "{}").replaceFirst("[}]$", "")));
+            assertThat(held).hasSizeLessThan(CONNECTIONS + 100);
+            Thread.sleep(50);
+        }
         assertAnswer(rest, request("GET /v1/vms", ""), 200, "[]");
         leave();
         awaitStatus(docker, request("GET /_ping", ""), 200);
