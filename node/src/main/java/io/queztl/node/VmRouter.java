@@ -6,6 +6,7 @@ import io.queztl.base.ErrorCode;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.time.Duration;
+import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -98,6 +99,7 @@ public final class VmRouter {
     <T> T callUntilEnded(String vm, boolean reconnect, Call<T> call) throws InterruptedException {
         String key = vm;
         T result = null;
+        String member = null;
         boolean repeated = false;
         long end = 0;
         while (true) {
@@ -131,7 +133,10 @@ public final class VmRouter {
                 failure = e;
             }
             boolean waited = route != null && System.nanoTime() - begun > PATIENCE.toNanos() / 4;
-            if (!repeated || waited) {
+            // A VM that is found on another node has completed a migration, however quickly.
+            boolean moved = route != null && !Objects.equals(route.member(), member);
+            member = route == null ? member : route.member();
+            if (!repeated || waited || moved) {
                 end = System.nanoTime() + PATIENCE.toNanos();
             } else if (System.nanoTime() - end > 0) {
                 if (failure != null) {
