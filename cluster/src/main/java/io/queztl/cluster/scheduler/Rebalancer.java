@@ -157,7 +157,7 @@ public final class Rebalancer {
         return new Plan(List.copyOf(moves), new History(Set.copyOf(busy), Map.copyOf(resting)));
     }
 
-    /** Migrations that are under way, whoever began them, count against the bound. */
+    /** Migrations that are under way count against the bound, also those that users began. */
     private long allowedMoves() {
         if (state.vms().keySet().stream().anyMatch(state.failovers()::isPending)) {
             return 0;

@@ -72,7 +72,7 @@ public final class Images {
     /**
      * Opens the RBD image of a VM.
      *
-     * @param watcher is told when Ceph is silent, and when the lock is lost
+     * @param watcher is called when Ceph is silent, and when the lock is lost
      * @param detached for the target of a migration, what the source has announced; otherwise null
      */
     public static MigratableImage openRbd(

@@ -23,7 +23,7 @@ final class Formation {
     /** The outcome of asking a peer. */
     sealed interface Answer {}
 
-    record Heard(NodeAddress node, Standing standing) implements Answer {}
+    record Reply(NodeAddress node, Standing standing) implements Answer {}
 
     record Silent(NodeAddress peer, String reason) implements Answer {}
 
@@ -53,13 +53,13 @@ final class Formation {
                 case Silent(var peer, var reason) -> {
                     return new Wait("the peer %s does not answer: %s".formatted(peer, reason));
                 }
-                case Heard(var node, var standing)
+                case Reply(var node, var standing)
                         when !standing.founder().equals(own.founder()) -> {
                     return new Wait(
                             "the node at %s has %s as its first peer, and this node %s; give all nodes the same --peers"
                                     .formatted(node, standing.founder(), own.founder()));
                 }
-                case Heard heard -> bound |= heard.standing().bound();
+                case Reply reply -> bound |= reply.standing().bound();
             }
         }
         if (bound) {
@@ -78,8 +78,8 @@ final class Formation {
     static Map<String, List<NodeAddress>> clusters(List<Answer> answers) {
         Map<String, List<NodeAddress>> clusters = new TreeMap<>();
         for (Answer answer : answers) {
-            if (answer instanceof Heard heard && heard.standing().cluster() instanceof String id) {
-                clusters.computeIfAbsent(id, _ -> new ArrayList<>()).add(heard.node());
+            if (answer instanceof Reply reply && reply.standing().cluster() instanceof String id) {
+                clusters.computeIfAbsent(id, _ -> new ArrayList<>()).add(reply.node());
             }
         }
         return clusters;

@@ -114,7 +114,7 @@ final class PeerPort {
 
     private Formation.Answer ask(NodeAddress peer, NodeAddress node) {
         try {
-            return new Formation.Heard(node, at(node).standing());
+            return new Formation.Reply(node, at(node).standing());
         } catch (CommandException e) {
             Throwable reason = Objects.requireNonNullElse(e.getCause(), e);
             return new Formation.Silent(peer, String.valueOf(reason.getMessage()));

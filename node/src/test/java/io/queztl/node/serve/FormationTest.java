@@ -23,8 +23,8 @@ class FormationTest {
         return Formation.next(self, own, List.of(others));
     }
 
-    private static Formation.Answer heard(NodeAddress node, Standing standing) {
-        return new Formation.Heard(node, standing);
+    private static Formation.Answer reply(NodeAddress node, Standing standing) {
+        return new Formation.Reply(node, standing);
     }
 
     private static void assertWaits(Formation.Step step, String words) {
@@ -35,27 +35,27 @@ class FormationTest {
 
     @Test
     void allPeersFresh_onlyTheFirstFounds() {
-        assertThat(next(A, FRESH, heard(B, FRESH), heard(C, FRESH)))
+        assertThat(next(A, FRESH, reply(B, FRESH), reply(C, FRESH)))
                 .isEqualTo(new Formation.Found());
-        assertWaits(next(B, FRESH, heard(A, FRESH), heard(C, FRESH)), "has not created");
+        assertWaits(next(B, FRESH, reply(A, FRESH), reply(C, FRESH)), "has not created");
     }
 
     @Test
     void anyDoubt_nobodyFounds() {
         Standing former = new Standing(null, true, A);
-        assertWaits(next(A, FRESH, heard(B, FRESH), new Formation.Silent(C, "down")), "c:7450");
-        assertWaits(next(A, FRESH, heard(B, former)), "one has been");
-        assertWaits(next(A, former, heard(B, FRESH)), "one has been");
-        assertWaits(next(A, FRESH, heard(B, new Standing(null, false, B))), "same --peers");
+        assertWaits(next(A, FRESH, reply(B, FRESH), new Formation.Silent(C, "down")), "c:7450");
+        assertWaits(next(A, FRESH, reply(B, former)), "one has been");
+        assertWaits(next(A, former, reply(B, FRESH)), "one has been");
+        assertWaits(next(A, FRESH, reply(B, new Standing(null, false, B))), "same --peers");
     }
 
     @Test
     void aMemberAnswers_evenTheFirstPeerJoins() {
-        Formation.Answer member = heard(C, new Standing("one", true, A));
+        Formation.Answer member = reply(C, new Standing("one", true, A));
         assertThat(next(A, FRESH, new Formation.Silent(B, "down"), member))
                 .isEqualTo(new Formation.Join(List.of(C)));
         assertWaits(
-                next(A, FRESH, heard(B, new Standing("two", true, A)), member),
+                next(A, FRESH, reply(B, new Standing("two", true, A)), member),
                 "different clusters");
     }
 
@@ -78,7 +78,7 @@ class FormationTest {
                         answers.add(
                                 random.nextInt(4) == 0
                                         ? new Formation.Silent(nodes.get(i), "down")
-                                        : heard(nodes.get(i), volumes[i]));
+                                        : reply(nodes.get(i), volumes[i]));
                     }
                     switch (Formation.next(nodes.get(node), volumes[node], answers)) {
                         case Formation.Found() ->

@@ -67,7 +67,7 @@ class PeerPortTest {
 
             PeerPort same = port(SECRET + "\n");
             assertThat(same.ask(List.of(address)))
-                    .containsExactly(new Formation.Heard(address, standing));
+                    .containsExactly(new Formation.Reply(address, standing));
             assertThat(same.at(address).invite("b", address)).isEqualTo("token of b");
         }
     }
