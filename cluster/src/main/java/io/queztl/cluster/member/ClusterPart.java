@@ -11,7 +11,8 @@ import java.io.IOException;
 public interface ClusterPart extends AutoCloseable {
     /**
      * Makes this node's files and processes follow the state. Each part has a thread that calls
-     * this after every change and about once a second, and that logs failures.
+     * this about once a second, and after every change unless that takes too much CPU time. The
+     * thread logs failures.
      *
      * @param state possibly out of date; confirm with {@link ClusterStore#latest} before deleting
      *     anything

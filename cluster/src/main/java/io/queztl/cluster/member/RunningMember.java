@@ -21,6 +21,7 @@ import io.queztl.cluster.replica.Replica;
 import io.queztl.cluster.state.ClusterState;
 import io.queztl.cluster.state.Member;
 import io.queztl.cluster.state.Seat;
+import io.queztl.linux.ThreadClock;
 import io.queztl.node.LocalNode;
 import io.queztl.store.cluster.MemberFile;
 import java.io.IOException;
@@ -160,12 +161,15 @@ final class RunningMember implements AutoCloseable {
                 });
         for (ClusterPart part : parts) {
             String name = part.getClass().getSimpleName();
-            loop("queztl-" + name, "the cluster's " + name, () -> reconcile(part));
+            PassBudget budget = new PassBudget(RECONCILE, System.nanoTime());
+            loop("queztl-" + name, "the cluster's " + name, () -> reconcile(part, budget));
         }
     }
 
-    private boolean reconcile(ClusterPart part) throws IOException, InterruptedException {
+    private boolean reconcile(ClusterPart part, PassBudget budget)
+            throws IOException, InterruptedException {
         ClusterState state = store.current();
+        long cpu = ThreadClock.nanos();
         try {
             part.reconcile(state);
         } catch (CommandException e) {
@@ -174,7 +178,9 @@ final class RunningMember implements AutoCloseable {
                 throw e;
             }
         }
-        store.await(state.index(), RECONCILE);
+        Duration delay = budget.charge(ThreadClock.nanos() - cpu, System.nanoTime());
+        Thread.sleep(delay);
+        store.await(state.index(), RECONCILE.minus(delay));
         return true;
     }
 
