@@ -209,7 +209,7 @@ class CheckpointTest extends ClusterFixture {
         assertHeld(own("restored/disk0.qcow2"));
         node(2).done("stop", "--force", VM);
         assertHeld(own("restored/disk0.qcow2", "restored/root.qcow2"));
-        node(2).remove(snapshot);
+        node(2).done("snapshot", "rm", snapshot);
     }
 
     @Test

@@ -78,7 +78,7 @@ public record GroupPolicy(
         requireRange("the maximum of members", max, 0, MAX_MEMBERS);
         if (min > max) {
             throw CommandException.usage(
-                    "the minimum of %d members is above the maximum of %d; give both."
+                    "the minimum of %d members is above the maximum of %d; lower the minimum, or raise the maximum."
                             .formatted(min, max));
         }
         if (min == 0 && max > 0) {
