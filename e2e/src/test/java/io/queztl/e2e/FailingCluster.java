@@ -27,7 +27,14 @@ final class FailingCluster implements AutoCloseable {
 
     /** Leases have their real length, unless the environment stretches them. */
     FailingCluster() throws Exception {
-        nodes = TestCluster.start(3, Map.of("QUEZTL_CLUSTER_TIME_SCALE", timeScale()));
+        this(Map.of());
+    }
+
+    /** The nodes' processes have further variables. */
+    FailingCluster(Map<String, String> more) throws Exception {
+        Map<String, String> variables = new HashMap<>(more);
+        variables.put("QUEZTL_CLUSTER_TIME_SCALE", timeScale());
+        nodes = TestCluster.start(3, variables);
         image = CountingVm.storeImage(nodes.home(1));
         on(1).done("cluster", "config", "checkpoint-interval", "1");
     }
