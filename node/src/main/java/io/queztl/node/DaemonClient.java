@@ -5,6 +5,7 @@ import io.queztl.api.rpc.RpcConnection;
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
 import io.queztl.base.files.Home;
+import io.queztl.base.files.LockFile;
 import io.queztl.base.files.RuntimeFolder;
 import io.queztl.base.json.Json;
 import io.queztl.base.process.QueztlProgram;
@@ -17,6 +18,7 @@ import java.nio.ByteBuffer;
 import java.nio.channels.Channels;
 import java.nio.channels.SocketChannel;
 import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Map;
@@ -26,12 +28,14 @@ import java.util.concurrent.TimeUnit;
 public final class DaemonClient {
     private static final String SOCKET = "queztld";
     private static final String RPC_SOCKET = "queztld-rpc";
+    private static final String KEEPER_LOCK = "queztld-keeper";
     private static final Duration RPC_TIMEOUT = Duration.ofSeconds(60);
     private static final int POLL_MILLIS = 50;
 
     /** A daemon that fails ends at once; this limit is only for one that hangs. */
     private static final long START_SECONDS = 600;
 
+    private static final long KEEPER_SECONDS = 60;
     private static final long OTHER_MILLIS = 500;
 
     private final Home home;
@@ -56,7 +60,7 @@ public final class DaemonClient {
      * @throws CommandException if it does not start
      */
     public void ensureRunning() throws IOException, InterruptedException {
-        if (isRunning()) {
+        if (isRunning() || awaitKeeper()) {
             return;
         }
         Path log = VmStore.of(home).logs().resolve("daemon.log");
@@ -86,6 +90,42 @@ public final class DaemonClient {
         throw new CommandException(
                 ErrorCode.HOST_FAILURE,
                 "cannot start the daemon; see %s for the reason.".formatted(log));
+    }
+
+    /**
+     * Makes this process the only one that starts the daemon, until the lock is closed. Others wait
+     * for that daemon, since theirs would lack its options.
+     */
+    public LockFile becomeKeeper() throws IOException {
+        return LockFile.shared(keeperLock());
+    }
+
+    private Path keeperLock() {
+        return RuntimeFolder.of(home).path().resolve(KEEPER_LOCK);
+    }
+
+    /** Waits for the daemon of a keeper; returns false if there is no keeper. */
+    private boolean awaitKeeper() throws IOException, InterruptedException {
+        Path file = keeperLock();
+        long end = System.nanoTime() + TimeUnit.SECONDS.toNanos(KEEPER_SECONDS);
+        while (Files.exists(file)) {
+            try (LockFile free = LockFile.tryExclusive(file)) {
+                if (free != null) {
+                    return false;
+                }
+            }
+            if (isRunning()) {
+                return true;
+            }
+            if (System.nanoTime() - end > 0) {
+                throw new CommandException(
+                        ErrorCode.UNAVAILABLE,
+                        "'queztl cluster serve' has not restarted the daemon in %d s; see its output."
+                                .formatted(KEEPER_SECONDS));
+            }
+            Thread.sleep(POLL_MILLIS);
+        }
+        return false;
     }
 
     private Process start(ProcessBuilder.Redirect log) throws IOException {

@@ -3,6 +3,7 @@ package io.queztl.node.serve;
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
 import io.queztl.base.files.Home;
+import io.queztl.base.files.LockFile;
 import io.queztl.base.process.QueztlProgram;
 import io.queztl.base.process.ServiceLoop;
 import io.queztl.node.DaemonClient;
@@ -34,6 +35,7 @@ final class ChildDaemon implements AutoCloseable {
 
     // guarded by this
     private @Nullable Process process;
+    private @Nullable LockFile keeper;
     private boolean closed;
 
     ChildDaemon(Home home, List<String> arguments, Consumer<String> log) {
@@ -45,6 +47,9 @@ final class ChildDaemon implements AutoCloseable {
 
     /** Starts the daemon, and returns when it accepts connections. */
     void start() throws IOException, InterruptedException {
+        synchronized (this) {
+            keeper = client.becomeKeeper();
+        }
         if (client.isRunning()) {
             log.accept("the daemon is running already, and keeps its options and its log.");
         } else {
@@ -97,6 +102,9 @@ final class ChildDaemon implements AutoCloseable {
             child.destroy();
             child.onExit().completeOnTimeout(child, EXIT.toSeconds(), TimeUnit.SECONDS).join();
             child.destroyForcibly();
+        }
+        if (keeper != null) {
+            keeper.close();
         }
     }
 }
