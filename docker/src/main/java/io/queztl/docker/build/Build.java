@@ -8,9 +8,9 @@ import io.queztl.docker.copy.CopyStep;
 import io.queztl.docker.copy.FileStep;
 import io.queztl.docker.dockerfile.Budget;
 import io.queztl.docker.dockerfile.DockerfileException;
-import io.queztl.docker.dockerfile.HereDocument;
 import io.queztl.docker.dockerfile.Instruction;
 import io.queztl.docker.dockerfile.Lexer;
+import io.queztl.docker.dockerfile.Stage;
 import io.queztl.docker.http.DockerException;
 import io.queztl.docker.http.Fields;
 import io.queztl.docker.image.StoredImages;
@@ -20,6 +20,7 @@ import io.queztl.guests.oci.StepStore;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.time.Instant;
+import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Locale;
@@ -33,17 +34,16 @@ import org.jspecify.annotations.Nullable;
  * {@code COPY}, {@code ADD} and {@code WORKDIR} are collected, and written when the disk is next
  * needed. The result of a step is cached under a key that covers all its inputs.
  */
-final class Build {
+public final class Build {
     /**
      * The prefix of every cache key. Change it when a Dockerfile starts to yield a different image.
      */
     private static final String RULES = "rules 2\n";
 
-    private static final String STEP = "Step %d/%d : %s\n";
-
     private final Containers containers;
     private final BuildOptions options;
-    private final Progress progress;
+    private final BuildProgress progress;
+    private final BaseImages images;
     private final StepStore store;
     private final BuildDisks disks;
     private final StageWork work;
@@ -54,27 +54,24 @@ final class Build {
     /** The build cache, by the key of each step. */
     private final Map<String, StepStore.Step> known = new HashMap<>();
 
-    /** The finished stages, by number and by name in lower case. */
-    private final Map<String, BuildStage> stages = new HashMap<>();
+    /** The finished stages, by number. */
+    private final Map<Integer, BuildStage> built = new HashMap<>();
 
-    /** The disks of the images that {@code --from} has named. */
-    private final Map<String, BuildDisks.Disk> imageDisks = new HashMap<>();
-
-    /** Sends progress to the client. */
-    @FunctionalInterface
-    interface Progress {
-        void text(String text) throws IOException;
-    }
+    private List<Stage> stages = List.of();
+    private int steps;
 
     /**
+     * Prepares a build.
+     *
      * @param disks holds the build's temporary files
      */
-    Build(
+    public Build(
             Containers containers,
             BuildDisks disks,
             BuildSources sources,
             BuildOptions options,
-            Progress progress)
+            BuildClient client,
+            BuildProgress progress)
             throws IOException {
         this.containers = containers;
         this.sources = sources;
@@ -82,23 +79,20 @@ final class Build {
         this.progress = progress;
         this.disks = disks;
         store = containers.images().steps();
-        work = new StageWork(store, disks, new BuildVm(containers, disks, progress), options);
+        work = new StageWork(containers, disks, options, client, progress);
+        images = new BaseImages(containers.images(), disks, options, client);
         arguments = new BuildArguments(options.arguments());
-        if (options.cached()) {
-            List<StepStore.Step> steps = store.list().reversed();
-            steps.forEach(step -> step.result().keys().forEach(key -> known.put(key, step)));
-            for (StepStore.Step step : steps) {
-                // Prefer entries that have a disk for exactly this step.
-                List<String> keys = step.result().keys();
-                keys.subList(step.result().first(), keys.size())
-                        .forEach(key -> known.put(key, step));
-            }
+        List<StepStore.Step> cached = store.list().reversed();
+        cached.forEach(step -> step.result().keys().forEach(key -> known.put(key, step)));
+        for (StepStore.Step step : cached) {
+            // Prefer entries that have a disk for exactly this step.
+            List<String> keys = step.result().keys();
+            keys.subList(step.result().first(), keys.size()).forEach(key -> known.put(key, step));
         }
     }
 
     private static DockerException failed(Instruction each, DockerfileException e) {
-        return DockerException.invalid(
-                "line %d: %s failed: %s".formatted(each.line(), each.name(), e.getMessage()));
+        return DockerException.invalid(each.failure(e.getMessage()));
     }
 
     /** Refuses all other flags. */
@@ -107,69 +101,79 @@ final class Build {
             if (!supported.contains(flag)) {
                 throw new DockerException(
                         DockerException.NOT_IMPLEMENTED,
-                        "line %d: flag '--%s' of %s is unknown or needs BuildKit; remove it."
+                        "line %d: flag '--%s' of %s is unknown or not supported; remove it."
                                 .formatted(each.line(), flag, each.name()));
             }
         }
     }
 
-    /** Runs the instructions, and stores the image. */
-    StoredImages.Stored run(List<Instruction> file)
+    /** Builds the target stage and the stages that it uses, and stores the image. */
+    public StoredImages.Stored run(List<Instruction> file)
             throws DockerException, IOException, InterruptedException {
-        BuildStage stage = null;
-        String target = options.target().toLowerCase(Locale.ROOT);
-        String name = "";
-        int number = -1;
-        int step = 1;
-        int steps = file.size() + (options.labels().isEmpty() ? 0 : 1);
-        for (Instruction each : file) {
-            boolean from = each.name().equals("FROM");
-            if (from && stage != null) {
-                if (name.equals(target)) {
-                    break;
-                }
-                stages.put(name, stage);
-                stages.put(String.valueOf(number), stage);
-            }
-            progress.text(STEP.formatted(step++, steps, each));
-            try {
-                Lexer global = new Lexer(each.escape(), arguments.global()::get, budget);
-                if (from) {
-                    name = stageName(each, ++number);
-                    stage = begin(each, global);
-                } else if (stage != null) {
-                    step(stage, each, each);
-                } else if (each.name().equals("ARG")) {
-                    arguments.declare(each, global, arguments.global());
-                } else {
-                    throw new DockerfileException("no build stage in current context");
-                }
-            } catch (DockerfileException e) {
-                throw failed(each, e);
-            }
+        for (String warning : options.warnings()) {
+            progress.warning(warning);
         }
-        if (stage == null) {
-            throw DockerException.invalid("the Dockerfile has no FROM instruction");
+        stages = Stage.split(file);
+        steps = file.size() + (options.labels().isEmpty() ? 0 : 1);
+        for (int i = 0; i < (stages.isEmpty() ? file.size() : stages.getFirst().start()); i++) {
+            declare(file.get(i), i + 1);
         }
-        if (!target.isEmpty() && !name.equals(target)) {
-            throw DockerException.invalid(
-                    "failed to reach build target %s in Dockerfile".formatted(options.target()));
+        Stage target = target();
+        for (Stage each :
+                target.withDependencies(stages, global(target.from()), this::isReplaced)) {
+            build(each);
         }
+        stages.stream().filter(each -> !built.containsKey(each.number())).forEach(arguments::skip);
+        BuildStage stage = build(target);
         if (!options.labels().isEmpty()) {
             String labels = Json.write(new TreeMap<>(options.labels()));
             Instruction each = new Instruction("LABEL", Map.of(), labels, List.of(), 0, '\\');
-            progress.text(STEP.formatted(steps, steps, each));
+            progress.step(steps, steps, each.toString());
             stage.config.label(options.labels());
             perform(stage, each, labels, null, null);
         }
         return finish(stage);
     }
 
+    /** An instruction before the first stage. */
+    private void declare(Instruction each, int step) throws DockerException, IOException {
+        progress.step(step, steps, each.toString());
+        try {
+            if (!each.name().equals("ARG")) {
+                throw new DockerfileException("no build stage in current context");
+            }
+            arguments.declare(each, global(each), arguments.global());
+        } catch (DockerfileException e) {
+            throw failed(each, e);
+        }
+    }
+
+    private Lexer global(Instruction each) {
+        return new Lexer(each.escape(), arguments.global()::get, budget);
+    }
+
+    private Stage target() throws DockerException {
+        if (stages.isEmpty()) {
+            throw DockerException.invalid("the Dockerfile has no FROM instruction");
+        }
+        String name = options.target().toLowerCase(Locale.ROOT);
+        if (name.isEmpty()) {
+            return stages.getLast();
+        }
+        return stages.stream()
+                .filter(each -> each.name().equals(name))
+                .findFirst()
+                .orElseThrow(() ->
+                        DockerException.invalid(
+                                "failed to reach build target %s in Dockerfile"
+                                        .formatted(options.target())));
+    }
+
     private StoredImages.Stored finish(BuildStage stage)
             throws DockerException, IOException, InterruptedException {
         if (!arguments.unused().isEmpty()) {
-            progress.text(
-                    "[Warning] One or more build-args [%s] were not consumed\n"
+            progress.warning(
+                    "One or more build-args [%s] were not consumed"
                             .formatted(String.join(" ", arguments.unused())));
         }
         stage.config.checkSize();
@@ -185,80 +189,128 @@ final class Build {
         return containers.images().get(created.reference());
     }
 
-    // ---- stages
-
-    private static String stageName(Instruction from, int number) {
-        List<String> words = from.words();
-        if (words.size() == 3 && words.get(1).equalsIgnoreCase("AS")) {
-            return words.get(2).toLowerCase(Locale.ROOT);
+    /**
+     * Names an image that was built.
+     *
+     * @return the names in full
+     */
+    public static List<String> tag(
+            StoredImages images, StoredImages.Stored created, List<String> tags)
+            throws IOException {
+        List<String> names = new ArrayList<>();
+        for (String tag : tags) {
+            ImageReference reference = ImageReference.parse(tag);
+            images.store().name(created.image(), reference);
+            names.add(reference.toString());
         }
-        if (words.size() != 1) {
-            throw new DockerfileException("write FROM IMAGE or FROM IMAGE AS NAME");
+        for (String name : created.names()) {
+            // The tags replace the placeholder name.
+            if (!tags.isEmpty() && name.matches(StoredImages.UNNAMED)) {
+                images.store().remove(ImageReference.parse(name));
+            }
         }
-        return String.valueOf(number);
+        return names;
     }
 
-    private BuildStage begin(Instruction from, Lexer lexer)
+    // ---- stages
+
+    /** Builds a stage, unless that has been done. */
+    private BuildStage build(Stage source)
             throws DockerException, IOException, InterruptedException {
+        BuildStage stage = built.get(source.number());
+        if (stage != null) {
+            return stage;
+        }
+        int step = source.start() + 1;
+        Instruction current = source.from();
+        try {
+            progress.step(step, steps, current.toString());
+            stage = begin(source);
+            for (Instruction each : source.body()) {
+                current = each;
+                progress.step(++step, steps, each.toString());
+                step(source, stage, each, each);
+            }
+        } catch (DockerfileException e) {
+            throw failed(current, e);
+        }
+        built.put(source.number(), stage);
+        return stage;
+    }
+
+    private BuildStage begin(Stage source)
+            throws DockerException, IOException, InterruptedException {
+        Instruction from = source.from();
+        Lexer lexer = global(from);
         requireFlags(from, Set.of("platform"));
         BuildOptions.requireThisPlatform(lexer.flag(from, "platform"));
-        BuildStage stage = begin(lexer.word(from.words().getFirst()));
+        BuildStage stage = begin(source, lexer.word(from.words().getFirst()));
+        stage.cached = options.cached().test(source.name());
         List<Instruction> triggers = stage.config.triggers();
         if (!triggers.isEmpty()) {
-            progress.text("# Executing %d build triggers\n".formatted(triggers.size()));
+            String line = "# Executing %d build triggers\n".formatted(triggers.size());
+            progress.output(line.getBytes(StandardCharsets.UTF_8), false);
         }
         for (Instruction trigger : triggers) {
-            step(stage, trigger, from);
+            step(source, stage, trigger, from);
         }
         return stage;
     }
 
-    private BuildStage begin(String image)
+    private BuildStage begin(Stage source, String image)
             throws DockerException, IOException, InterruptedException {
         if (image.isEmpty()) {
             throw new DockerfileException("the base name should not be blank");
         }
-        BuildStage earlier = stages.get(image.toLowerCase(Locale.ROOT));
+        BuildStage earlier = earlier(source, image);
         if (earlier != null) {
             earlier.config.checkSize();
             return new BuildStage(earlier, work.settled(earlier));
         }
-        if (image.equals("scratch")) {
-            progress.text(" ---> \n");
-            return new BuildStage(image, RULES + image, null, new Fields(Map.of()));
+        BuildContext folder = options.folders().get(image);
+        if (folder != null || image.equals("scratch")) {
+            progress.detail("");
+            BuildStage stage =
+                    new BuildStage("scratch", RULES + "scratch", null, new Fields(Map.of()));
+            if (folder != null) {
+                CopyStep copy =
+                        StepMounts.copy(
+                                new BuildSources.Origin(folder, false).find("").getFirst(), "/");
+                perform(stage, source.from(), copy.key(), at(source.from(), copy), null);
+            }
+            return stage;
         }
-        StoredImages.Stored base = image(image);
-        progress.text(" ---> %s\n".formatted(Digest.shown(base.id())));
+        StoredImages.Stored base = images.get(image);
+        progress.detail(Digest.shown(base.id()));
         return new BuildStage(image, RULES + base.id(), disks.of(base.image()), base.document());
     }
 
-    /** An image of the store, pulled first if necessary. */
-    private StoredImages.Stored image(String name) throws DockerException, IOException {
-        StoredImages.Stored existing = options.pull() ? null : containers.images().find(name);
-        if (existing != null) {
-            return existing;
-        }
-        ImageReference reference = ImageReference.parse(name);
-        containers.images().store().as(options.logins().of(reference)).pull(reference);
-        return containers.images().get(reference.toString());
+    /** Whether {@code --build-context} has a name. */
+    private boolean isReplaced(String name) {
+        return options.folders().containsKey(name) || options.images().containsKey(name);
     }
 
-    /** The disk of an earlier stage, by its name or number, or of an image. */
-    private BuildDisks.Disk disk(String from)
+    private @Nullable BuildStage earlier(Stage user, String name)
             throws DockerException, IOException, InterruptedException {
-        BuildStage stage = stages.get(from.toLowerCase(Locale.ROOT));
-        if (stage != null) {
-            return work.settled(stage);
+        Stage stage = isReplaced(name) ? null : user.earlier(stages, name);
+        return stage == null ? null : build(stage);
+    }
+
+    /** The files that {@code --from} names: those of the context if it is empty. */
+    private BuildSources.Origin origin(Stage user, String from)
+            throws DockerException, IOException, InterruptedException {
+        if (from.isEmpty()) {
+            return sources.context();
         }
-        if (from.matches("[0-9]{1,3}")) {
+        BuildContext folder = options.folders().get(from);
+        if (folder != null) {
+            return new BuildSources.Origin(folder, false);
+        }
+        BuildStage stage = earlier(user, from);
+        if (stage == null && from.matches("[0-9]{1,3}")) {
             throw new DockerfileException("--from=%s names no earlier stage".formatted(from));
         }
-        BuildDisks.Disk disk = imageDisks.get(from);
-        if (disk == null) {
-            disk = disks.of(image(from).image());
-            imageDisks.put(from, disk);
-        }
-        return disk;
+        return sources.ofDisk(stage == null ? images.disk(from) : work.settled(stage));
     }
 
     // ---- steps
@@ -266,22 +318,19 @@ final class Build {
     /**
      * @param place the line of the Dockerfile that errors name: for a trigger, its FROM
      */
-    private void step(BuildStage stage, Instruction each, Instruction place)
+    private void step(Stage source, BuildStage stage, Instruction each, Instruction place)
             throws DockerException, IOException, InterruptedException {
         Lexer lexer = new Lexer(each.escape(), stage::variable, budget);
         switch (each.name()) {
             case "RUN" -> {
-                requireFlags(each, Set.of());
-                StageWork.Command command = command(stage, each);
-                Object what =
-                        List.of(command.words(), command.script(), new TreeMap<>(stage.arguments));
-                perform(stage, each, what, null, command);
+                StageWork.Command command =
+                        new BuildRun(each, lexer, progress)
+                                .command(stage.config, from -> origin(source, from));
+                perform(stage, each, command.key(stage.arguments), null, command);
             }
             case "COPY", "ADD" -> {
-                String from = lexer.flag(each, "from");
-                CopyStep copy =
-                        new BuildCopy(each, lexer, sources)
-                                .step(stage.config, from.isEmpty() ? null : disk(from));
+                BuildSources.Origin from = origin(source, lexer.flag(each, "from"));
+                CopyStep copy = new BuildCopy(each, lexer, sources).step(stage.config, from);
                 perform(stage, each, copy.key(), at(place, copy), null);
             }
             case "WORKDIR" -> {
@@ -311,19 +360,6 @@ final class Build {
         };
     }
 
-    /** A here-document that is the whole command is a script; any other is for the shell. */
-    private static StageWork.Command command(BuildStage stage, Instruction run)
-            throws DockerException {
-        List<HereDocument> documents = run.documents();
-        if (documents.size() != 1 || !run.text().equals(documents.getFirst().marker())) {
-            return new StageWork.Command(stage.config.words(run), "");
-        }
-        String script = documents.getFirst().content();
-        return script.startsWith("#!")
-                ? new StageWork.Command(stage.config.inShell(StageWork.SCRIPT), script)
-                : new StageWork.Command(stage.config.inShell(script), "");
-    }
-
     /**
      * Takes a step's result from the cache, or runs the step.
      *
@@ -337,10 +373,10 @@ final class Build {
             StageWork.@Nullable Command command)
             throws DockerException, IOException, InterruptedException {
         String key = stage.after(each.name() + " " + Json.write(what));
-        StepStore.Step existing = known.get(key);
+        StepStore.Step existing = stage.cached ? known.get(key) : null;
         Instant done = null;
         if (existing != null) {
-            progress.text(" ---> Using cache\n");
+            progress.cached();
             store.used(List.of(existing));
             done = existing.time(key);
         }

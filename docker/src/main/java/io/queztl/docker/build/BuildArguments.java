@@ -3,6 +3,7 @@ package io.queztl.docker.build;
 import io.queztl.docker.dockerfile.DockerfileException;
 import io.queztl.docker.dockerfile.Instruction;
 import io.queztl.docker.dockerfile.Lexer;
+import io.queztl.docker.dockerfile.Stage;
 import io.queztl.docker.dockerfile.Words;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
@@ -40,6 +41,15 @@ final class BuildArguments {
     /** Given names that no ARG has declared so far. */
     Set<String> unused() {
         return unused;
+    }
+
+    /** Notes the names that a skipped stage declares: giving them is no mistake. */
+    void skip(Stage stage) {
+        for (Instruction each : stage.body()) {
+            if (each.name().equals("ARG")) {
+                each.words().forEach(word -> unused.remove(word.split("=", 2)[0]));
+            }
+        }
     }
 
     /**

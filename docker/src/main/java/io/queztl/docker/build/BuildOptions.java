@@ -4,34 +4,34 @@ import io.queztl.base.json.Json;
 import io.queztl.docker.http.DockerException;
 import io.queztl.docker.http.Fields;
 import io.queztl.docker.http.HttpExchange;
-import io.queztl.docker.image.ClientLogins;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The query of {@code POST /build}.
+ * The options of a build.
  *
- * @param dockerfile its path in the context
  * @param arguments values for ARG
  * @param labels added to the image
  * @param target the last stage to build; empty for all
- * @param cached whether the results of earlier builds may be used
+ * @param cached whether the results of earlier builds may be used in the stage with a name
  * @param pull whether registries are asked for newer base images
- * @param logins for registries
+ * @param images what {@code --build-context} puts in the place of stages and images, by name
+ * @param folders the same for folders of the client
  * @param host the {@code HostConfig} of each RUN
  * @param warnings about options that have no effect
  */
-record BuildOptions(
-        String dockerfile,
+public record BuildOptions(
         Map<String, String> arguments,
         Map<String, String> labels,
         String target,
-        boolean cached,
+        Predicate<String> cached,
         boolean pull,
-        ClientLogins logins,
+        Map<String, String> images,
+        Map<String, BuildContext> folders,
         Map<String, @Nullable Object> host,
         List<String> warnings) {
     /** Parameters that are numbers, with their members of {@code HostConfig}. */
@@ -43,23 +43,25 @@ record BuildOptions(
                     "cpuperiod", "CpuPeriod",
                     "cpuquota", "CpuQuota");
 
+    /** Reads the query of {@code POST /build}. */
     static BuildOptions of(HttpExchange exchange) throws DockerException {
         requireThisPlatform(exchange.query("platform"));
         List<String> warnings = new ArrayList<>(exchange.warnings());
-        String dockerfile = exchange.query("dockerfile").lines().findFirst().orElse("");
+        boolean cached = !exchange.flag("nocache");
         return new BuildOptions(
-                dockerfile.isEmpty() ? "Dockerfile" : dockerfile,
                 strings(exchange, "buildargs"),
                 strings(exchange, "labels"),
                 exchange.query("target"),
-                !exchange.flag("nocache"),
+                _ -> cached,
                 exchange.flag("pull"),
-                ClientLogins.of(exchange),
+                Map.of(),
+                Map.of(),
                 host(exchange, warnings),
                 warnings);
     }
 
-    static void requireThisPlatform(String platform) throws DockerException {
+    /** Refuses all platforms but that of guests. */
+    public static void requireThisPlatform(String platform) throws DockerException {
         if (!platform.matches("(?i)|linux|(linux/)?(amd64|x86[_-]64)(/v[1-3])?")) {
             throw new DockerException(
                     DockerException.NOT_IMPLEMENTED,

@@ -11,14 +11,17 @@ import io.queztl.docker.http.Filters;
 import io.queztl.docker.http.HttpExchange;
 import io.queztl.docker.http.JsonLines;
 import io.queztl.docker.http.Routes;
+import io.queztl.docker.image.ClientLogins;
 import io.queztl.docker.image.StoredImages;
 import io.queztl.guests.oci.BuildDisks;
 import io.queztl.guests.oci.StepStore;
+import io.queztl.guests.registry.RegistryLogin;
 import java.io.Closeable;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.util.List;
 import java.util.Map;
+import org.jspecify.annotations.Nullable;
 
 /** {@code /build}: the classic builder, without BuildKit. */
 public final class BuildRoutes {
@@ -41,11 +44,15 @@ public final class BuildRoutes {
     private void build(HttpExchange exchange)
             throws DockerException, IOException, InterruptedException {
         BuildOptions options = BuildOptions.of(exchange);
+        BuildClient client = new Client(ClientLogins.of(exchange));
+        String dockerfile = exchange.query("dockerfile").lines().findFirst().orElse("");
         try (BuildDisks disks = BuildDisks.in(containers.images().steps());
                 BuildSources sources = new BuildSources(disks)) {
             List<Instruction> file;
             try {
-                file = sources.receive(exchange.body(), options.dockerfile());
+                file =
+                        sources.receive(
+                                exchange.body(), dockerfile.isEmpty() ? "Dockerfile" : dockerfile);
             } catch (DockerfileException e) {
                 throw DockerException.invalid(String.valueOf(e.getMessage()));
             }
@@ -54,13 +61,10 @@ public final class BuildRoutes {
                     OutputStream progressOut = quiet ? OutputStream.nullOutputStream() : out;
                     Closeable _ = exchange.interruptOnDisconnect()) {
                 try {
-                    Build.Progress progress =
-                            text -> JsonLines.write(progressOut, Map.of("stream", text));
-                    for (String warning : options.warnings()) {
-                        progress.text("[Warning] " + warning + "\n");
-                    }
+                    BuildProgress progress = new TextProgress(progressOut);
                     StoredImages.Stored created =
-                            new Build(containers, disks, sources, options, progress).run(file);
+                            new Build(containers, disks, sources, options, client, progress)
+                                    .run(file);
                     finish(exchange, created, progressOut);
                     if (quiet) {
                         JsonLines.write(out, Map.of("stream", created.id() + "\n"));
@@ -86,26 +90,26 @@ public final class BuildRoutes {
         JsonLines.write(
                 out,
                 Map.of("stream", "Successfully built %s\n".formatted(Digest.shown(created.id()))));
-        String tags = exchange.query("t");
-        for (String tag : tags.split("\n")) {
-            if (!tag.isEmpty()) {
-                ImageReference reference = ImageReference.parse(tag);
-                containers.images().store().name(created.image(), reference);
-                JsonLines.write(
-                        out,
-                        Map.of(
-                                "stream",
-                                "Successfully tagged %s\n"
-                                        .formatted(StoredImages.familiar(reference.toString()))));
-            }
+        List<String> tags = exchange.query("t").lines().filter(tag -> !tag.isEmpty()).toList();
+        for (String name : Build.tag(containers.images(), created, tags)) {
+            JsonLines.write(
+                    out,
+                    Map.of(
+                            "stream",
+                            "Successfully tagged %s\n".formatted(StoredImages.familiar(name))));
         }
-        if (!tags.isEmpty()) {
-            // The tags replace the placeholder name.
-            for (String name : created.names()) {
-                if (name.matches(StoredImages.UNNAMED)) {
-                    containers.images().store().remove(ImageReference.parse(name));
-                }
-            }
+    }
+
+    /** A client of this route sends its logins with the request, and cannot send secrets. */
+    private record Client(ClientLogins logins) implements BuildClient {
+        @Override
+        public @Nullable RegistryLogin login(ImageReference image) {
+            return logins.of(image);
+        }
+
+        @Override
+        public byte @Nullable [] secret(String id) {
+            return null;
         }
     }
 }

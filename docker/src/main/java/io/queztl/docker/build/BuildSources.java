@@ -1,11 +1,13 @@
 package io.queztl.docker.build;
 
+import io.queztl.api.spec.Digest;
 import io.queztl.api.spec.UserText;
 import io.queztl.base.process.ByteText;
 import io.queztl.docker.copy.ArchiveTree;
 import io.queztl.docker.copy.BuildFile;
 import io.queztl.docker.copy.BuildTree;
 import io.queztl.docker.copy.CopyStep;
+import io.queztl.docker.copy.Selection;
 import io.queztl.docker.dockerfile.Dockerfile;
 import io.queztl.docker.dockerfile.DockerfileException;
 import io.queztl.docker.dockerfile.IgnoreRules;
@@ -19,20 +21,25 @@ import io.queztl.images.tree.Spool;
 import java.io.Closeable;
 import java.io.IOException;
 import java.io.InputStream;
+import java.io.OutputStream;
 import java.net.URI;
 import java.net.URISyntaxException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.security.DigestOutputStream;
+import java.security.MessageDigest;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /** Finds what {@code COPY} and {@code ADD} name: in the context, on other disks, on the web. */
-final class BuildSources implements Closeable {
-    private static final String IGNORE = ".dockerignore";
+public final class BuildSources implements Closeable {
+    /** The name of the file that leaves files out of a context. */
+    public static final String IGNORE = ".dockerignore";
 
     private final BuildDisks disks;
 
@@ -41,9 +48,32 @@ final class BuildSources implements Closeable {
 
     private final List<DiskFolder> opened = new ArrayList<>();
     private final Map<BuildDisks.Disk, BuildTree> trees = new HashMap<>();
-    private BuildTree context = BuildTree.empty();
+    private BuildContext context = _ -> BuildTree.empty();
 
-    BuildSources(BuildDisks disks) throws IOException {
+    /**
+     * Where an instruction finds its files.
+     *
+     * @param disk whether that is a stage or an image, whose files keep their owners
+     */
+    record Origin(BuildContext files, boolean disk) {
+        /** The files that a path with wildcards names. */
+        List<CopyStep.Source> find(String pattern) throws IOException {
+            return files.tree(pattern).matching(pattern).stream()
+                    .map(each -> new CopyStep.Source(each.name(), each.file(), disk, null))
+                    .toList();
+        }
+
+        /** The same as one folder, in which the files have their paths; none if there are none. */
+        List<CopyStep.Source> findWithParents(String pattern) throws IOException {
+            BuildFile folder = Selection.withParents(files.tree(pattern), pattern);
+            return folder == null
+                    ? List.of()
+                    : List.of(new CopyStep.Source("", folder, disk, null));
+        }
+    }
+
+    /** Begins with an empty context. */
+    public BuildSources(BuildDisks disks) throws IOException {
         this.disks = disks;
         spool = disks.newSpool();
     }
@@ -53,34 +83,56 @@ final class BuildSources implements Closeable {
      *
      * @param name the Dockerfile's path
      */
-    List<Instruction> receive(InputStream body, String name) throws IOException {
-        context = ArchiveTree.read(body, spool);
-        boolean lowerCase = name.equals("Dockerfile") && context.find(name) == null;
-        String path = lowerCase ? "dockerfile" : name;
-        String text = text(path);
-        if (text == null) {
-            throw new DockerfileException("Cannot locate specified Dockerfile: " + name);
-        }
-        List<Instruction> file = Dockerfile.read(text);
-        if (file.isEmpty()) {
-            throw new DockerfileException("the Dockerfile (%s) cannot be empty".formatted(name));
-        }
+    public List<Instruction> receive(InputStream body, String name) throws IOException {
+        BuildTree tree = ArchiveTree.read(body, spool);
+        context = _ -> tree;
+        boolean lowerCase = name.equals("Dockerfile") && tree.find(name) == null;
+        String path = lowerCase && tree.find("dockerfile") != null ? "dockerfile" : name;
+        List<Instruction> file = dockerfile(tree, path);
         // Clients apply the rules, but always send these two files.
-        String rules = text(IGNORE);
+        String rules = text(tree, IGNORE);
         for (String each : List.of(path, IGNORE)) {
             if (rules != null && IgnoreRules.excludes(rules, each)) {
-                context.remove(each);
+                tree.remove(each);
             }
         }
         return file;
     }
 
-    private @Nullable String text(String path) throws IOException {
-        FileNode file = context.find(path);
+    /** Sets a context whose files are fetched as they are needed. */
+    public void context(BuildContext files) {
+        context = files;
+    }
+
+    Origin context() {
+        return new Origin(context, false);
+    }
+
+    /** Holds the contents of all files that come from the client. */
+    public Spool spool() {
+        return spool;
+    }
+
+    /** Parses a Dockerfile among the files of the client. */
+    public static List<Instruction> dockerfile(BuildTree tree, String path) throws IOException {
+        String text = text(tree, path);
+        if (text == null) {
+            throw new DockerfileException("Cannot locate specified Dockerfile: " + path);
+        }
+        List<Instruction> file = Dockerfile.read(text);
+        if (file.isEmpty()) {
+            throw new DockerfileException("the Dockerfile (%s) cannot be empty".formatted(path));
+        }
+        return file;
+    }
+
+    /** The text of a Dockerfile or a {@code .dockerignore}; null if it does not exist. */
+    public static @Nullable String text(BuildTree tree, String path) throws IOException {
+        FileNode file = tree.find(path);
         if (file != null && file.size() > Dockerfile.MAX_BYTES) {
             throw Dockerfile.tooLarge(path);
         }
-        byte[] bytes = context.read(path, Dockerfile.MAX_BYTES);
+        byte[] bytes = tree.read(path, Dockerfile.MAX_BYTES);
         if (bytes == null) {
             return null;
         }
@@ -98,19 +150,13 @@ final class BuildSources implements Closeable {
         return word.matches("(https?|git)://.*|git@.*");
     }
 
-    /**
-     * The files of the context that a word names.
-     *
-     * @param unpack whether tar archives are unpacked
-     */
-    List<CopyStep.Source> ofContext(String word, boolean unpack) throws IOException {
-        List<CopyStep.Source> all = new ArrayList<>();
-        for (BuildTree.Match each : context.matching(word)) {
-            InputStream tar = unpack ? ArchiveTree.openIfArchive(each.file(), spool) : null;
-            CopyStep.Archive archive = tar == null ? null : () -> unpacked(tar, each.name());
-            all.add(new CopyStep.Source(each.name(), each.file(), false, archive));
-        }
-        return all;
+    /** A file of the client as {@code ADD} takes it: a tar archive is unpacked. */
+    CopyStep.Source unpacking(CopyStep.Source source) {
+        InputStream tar = ArchiveTree.openIfArchive(source.file(), spool);
+        return tar == null
+                ? source
+                : new CopyStep.Source(
+                        source.name(), source.file(), false, () -> unpacked(tar, source.name()));
     }
 
     private BuildTree unpacked(InputStream tar, String name) {
@@ -123,17 +169,14 @@ final class BuildSources implements Closeable {
         }
     }
 
-    /** The files of another stage, or of an image, that a word names. */
-    List<CopyStep.Source> ofDisk(BuildDisks.Disk disk, String word) throws IOException {
-        BuildTree tree = trees.get(disk);
-        if (tree == null) {
+    /** The files of another stage, or of an image. */
+    Origin ofDisk(BuildDisks.Disk disk) throws IOException {
+        if (!trees.containsKey(disk)) {
             opened.add(DiskFolder.open(disks.config(disk)));
-            tree = BuildTree.of(opened.getLast());
-            trees.put(disk, tree);
+            trees.put(disk, BuildTree.of(opened.getLast()));
         }
-        return tree.matching(word).stream()
-                .map(each -> new CopyStep.Source(each.name(), each.file(), true, null))
-                .toList();
+        BuildTree tree = Objects.requireNonNull(trees.get(disk));
+        return new Origin(_ -> tree, true);
     }
 
     /** A here-document, as a file. */
@@ -143,8 +186,12 @@ final class BuildSources implements Closeable {
         return new CopyStep.Source(DiskFolder.bytes(name), file, false, null);
     }
 
-    /** Downloads a file. */
-    CopyStep.Source ofWeb(String word) throws DockerException, IOException {
+    /**
+     * Downloads a file.
+     *
+     * @param checksum the digest that it must have; empty for any
+     */
+    CopyStep.Source ofWeb(String word, String checksum) throws DockerException, IOException {
         if (!word.startsWith("http") || word.endsWith(".git")) {
             throw new DockerException(
                     DockerException.NOT_IMPLEMENTED,
@@ -158,11 +205,24 @@ final class BuildSources implements Closeable {
         } catch (URISyntaxException | IOException e) {
             throw DockerException.invalid("ADD failed: '%s': %s".formatted(word, e.getMessage()));
         }
+        if (!checksum.isEmpty()) {
+            verify(download, checksum);
+        }
         String path = String.valueOf(uri.getPath());
         BuildFile file =
                 BuildFile.regular(0600, Files.size(download), out -> Files.copy(download, out));
         return new CopyStep.Source(
                 DiskFolder.bytes(path.substring(path.lastIndexOf('/') + 1)), file, false, null);
+    }
+
+    private static void verify(Path download, String checksum) throws IOException {
+        MessageDigest sum = Digest.start(checksum);
+        Files.copy(download, new DigestOutputStream(OutputStream.nullOutputStream(), sum));
+        String actual = Digest.end(sum);
+        if (!actual.equals(checksum)) {
+            throw new DockerfileException(
+                    "digest mismatch: the download has %s, not %s".formatted(actual, checksum));
+        }
     }
 
     @Override

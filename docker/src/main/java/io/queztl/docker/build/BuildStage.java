@@ -31,6 +31,9 @@ final class BuildStage {
     /** Changes that are not on the disk yet. */
     final List<StageWork.Change> pending = new ArrayList<>();
 
+    /** Whether the results of earlier builds may be used. */
+    boolean cached = true;
+
     // The steps since a disk was last cached, with their times.
     private final List<String> keys = new ArrayList<>();
     private final List<Instant> times = new ArrayList<>();

@@ -16,9 +16,9 @@ import io.queztl.guests.oci.ImageStore;
 import io.queztl.store.vm.OutputLog;
 import io.queztl.store.vm.OutputReader;
 import io.queztl.store.vm.PendingFiles;
+import io.queztl.vmm.config.DiskConfig;
 import java.io.IOException;
 import java.io.InputStream;
-import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.LinkedHashMap;
@@ -26,6 +26,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /** Runs each command of a build in a temporary container. */
@@ -33,16 +34,11 @@ public final class BuildVm {
     /** Names the build that a container belongs to, so that it does not outlive the build. */
     public static final String LABEL = "io.queztl.build";
 
-    /** Docker's builder shows standard error between these two. */
-    private static final String RED = "\033[91m";
-
-    private static final String PLAIN = "\033[0m";
-
     private final Containers containers;
     private final BuildDisks disks;
-    private final Build.Progress progress;
+    private final BuildProgress progress;
 
-    BuildVm(Containers containers, BuildDisks disks, Build.Progress progress) {
+    BuildVm(Containers containers, BuildDisks disks, BuildProgress progress) {
         this.containers = containers;
         this.disks = disks;
         this.progress = progress;
@@ -75,10 +71,16 @@ public final class BuildVm {
      * @param disk the root disk, which is not modified
      * @param archives unpacked before the command starts
      * @param requested fields of a container: {@code Cmd}, {@code Env}, {@code User} and so on
+     * @param mounts further disks
+     * @param masks makes a filter for each stream of the output
      * @return the resulting disk
      */
     BuildDisks.Disk run(
-            BuildDisks.Disk disk, List<Path> archives, Map<String, @Nullable Object> requested)
+            BuildDisks.Disk disk,
+            List<Path> archives,
+            Map<String, @Nullable Object> requested,
+            List<DiskConfig> mounts,
+            Supplier<SecretMask> masks)
             throws DockerException, IOException, InterruptedException {
         Map<String, @Nullable Object> body = new LinkedHashMap<>(requested);
         body.put("Entrypoint", List.of(""));
@@ -89,6 +91,7 @@ public final class BuildVm {
                 containers.create(
                         plain(Path.of(disks.config(disk).location())),
                         new Fields(body),
+                        mounts,
                         folder -> {
                             disks.lend(disk, folder);
                             ImageStore.writeDefaultMetadata(folder);
@@ -99,10 +102,12 @@ public final class BuildVm {
                     PendingFiles.add(container.vm(), "/", in);
                 }
             }
-            progress.text(" ---> Running in %s\n".formatted(container.id().substring(0, 12)));
-            int status = run(container);
+            progress.detail("Running in " + container.id().substring(0, 12));
+            int status = run(container, masks.get(), masks.get());
             if (status != 0) {
-                String words = String.join(" ", container.config().texts("Cmd"));
+                String words =
+                        String.join(
+                                " ", StepSecrets.withoutVariables(container.config().texts("Cmd")));
                 throw new DockerException(
                         DockerException.FAILED,
                         "The command '%s' returned a non-zero code: %d".formatted(words, status),
@@ -119,7 +124,8 @@ public final class BuildVm {
     }
 
     /** Starts the container, forwards its output until it exits, and returns its exit status. */
-    private int run(Container container) throws DockerException, IOException, InterruptedException {
+    private int run(Container container, SecretMask output, SecretMask errors)
+            throws DockerException, IOException, InterruptedException {
         containers.start(container);
         AtomicBoolean over = new AtomicBoolean();
         AtomicInteger status = new AtomicInteger();
@@ -139,17 +145,25 @@ public final class BuildVm {
                     reader,
                     over,
                     frame -> {
-                        String text = new String(frame.data(), StandardCharsets.UTF_8);
-                        progress.text(
-                                frame.kind() == OutputLog.Kind.ERRORS ? RED + text + PLAIN : text);
+                        boolean error = frame.kind() == OutputLog.Kind.ERRORS;
+                        show((error ? errors : output).next(frame.data()), error);
                     });
         }
+        show(output.end(), false);
+        show(errors.end(), true);
         end.join();
         return status.get();
     }
 
-    /** Removes the containers of builds that ended with an earlier daemon. */
+    private void show(byte[] bytes, boolean errors) throws IOException {
+        if (bytes.length > 0) {
+            progress.output(bytes, errors);
+        }
+    }
+
+    /** Removes the containers and secrets of builds that ended with an earlier daemon. */
     public static void removeOrphans(Containers containers) throws IOException {
+        StepSecrets.clean(containers.node().home());
         for (Container container : containers.list()) {
             try {
                 String build = container.labels().get(LABEL);

@@ -2,6 +2,8 @@ package io.queztl.docker.build;
 
 import io.queztl.base.CommandException;
 import io.queztl.base.DebugLog;
+import io.queztl.base.files.Home;
+import io.queztl.docker.container.Containers;
 import io.queztl.docker.copy.BuildTree;
 import io.queztl.docker.copy.StageFiles;
 import io.queztl.docker.http.DockerException;
@@ -14,11 +16,13 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.Set;
+import java.util.TreeMap;
 import org.apache.commons.compress.archivers.tar.TarArchiveEntry;
 import org.apache.commons.compress.archivers.tar.TarArchiveOutputStream;
 import org.jspecify.annotations.Nullable;
@@ -28,7 +32,7 @@ final class StageWork {
     /** Where a guest finds a script of the build: in memory, so that it is not in the image. */
     static final String SCRIPT = "/dev/.queztl-build-script";
 
-    private static final String BUSYBOX = "/dev/.queztl/busybox";
+    static final String BUSYBOX = "/dev/.queztl/busybox";
 
     /** The host writes a disk of up to this size anew in less time than a guest takes to boot. */
     private static final long SMALL_DISK_BYTES = 32 << 20;
@@ -41,13 +45,30 @@ final class StageWork {
     private final BuildDisks disks;
     private final BuildVm vm;
     private final BuildOptions options;
+    private final BuildClient client;
+    private final BuildProgress progress;
+    private final Home home;
+
+    /** The keys of the cache mounts that this build has used. */
+    private final Set<String> usedCaches = new HashSet<>();
 
     /**
      * What a RUN runs.
      *
      * @param script the content of {@link #SCRIPT}; empty if the command needs none
+     * @param offline whether it has {@code --network=none}
      */
-    record Command(List<String> words, String script) {}
+    record Command(List<String> words, String script, StepMounts mounts, boolean offline) {
+        /** All that decides its result, as a JSON value. */
+        Object key(Map<String, String> arguments) {
+            List<Object> key = new ArrayList<>(List.of(words, script, new TreeMap<>(arguments)));
+            key.addAll(mounts.key());
+            if (offline) {
+                key.add("offline");
+            }
+            return key;
+        }
+    }
 
     /** A pending change to a stage's files. */
     @FunctionalInterface
@@ -55,11 +76,19 @@ final class StageWork {
         void applyTo(StageFiles files) throws DockerException, IOException;
     }
 
-    StageWork(StepStore store, BuildDisks disks, BuildVm vm, BuildOptions options) {
-        this.store = store;
+    StageWork(
+            Containers containers,
+            BuildDisks disks,
+            BuildOptions options,
+            BuildClient client,
+            BuildProgress progress) {
         this.disks = disks;
-        this.vm = vm;
         this.options = options;
+        this.client = client;
+        this.progress = progress;
+        store = containers.images().steps();
+        home = containers.node().home();
+        vm = new BuildVm(containers, disks, progress);
     }
 
     static boolean isProxy(String argument) {
@@ -123,8 +152,7 @@ final class StageWork {
                 }
             }
             if (command != null) {
-                byte[] script = command.script.getBytes(StandardCharsets.UTF_8);
-                disk = run(disk, forGuest, script, container(stage, command.words));
+                disk = run(stage, disk, forGuest, command);
             }
             stage.disk(disk);
             return disk;
@@ -157,33 +185,70 @@ final class StageWork {
         // Paths in the commands have one character per byte.
         byte[] script =
                 ("set -e\n" + String.join("\n", fixes)).getBytes(StandardCharsets.ISO_8859_1);
-        return run(disk, List.of(archive), script, container);
+        return vm.run(
+                disk,
+                withScripts(List.of(archive), Map.of(SCRIPT, script)),
+                container,
+                List.of(),
+                () -> new SecretMask(List.of()));
     }
 
     private BuildDisks.Disk run(
-            BuildDisks.Disk disk,
-            List<Path> archives,
-            byte[] script,
-            Map<String, @Nullable Object> container)
+            BuildStage stage, BuildDisks.Disk disk, List<Path> archives, Command command)
             throws DockerException, IOException, InterruptedException {
-        List<Path> all = new ArrayList<>(archives);
-        if (script.length > 0) {
-            all.add(disks.newFile());
-            try (TarArchiveOutputStream tar =
-                    DiskFolder.archive(Files.newOutputStream(all.getLast()))) {
-                TarArchiveEntry entry = new TarArchiveEntry(SCRIPT.substring(1));
-                entry.setMode(0755);
-                entry.setSize(script.length);
-                tar.putArchiveEntry(entry);
-                tar.write(script);
-                tar.closeArchiveEntry();
-            }
+        try (MountDisks mounts = new MountDisks(disks, command.mounts);
+                StepSecrets secrets = new StepSecrets(command.mounts)) {
+            mounts.addBinds();
+            // As in BuildKit, --no-cache empties each cache mount once.
+            mounts.addCaches(store.mounts(), key -> usedCaches.add(key) && !stage.cached, progress);
+            secrets.fetch(client, home);
+            mounts.addSecrets(secrets);
+            Map<String, byte[]> scripts =
+                    Map.of(
+                            SCRIPT,
+                            command.script.getBytes(StandardCharsets.UTF_8),
+                            MountDisks.SCRIPT,
+                            mounts.script(secrets));
+            return vm.run(
+                    disk,
+                    withScripts(archives, scripts),
+                    container(stage, secrets.withVariables(command.words), command.offline),
+                    mounts.devices(),
+                    secrets::newMask);
         }
-        return vm.run(disk, all, container);
     }
 
-    private Map<String, @Nullable Object> container(BuildStage stage, List<String> words)
-            throws DockerException {
+    /** Adds an archive that has those of some scripts that are not empty, by their paths. */
+    private List<Path> withScripts(List<Path> archives, Map<String, byte[]> scripts)
+            throws IOException {
+        if (scripts.values().stream().allMatch(script -> script.length == 0)) {
+            return archives;
+        }
+        List<Path> all = new ArrayList<>(archives);
+        all.add(disks.newFile());
+        try (TarArchiveOutputStream tar =
+                DiskFolder.archive(Files.newOutputStream(all.getLast()))) {
+            for (Map.Entry<String, byte[]> each : scripts.entrySet()) {
+                if (each.getValue().length > 0) {
+                    TarArchiveEntry entry = new TarArchiveEntry(each.getKey().substring(1));
+                    entry.setMode(0755);
+                    addFile(tar, entry, each.getValue());
+                }
+            }
+        }
+        return all;
+    }
+
+    static void addFile(TarArchiveOutputStream tar, TarArchiveEntry entry, byte[] content)
+            throws IOException {
+        entry.setSize(content.length);
+        tar.putArchiveEntry(entry);
+        tar.write(content);
+        tar.closeArchiveEntry();
+    }
+
+    private Map<String, @Nullable Object> container(
+            BuildStage stage, List<String> words, boolean offline) throws DockerException {
         Map<String, String> variables = new LinkedHashMap<>(options.arguments());
         variables.keySet().removeIf(name -> !isProxy(name));
         variables.putAll(stage.variables());
@@ -195,7 +260,11 @@ final class StageWork {
         container.put("Env", lines);
         container.put("WorkingDir", stage.config.text("WorkingDir"));
         container.put("User", stage.config.text("User"));
-        container.put("HostConfig", options.host());
+        Map<String, @Nullable Object> host = new LinkedHashMap<>(options.host());
+        if (offline) {
+            host.put("NetworkMode", "none");
+        }
+        container.put("HostConfig", host);
         return container;
     }
 }

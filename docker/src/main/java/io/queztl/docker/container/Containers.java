@@ -2,6 +2,7 @@ package io.queztl.docker.container;
 
 import io.queztl.api.VmDefinition;
 import io.queztl.api.control.Operation;
+import io.queztl.api.spec.VmSpecBuilder;
 import io.queztl.base.CommandException;
 import io.queztl.base.DebugLog;
 import io.queztl.base.ErrorCode;
@@ -24,6 +25,7 @@ import io.queztl.node.LocalNode;
 import io.queztl.store.vm.OutputLog;
 import io.queztl.store.vm.StoredVm;
 import io.queztl.store.vm.VmStore;
+import io.queztl.vmm.config.DiskConfig;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.nio.file.Path;
@@ -165,6 +167,7 @@ public final class Containers implements ImageUse {
                 name,
                 image,
                 body,
+                List.of(),
                 warnings,
                 folder -> {
                     // The image may be deleted before the first start.
@@ -173,16 +176,22 @@ public final class Containers implements ImageUse {
                 });
     }
 
-    /** Creates a container with any free name, and with a disk that is not the image's. */
-    public Container create(StoredImages.Stored image, Fields body, Disk disk)
+    /**
+     * Creates a container with any free name, and with a disk that is not the image's.
+     *
+     * @param more further disks of its VM
+     */
+    public Container create(
+            StoredImages.Stored image, Fields body, List<DiskConfig> more, Disk disk)
             throws DockerException, IOException {
-        return create("", image, body, warning -> {}, disk);
+        return create("", image, body, more, warning -> {}, disk);
     }
 
     private Container create(
             String name,
             StoredImages.Stored image,
             Fields body,
+            List<DiskConfig> more,
             Consumer<String> warnings,
             Disk disk)
             throws DockerException, IOException {
@@ -198,9 +207,11 @@ public final class Containers implements ImageUse {
         try {
             VmDefinition definition =
                     request.definition(id, volumes).named(name.isEmpty() ? null : name);
+            VmSpecBuilder spec = definition.spec().toBuilder();
+            more.forEach(spec::device);
             vm =
                     node.create(
-                            definition,
+                            more.isEmpty() ? definition : definition.withSpec(spec.build()),
                             id,
                             draft -> {
                                 disk.create(draft.folder());

@@ -13,8 +13,10 @@ import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Deque;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /** A root folder and the paths in it. Symbolic links are followed within the tree only. */
@@ -170,11 +172,22 @@ public final class BuildTree {
 
     /** The files that a path with wildcards names, sorted. Only folders on its way are read. */
     public List<Match> matching(String pattern) throws IOException {
+        return matching(pattern, false);
+    }
+
+    /**
+     * @param deep whether {@code **} is any number of folders, rather than one name
+     */
+    List<Match> matching(String pattern, boolean deep) throws IOException {
         if (pattern.length() > IgnoreRules.MAX_PATTERN) {
             throw tooLong(names(pattern));
         }
         List<Match> found = List.of(new Match(List.of(), root));
         for (String part : IgnoreRules.names(pattern)) {
+            if (deep && part.equals("**")) {
+                found = withFoldersBelow(found);
+                continue;
+            }
             Glob glob = Glob.isPattern(part) ? Glob.ofName(part) : null;
             List<Match> next = new ArrayList<>();
             for (Match folder : found) {
@@ -186,15 +199,39 @@ public final class BuildTree {
                     BuildFile target = file.isLink() ? resolve(names).file() : null;
                     next.add(new Match(names, target == null ? file : target));
                 }
-                if (next.size() > MAX_MATCHES) {
-                    throw new DockerfileException(
-                            "a wildcard matches more than the limit of %d files"
-                                    .formatted(MAX_MATCHES));
-                }
+                checkCount(next.size());
             }
             found = next;
         }
         return found;
+    }
+
+    private static void checkCount(int matches) {
+        if (matches > MAX_MATCHES) {
+            throw new DockerfileException(
+                    "a wildcard matches more than the limit of %d files".formatted(MAX_MATCHES));
+        }
+    }
+
+    private static List<Match> withFoldersBelow(List<Match> tops) throws IOException {
+        Set<Match> all = new LinkedHashSet<>();
+        for (Match top : tops) {
+            if (top.file.isFolder() && all.add(top)) {
+                walk(
+                        top.file,
+                        "",
+                        true,
+                        (path, file) -> {
+                            if (file.isFolder()) {
+                                List<String> names = new ArrayList<>(top.names);
+                                names.addAll(IgnoreRules.names(path));
+                                all.add(new Match(names, file));
+                                checkCount(all.size());
+                            }
+                        });
+            }
+        }
+        return List.copyOf(all);
     }
 
     private static List<Map.Entry<String, BuildFile>> matching(

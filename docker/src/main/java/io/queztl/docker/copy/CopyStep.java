@@ -23,9 +23,9 @@ import org.jspecify.annotations.Nullable;
  * @param target an absolute path
  * @param into whether the target is a folder even if it does not exist
  * @param chown the value of {@code --chown}; empty without it
- * @param mode the value of {@code --chmod}; negative without it
+ * @param mode the value of {@code --chmod}
  */
-public record CopyStep(List<Source> sources, String target, boolean into, String chown, int mode)
+public record CopyStep(List<Source> sources, String target, boolean into, String chown, Chmod mode)
         implements FileStep {
     /** Reads an archive that {@code ADD} unpacks. */
     @FunctionalInterface
@@ -51,7 +51,7 @@ public record CopyStep(List<Source> sources, String target, boolean into, String
         try (DataOutputStream out =
                 new DataOutputStream(
                         new DigestOutputStream(OutputStream.nullOutputStream(), sum))) {
-            text(out, String.join("\0", target, "" + into, chown, "" + mode));
+            text(out, String.join("\0", target, "" + into, chown, mode.key()));
             for (Source source : sources) {
                 text(out, "source " + (source.archive != null) + source.keepsOwners);
                 BuildTree.Visitor digest =
@@ -135,7 +135,7 @@ public record CopyStep(List<Source> sources, String target, boolean into, String
     private record Copier(
             StageFiles files,
             @Nullable Owner owner,
-            int mode,
+            Chmod mode,
             boolean unpacks,
             Map<Object, Object> identities) {
         void content(BuildFile source, BuildFile folder, List<String> path) throws IOException {
@@ -180,7 +180,10 @@ public record CopyStep(List<Source> sources, String target, boolean into, String
 
         private FileNode described(BuildFile source) {
             FileNode from = source.node();
-            int permissions = mode < 0 || source.isLink() ? from.permissions() : mode;
+            int permissions =
+                    source.isLink()
+                            ? from.permissions()
+                            : mode.apply(from.permissions(), source.isFolder());
             FileNode node =
                     new FileNode(from.kind(), permissions)
                             .owned(

@@ -10,6 +10,12 @@ public interface FileStep {
     /** Makes the change. */
     void applyTo(StageFiles files) throws IOException;
 
+    /** Creates a folder with a mode and an owner. */
+    static FileStep folder(String path, int mode, int user, int group) {
+        return files ->
+                files.folder(BuildTree.names(path), Owner.ROOT).node().owned(mode, user, group);
+    }
+
     /** {@code WORKDIR}: missing folders are created, and belong to the current {@code USER}. */
     static FileStep workingFolder(String path, String user) {
         return files -> files.folder(BuildTree.names(path), Owner.ofUser(user, files.tree()));

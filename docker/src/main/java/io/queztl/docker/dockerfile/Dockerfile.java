@@ -36,6 +36,7 @@ public final class Dockerfile {
                     "VOLUME",
                     "WORKDIR");
     private static final Set<String> WITH_DOCUMENTS = Set.of("RUN", "COPY", "ADD");
+    private static final Set<String> REPEATED_FLAGS = Set.of("mount", "exclude");
     private static final Set<String> NO_TRIGGERS = Set.of("ONBUILD", "FROM", "MAINTAINER");
 
     private static final Pattern DIRECTIVE =
@@ -174,6 +175,7 @@ public final class Dockerfile {
 
     /** Collects the leading flags, and returns where the rest starts. */
     private int flags(String text, Map<String, String> flags) {
+        Map<String, List<String>> values = new LinkedHashMap<>();
         int at = 0;
         while (text.startsWith("--", at)) {
             int end = Words.end(text, at, escape);
@@ -182,8 +184,13 @@ public final class Dockerfile {
             if (flag[0].isEmpty()) {
                 break;
             }
-            flags.put(flag[0], flag.length > 1 ? flag[1] : "true");
+            values.computeIfAbsent(flag[0], _ -> new ArrayList<>())
+                    .add(flag.length > 1 ? flag[1] : "true");
         }
+        values.forEach((name, all) ->
+                flags.put(
+                        name,
+                        REPEATED_FLAGS.contains(name) ? String.join("\n", all) : all.getLast()));
         return at;
     }
 

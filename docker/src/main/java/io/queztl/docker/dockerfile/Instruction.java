@@ -9,7 +9,8 @@ import org.jspecify.annotations.Nullable;
  * One instruction, before variables are substituted.
  *
  * @param name in capitals
- * @param flags such as {@code from} of {@code --from=0}; the values still have their quotes
+ * @param flags such as {@code from} of {@code --from=0}; the values still have their quotes, and
+ *     those of a flag that may be repeated are joined by line feeds
  * @param text everything after the flags, with continuation lines joined
  * @param documents the here-documents that follow it
  * @param line where it starts, counted from 1
@@ -39,6 +40,16 @@ public record Instruction(
         return null;
     }
 
+    /** The values of a flag that may be repeated, before substitution. */
+    public List<String> values(String flag) {
+        return flags.getOrDefault(flag, "").lines().toList();
+    }
+
+    /** The message for an error of this instruction. */
+    public String failure(@Nullable String reason) {
+        return "line %d: %s failed: %s".formatted(line, name, reason);
+    }
+
     /** The words of either form, before substitution. */
     public List<String> words() {
         List<String> array = array();
@@ -57,7 +68,10 @@ public record Instruction(
     @Override
     public String toString() {
         StringBuilder all = new StringBuilder(name);
-        flags.forEach((flag, value) -> all.append(" --").append(flag).append('=').append(value));
+        flags.forEach((flag, value) -> {
+            String start = " --" + flag + "=";
+            all.append(start).append(value.replace("\n", start));
+        });
         return all.append(' ').append(text).toString();
     }
 }

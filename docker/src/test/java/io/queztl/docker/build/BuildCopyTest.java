@@ -100,8 +100,8 @@ class BuildCopyTest {
                 .step(
                         new StageConfig(new Fields(Map.of())),
                         line.contains("--from")
-                                ? disk(tar(0, "t/a.jar", "1", "t/x/b.jar", "2"))
-                                : null);
+                                ? sources.ofDisk(disk(tar(0, "t/a.jar", "1", "t/x/b.jar", "2")))
+                                : sources.context());
     }
 
     /** The changes to a disk that has /app, /usr/lib, a link /lib, a file /file and a user. */
@@ -195,6 +195,14 @@ class BuildCopyTest {
                     COPY --from=a /t/*.jar /y.jar   | y.jar 7:8 750
                     COPY --from=a --chown=0 t/x /   | b.jar 0:0 750
                     COPY --from=a / /app            | app/t/ 0:0 755, app/t/a.jar 7:8 750, app/t/x/ 0:0 755, app/t/x/b.jar 7:8 750
+                    COPY --link --chmod=a+X,u-w c d /n/ | n/ 0:0 755, n/b 0:0 551, n/c 0:0 551
+                    COPY --parents d/b r/*/so /app  | app/d/ 0:0 750, app/d/b 0:0 750, app/r/ 0:0 755, app/r/lib/ 0:0 755, app/r/lib/so 0:0 750
+                    COPY --parents r/./lib/so /usr  | usr/lib/so 0:0 750
+                    COPY --parents=false d/b /app   | app/b 0:0 750
+                    COPY --parents --from=a **/b.jar /app | app/t/ 0:0 755, app/t/x/ 0:0 755, app/t/x/b.jar 7:8 750
+                    COPY --parents --from=a /t/./** /app  | app/a.jar 7:8 750, app/x/ 0:0 755, app/x/b.jar 7:8 750
+                    COPY --exclude=x --from=a t /app      | app/a.jar 7:8 750
+                    COPY --exclude=c --exclude=**/so c d r /app | app/b 0:0 750, app/lib/ 0:0 755
                     """)
     void copy_writesOnlyWhatItChanges(String line, String expected) throws Exception {
         receiveExample();
@@ -213,6 +221,11 @@ class BuildCopyTest {
                     COPY f /                  | cannot replace the file '/file' with a folder
                     COPY --chown=nobody c /   | no user or group 'nobody'
                     COPY --chmod=9 c /        | octal
+                    COPY --chmod=u+q c /      | such as u+x
+                    COPY --link=maybe c /     | true or false
+                    COPY --parents d/none /   | stat d/none: file does not exist
+                    ADD --parents c /         | parents' of ADD
+                    ADD --checksum=sha256:0 c / | only to a URL
                     COPY --nope c /           | nope' of COPY
                     """)
     void impossibleCopy_isRefused(String line, String message) throws Exception {

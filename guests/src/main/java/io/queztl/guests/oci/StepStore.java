@@ -33,11 +33,11 @@ import java.util.UUID;
 public final class StepStore {
     private static final String LOCK = "steps";
     private static final String RECORD = ".json";
-    private static final Duration MAX_AGE = Duration.ofDays(30);
+    static final Duration MAX_AGE = Duration.ofDays(30);
     private static final long MAX_BYTES = 16L << 30;
 
     /** Steps use at most one part in this many of the available space. */
-    private static final int PARTS = 4;
+    static final int PARTS = 4;
 
     private final CacheFolder cache;
     private final long maxBytes;
@@ -97,6 +97,11 @@ public final class StepStore {
     StepStore(CacheFolder cache, long maxBytes) {
         this.cache = cache;
         this.maxBytes = maxBytes;
+    }
+
+    /** Returns the other part of the build cache. */
+    public CacheDisks mounts() {
+        return new CacheDisks(cache, maxBytes);
     }
 
     Path folder() {
@@ -179,7 +184,7 @@ public final class StepStore {
     }
 
     /**
-     * Deletes all steps.
+     * Deletes all steps and cache mounts.
      *
      * @return the bytes freed
      */
@@ -193,6 +198,7 @@ public final class StepStore {
                         Files.deleteIfExists(folder().resolve(each.id() + RECORD));
                     }
                     sweep(List.of());
+                    mounts().clear();
                     return before - bytes();
                 });
     }
@@ -202,8 +208,8 @@ public final class StepStore {
         List<Step> kept = new ArrayList<>(list());
         Instant old = Instant.now().minus(MAX_AGE);
         long room = folder().toFile().getUsableSpace();
-        long most = Math.min(maxBytes, (room + bytes()) / PARTS);
-        while (!kept.isEmpty() && (kept.getLast().used().isBefore(old) || bytes() > most)) {
+        long most = Math.min(maxBytes, (room + stepBytes()) / PARTS);
+        while (!kept.isEmpty() && (kept.getLast().used().isBefore(old) || stepBytes() > most)) {
             Files.deleteIfExists(folder().resolve(kept.removeLast().id() + RECORD));
             sweep(kept);
         }
@@ -228,8 +234,14 @@ public final class StepStore {
         }
     }
 
-    /** Returns the space that all steps use, not counting disks shared with stored images. */
+    /**
+     * Returns the space that the build cache uses, not counting disks shared with stored images.
+     */
     public long bytes() throws IOException {
+        return stepBytes() + mounts().bytes();
+    }
+
+    private long stepBytes() throws IOException {
         Map<Object, List<Path>> names = new HashMap<>();
         try (var files = Files.list(folder())) {
             for (Path file : files.toList()) {
@@ -261,7 +273,7 @@ public final class StepStore {
     /**
      * Returns a file's allocated size; 0 for an image's disk, which has links outside this folder.
      */
-    private static long bytes(Path path, int names) throws IOException {
+    static long bytes(Path path, int names) throws IOException {
         int links = Objects.requireNonNull((Integer) Files.getAttribute(path, "unix:nlink"));
         if (links > names && path.toString().endsWith(".raw")) {
             return 0;

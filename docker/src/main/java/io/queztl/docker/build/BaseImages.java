@@ -1,0 +1,47 @@
+package io.queztl.docker.build;
+
+import io.queztl.api.spec.ImageReference;
+import io.queztl.docker.http.DockerException;
+import io.queztl.docker.image.StoredImages;
+import io.queztl.guests.oci.BuildDisks;
+import java.io.IOException;
+import java.util.HashMap;
+import java.util.Map;
+
+/** The images that a build names with {@code FROM} and {@code --from}. */
+final class BaseImages {
+    private final StoredImages images;
+    private final BuildDisks disks;
+    private final BuildOptions options;
+    private final BuildClient client;
+    private final Map<String, BuildDisks.Disk> linked = new HashMap<>();
+
+    BaseImages(StoredImages images, BuildDisks disks, BuildOptions options, BuildClient client) {
+        this.images = images;
+        this.disks = disks;
+        this.options = options;
+        this.client = client;
+    }
+
+    /** An image of the store, pulled first if necessary. */
+    StoredImages.Stored get(String word) throws DockerException, IOException {
+        String name = options.images().getOrDefault(word, word);
+        StoredImages.Stored existing = options.pull() ? null : images.find(name);
+        if (existing != null) {
+            return existing;
+        }
+        ImageReference reference = ImageReference.parse(name);
+        images.store().as(client.login(reference)).pull(reference);
+        return images.get(reference.toString());
+    }
+
+    /** The disk of an image, which stays the same throughout the build. */
+    BuildDisks.Disk disk(String word) throws DockerException, IOException {
+        BuildDisks.Disk disk = linked.get(word);
+        if (disk == null) {
+            disk = disks.of(get(word).image());
+            linked.put(word, disk);
+        }
+        return disk;
+    }
+}

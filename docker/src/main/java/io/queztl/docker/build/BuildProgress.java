@@ -1,0 +1,21 @@
+package io.queztl.docker.build;
+
+import java.io.IOException;
+
+/** Tells the client what a build does. */
+public interface BuildProgress {
+    /** An instruction begins; the calls that follow are about it. */
+    void step(int number, int total, String instruction) throws IOException;
+
+    /** The result of the instruction comes from the cache. */
+    void cached() throws IOException;
+
+    /** The id of an image or a container, which only the classic client shows. */
+    void detail(String text) throws IOException;
+
+    /** What a command has printed, or a remark of the builder. */
+    void output(byte[] bytes, boolean errors) throws IOException;
+
+    /** Something that the user asked for has no effect. */
+    void warning(String text) throws IOException;
+}
