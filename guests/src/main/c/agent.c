@@ -6,6 +6,7 @@
  *         [PROGRAM ARGUMENTS...]
  *   agent -a FOLDER BLOCK
  *   agent -g FOLDER
+ *   agent -r [PATH...]
  *
  *   PROGRAM  is run at once, and its end is the agent's; without one, the agent stays.
  *   -a  sets the extended attributes of what was unpacked in FOLDER from the tar archive that
@@ -14,6 +15,7 @@
  *   -g  enlarges the ext4 file system at FOLDER to the size of its disk, which is standard input
  *   -n  PROGRAM has no input
  *   -p  PROGRAM has a terminal of its own, which the agent carries
+ *   -r  relays Unix sockets at these paths, or else TCP ports, by its standard input and output
  *   -s  limits, groups and capabilities of PROGRAM
  *   -t  PROGRAM has the streams that the agent has, a terminal or not, and no agent
  */
@@ -325,6 +327,7 @@ static int begin(int count, char **words)
     while ((file = SYS(open, "/dev/null", O_RDWR, 0)) >= 0 && file <= 2);
     if (file > 2) SYS(close, file);
     if (count == 3 && same(words[1], "-g")) return grow(words[2]);
+    if (count >= 2 && same(words[1], "-r")) return relay(words + 2, count - 2);
     if (count == 4 && same(words[1], "-a")) {
         const char *block = words[3];
         return !set_attributes(words[2], (long)read_number(&block) << 16);

@@ -76,6 +76,10 @@ void note_command(int process);
 /* attributes.c: false if not all could be set. */
 int set_attributes(const char *folder, long at);
 
+/* relay.c */
+int relay(char **paths, int count); /* of Unix sockets at these paths; without any, of TCP ports */
+void await_relays(const char *settings); /* those that the settings name */
+
 /* session.c */
 void port_opened(int port);
 int session_start(uint32_t id, int flags, int rows, int columns, const struct program *program);

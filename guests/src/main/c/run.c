@@ -144,6 +144,7 @@ void become(const struct program *program)
     const char *name = program->words[0];
     const char *settings = program->settings;
     if (next_setting(&settings, 'r')) report_start();
+    await_relays(program->settings);
     if (program->folder && *program->folder && SYS(chdir, program->folder) < 0) {
         refuse(program->folder, "the working folder cannot be entered", CANNOT_RUN);
     }

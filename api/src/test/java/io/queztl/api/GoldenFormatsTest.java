@@ -31,7 +31,7 @@ class GoldenFormatsTest {
     private static final Home HOME = new Home(System.getenv());
 
     @ParameterizedTest
-    @ValueSource(strings = {"stock", "image", "kernel", "debian", "disk", "firmware"})
+    @ValueSource(strings = {"stock", "image", "relay", "kernel", "debian", "disk", "firmware"})
     void description_isWrittenBackWithEveryMember(String guest) throws Exception {
         String golden = golden("spec-" + guest + ".json");
         VmSpec spec = VmSpecJson.read(golden, guest, HOME);

@@ -70,7 +70,7 @@ public final class DockerService implements Closeable {
     /** Starts listening. */
     public static DockerService open(LocalNode node, ClusterEngines cluster, Path folder)
             throws IOException {
-        Containers containers = new Containers(node, cluster);
+        Containers containers = new Containers(node, cluster, folder.resolve(SOCKET));
         DockerService service =
                 new DockerService(
                         PrivateListener.open(folder.resolve(SOCKET)), containers, cluster);

@@ -35,7 +35,7 @@ public final class TestEngine {
 
     public static Containers containers() {
         LocalNode node = new LocalNode(home());
-        return new Containers(node, ClusterEngines.none(node));
+        return new Containers(node, ClusterEngines.none(node), Path.of("unused"));
     }
 
     public static Routes routes() {

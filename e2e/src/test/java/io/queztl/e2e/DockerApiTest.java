@@ -119,13 +119,6 @@ class DockerApiTest extends DockerFixture {
         assertThat(done("volume", "ls", "-q")).isEmpty();
     }
 
-    private Queztl.Result python(String script) throws Exception {
-        ProcessBuilder builder = builder().command("/usr/bin/python3", "-c", script, image);
-        Process process = builder.redirectErrorStream(true).start();
-        String out = new String(process.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
-        return new Queztl.Result(process.waitFor(), out, "");
-    }
-
     @Test
     void pythonClient_runsAContainer() throws Exception {
         Prerequisites.require(

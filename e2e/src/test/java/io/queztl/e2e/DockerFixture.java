@@ -103,6 +103,14 @@ abstract class DockerFixture extends OwnFoldersFixture {
         return new Queztl.Result(process.exitValue(), out, Files.readString(err));
     }
 
+    /** Runs a script whose argument is the image. */
+    Queztl.Result python(String script) throws Exception {
+        ProcessBuilder builder = builder().command("/usr/bin/python3", "-c", script, image);
+        Process process = builder.redirectErrorStream(true).start();
+        String out = new String(process.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
+        return new Queztl.Result(process.waitFor(), out, "");
+    }
+
     String done(String... arguments) throws Exception {
         Queztl.Result result = docker("", arguments);
         assertThat(result.status()).as(result.toString()).isZero();

@@ -19,6 +19,7 @@ import io.queztl.vmm.config.ShareConfig;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
+import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
@@ -43,6 +44,11 @@ final class LocalVolumes implements VolumeService {
     @Override
     public VolumeInfo create(String name, Map<String, String> labels) {
         return volumes.create(name, labels);
+    }
+
+    @Override
+    public VolumeInfo createOnFolder(String name, Map<String, String> labels, Path folder) {
+        return volumes.createOnFolder(name, labels, folder);
     }
 
     @Override

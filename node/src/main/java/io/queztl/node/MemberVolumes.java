@@ -2,6 +2,7 @@ package io.queztl.node;
 
 import io.queztl.api.resource.VolumeInfo;
 import io.queztl.api.resource.VolumeService;
+import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
@@ -26,6 +27,11 @@ final class MemberVolumes implements VolumeService {
     @Override
     public VolumeInfo create(String name, Map<String, String> labels) {
         return local.create(name, labels);
+    }
+
+    @Override
+    public VolumeInfo createOnFolder(String name, Map<String, String> labels, Path folder) {
+        return local.createOnFolder(name, labels, folder);
     }
 
     @Override

@@ -4,6 +4,7 @@ import io.queztl.api.control.ControlServer;
 import io.queztl.api.spec.Guest;
 import io.queztl.api.spec.HealthCheck;
 import io.queztl.api.spec.ProcessSettings;
+import io.queztl.api.spec.RelaySettings;
 import io.queztl.api.spec.VmSpec;
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
@@ -29,6 +30,7 @@ import io.queztl.runner.cpu.SelectedAccelerator;
 import io.queztl.runner.migration.IncomingMigration;
 import io.queztl.runner.migration.MigrationControl;
 import io.queztl.runner.migration.SourceVm;
+import io.queztl.runner.relay.Relays;
 import io.queztl.runner.start.BuiltVm;
 import io.queztl.runner.start.PrebootedGuest;
 import io.queztl.runner.start.StartContext;
@@ -121,6 +123,7 @@ final class GuestRun {
         OptionalInt pipedStatus;
         try (ShutdownHook _ = ShutdownHook.add("queztl-shutdown", this::shutDown);
                 streams;
+                Relays _ = startRelays();
                 HealthProbes probes =
                         HealthProbes.start(
                                 health,
@@ -147,6 +150,13 @@ final class GuestRun {
         }
         vm.finish();
         return ending(outcome, pipedStatus);
+    }
+
+    private @Nullable Relays startRelays() {
+        RelaySettings settings = RelaySettings.of(spec.guest());
+        return settings == null
+                ? null
+                : Relays.start(context.home(), settings, lastingAgent, announced, this::warn);
     }
 
     private void start(@Nullable HealthProbes probes, boolean dropPrivileges) {

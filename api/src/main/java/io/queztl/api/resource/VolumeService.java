@@ -1,6 +1,7 @@
 package io.queztl.api.resource;
 
 import io.queztl.base.CommandException;
+import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
@@ -9,6 +10,14 @@ import org.jspecify.annotations.Nullable;
 public interface VolumeService {
     /** Creates a volume. If it exists, returns it unchanged, as Docker does. */
     VolumeInfo create(String name, Map<String, String> labels);
+
+    /**
+     * Creates a volume whose files are those of a folder of the host. Deleting the volume keeps
+     * them. If it exists, returns it unchanged.
+     *
+     * @throws CommandException if there is no such folder
+     */
+    VolumeInfo createOnFolder(String name, Map<String, String> labels, Path folder);
 
     /**
      * Creates a disk volume: an empty ext4 file system on a disk of its own, for one VM at a time.

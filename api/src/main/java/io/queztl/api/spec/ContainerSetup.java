@@ -20,6 +20,7 @@ import org.jspecify.annotations.Nullable;
  * @param archives files that are unpacked before the command starts
  * @param process limits, groups and capabilities of its programs; null for none
  * @param dns its name servers; null for those of its network
+ * @param relay the sockets and ports that it shares; null for none
  */
 public record ContainerSetup(
         boolean readOnly,
@@ -29,7 +30,8 @@ public record ContainerSetup(
         List<String> settings,
         List<Archive> archives,
         @Nullable ProcessSettings process,
-        @Nullable DnsSettings dns) {
+        @Nullable DnsSettings dns,
+        @Nullable RelaySettings relay) {
     /** No changes to the image. */
     public static final ContainerSetup NONE =
             new ContainerSetup(false, List.of(), null, List.of(), List.of());
@@ -70,6 +72,19 @@ public record ContainerSetup(
         this(readOnly, folders, shared, hosts, settings, List.of(), null, null);
     }
 
+    /** Without shared sockets and ports. */
+    public ContainerSetup(
+            boolean readOnly,
+            List<String> folders,
+            @Nullable String shared,
+            List<String> hosts,
+            List<String> settings,
+            List<Archive> archives,
+            @Nullable ProcessSettings process,
+            @Nullable DnsSettings dns) {
+        this(readOnly, folders, shared, hosts, settings, archives, process, dns, null);
+    }
+
     /**
      * Checks the syntax.
      *
@@ -82,6 +97,7 @@ public record ContainerSetup(
         archives = List.copyOf(archives);
         process = process == null || process.isEmpty() ? null : process;
         dns = dns == null || dns.isEmpty() ? null : dns;
+        relay = relay == null || relay.isEmpty() ? null : relay;
         settings.forEach(ContainerSetup::setting);
         hosts.forEach(ContainerSetup::host);
         if (shared != null) {
@@ -92,18 +108,37 @@ public record ContainerSetup(
 
     /** Returns a copy with archives to unpack. */
     public ContainerSetup unpacking(List<Archive> files) {
-        return new ContainerSetup(readOnly, folders, shared, hosts, settings, files, process, dns);
+        return new ContainerSetup(
+                readOnly, folders, shared, hosts, settings, files, process, dns, relay);
     }
 
     /** Returns a copy with other process settings. */
     public ContainerSetup with(ProcessSettings other) {
-        return new ContainerSetup(readOnly, folders, shared, hosts, settings, archives, other, dns);
+        return new ContainerSetup(
+                readOnly, folders, shared, hosts, settings, archives, other, dns, relay);
     }
 
     /** Returns a copy with other DNS settings. */
     public ContainerSetup with(DnsSettings other) {
         return new ContainerSetup(
-                readOnly, folders, shared, hosts, settings, archives, process, other);
+                readOnly, folders, shared, hosts, settings, archives, process, other, relay);
+    }
+
+    /** Returns a copy with other shared sockets and ports. */
+    public ContainerSetup with(RelaySettings other) {
+        return new ContainerSetup(
+                readOnly, folders, shared, hosts, settings, archives, process, dns, other);
+    }
+
+    /**
+     * Encodes the agent's settings for the command.
+     *
+     * @param reportStart see {@link ProcessSettings#encodedForCommand}
+     */
+    public String commandSettings(boolean reportStart) {
+        String own =
+                (process == null ? ProcessSettings.NONE : process).encodedForCommand(reportStart);
+        return relay == null ? own : own.concat(relay.encoded());
     }
 
     /** Whether an entry of {@code /etc/hosts} names the host. */

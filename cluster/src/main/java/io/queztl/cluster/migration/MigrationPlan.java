@@ -5,6 +5,7 @@ import io.queztl.api.migration.RunnerDescription;
 import io.queztl.api.spec.AcceleratorChoice;
 import io.queztl.api.spec.DiskVolumes;
 import io.queztl.api.spec.Guest;
+import io.queztl.api.spec.RelaySettings;
 import io.queztl.api.spec.SharedRoot;
 import io.queztl.api.spec.VmSpec;
 import io.queztl.api.spec.VmSpecJson;
@@ -195,6 +196,9 @@ final class MigrationPlan {
     }
 
     private void addGuest() throws IOException {
+        if (RelaySettings.of(spec.guest()) instanceof RelaySettings relay) {
+            throw tied(relay.tie());
+        }
         switch (spec.guest()) {
             case Guest.Kernel given when RestoredState.of(vm.folder()).isTrusted() -> {
                 attachIfPresent(given.kernel(), "kernel");

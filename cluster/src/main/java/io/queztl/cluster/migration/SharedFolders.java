@@ -63,6 +63,11 @@ final class SharedFolders {
             }
         } else if (declared.contains(name)) {
             volumes.add(name);
+        } else if (VolumeStore.boundFolder(share.folder()) instanceof Path bound) {
+            throw new CommandException(
+                    ErrorCode.CONFLICT,
+                    "its volume '%1$s' is the folder %2$s of its host; if the volume is the same storage on both nodes, add '--shared %1$s'."
+                            .formatted(name, bound));
         } else {
             VolumeInfo volume = node.volumes().get(name);
             List<String> others = otherUsers(node, vm, volume);

@@ -12,6 +12,7 @@ import io.queztl.cluster.storage.RbdVolumes;
 import io.queztl.cluster.storage.VolumeMirror;
 import io.queztl.images.disk.RbdName;
 import io.queztl.store.volume.VolumeStore;
+import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
@@ -58,6 +59,11 @@ final class ClusterVolumes implements VolumeService {
     @Override
     public VolumeInfo create(String name, Map<String, String> labels) {
         return local.create(name, labels);
+    }
+
+    @Override
+    public VolumeInfo createOnFolder(String name, Map<String, String> labels, Path folder) {
+        return local.createOnFolder(name, labels, folder);
     }
 
     @Override

@@ -3,6 +3,7 @@ package io.queztl.cluster.view;
 import io.queztl.api.VmDefinition;
 import io.queztl.api.spec.Guest;
 import io.queztl.api.spec.PlacementSpec;
+import io.queztl.api.spec.RelaySettings;
 import io.queztl.api.spec.VmSpec;
 import io.queztl.api.spec.VolumePaths;
 import io.queztl.base.CommandException;
@@ -47,6 +48,9 @@ final class FailoverRules {
     /** Checks what does not depend on the cluster. */
     static void check(VmSpec spec, PlacementSpec.Ha ha) {
         spec.devices().forEach(device -> check(device, ha));
+        if (RelaySettings.of(spec.guest()) instanceof RelaySettings relay) {
+            throw refusal(relay.tie(), "use a network of the cluster");
+        }
         switch (spec.guest()) {
             case Guest.Image image when image.persist() != null -> throw persistent();
             case Guest.Debian debian when debian.persist() != null -> throw persistent();

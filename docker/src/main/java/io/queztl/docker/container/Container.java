@@ -172,13 +172,25 @@ public record Container(StoredVm vm, Fields about, Home home) {
         return about.object("HostConfig");
     }
 
-    /** "bridge" or "none"; null if it was created in a named network. */
+    /**
+     * "bridge", "host" or "none"; null if it was created in a named network, or in another
+     * container's.
+     */
     @Nullable String builtInNetwork() throws DockerException {
         return switch (host().text("NetworkMode")) {
             case "", "default", "bridge" -> "bridge";
             case "none" -> "none";
+            case SharedNetwork.HOST -> SharedNetwork.HOST;
             default -> null;
         };
+    }
+
+    /** The id of the container whose network it has joined; null if there is none. */
+    @Nullable String networkOwner() throws DockerException {
+        String mode = host().text("NetworkMode");
+        return mode.startsWith(SharedNetwork.CONTAINER)
+                ? mode.substring(SharedNetwork.CONTAINER.length())
+                : null;
     }
 
     /** The named networks that it is in now, or will join at its next start. */

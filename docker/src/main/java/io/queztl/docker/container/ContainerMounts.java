@@ -1,6 +1,7 @@
 package io.queztl.docker.container;
 
 import io.queztl.api.resource.VolumeInfo;
+import io.queztl.api.spec.RelaySettings;
 import io.queztl.api.spec.Volume;
 import io.queztl.docker.http.DockerException;
 import io.queztl.docker.http.Fields;
@@ -17,6 +18,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
+import java.util.TreeSet;
 
 /**
  * The binds, volumes and tmpfs folders of a new container. For each path the first of these counts:
@@ -24,6 +26,15 @@ import java.util.TreeMap;
  * {@code Config.Volumes} and the image's {@code VOLUME}. Nothing is made before {@link #create}.
  */
 final class ContainerMounts {
+    /**
+     * These sources mean the engine that runs the container, even if the host has another there.
+     */
+    private static final Set<String> ENGINE =
+            Set.of("/var/run/docker.sock", "/run/docker.sock", "/var/run/docker.sock.raw");
+
+    private static final int FILE_TYPE = 0170000;
+    private static final int SOCKET = 0140000;
+
     /** Sorted by target, so that a mount comes after the mounts that contain it. */
     private final Map<String, MountPoint> points = new TreeMap<>();
 
@@ -32,6 +43,9 @@ final class ContainerMounts {
 
     /** The labels of new volumes, by their names. */
     private final Map<String, Map<String, String>> labels = new HashMap<>();
+
+    /** The targets of the binds that are Unix sockets. */
+    private final Set<String> sockets = new TreeSet<>();
 
     private final Set<String> newVolumes = new HashSet<>();
     private final Map<String, Object> declared = new LinkedHashMap<>();
@@ -106,18 +120,28 @@ final class ContainerMounts {
         }
         if (point.isBind()) {
             Path source = path(point.source());
-            if (Files.exists(source)
+            if (ENGINE.contains(MountPoint.clean(point.source())) || isSocket(source)) {
+                sockets.add(point.target());
+            } else if (Files.exists(source)
                     && !Files.isDirectory(source)
                     && !Files.isRegularFile(source)) {
                 throw new DockerException(
                         DockerException.NOT_IMPLEMENTED,
-                        ("--volume %s is not supported: it is neither folder nor file, and a VM"
-                                        + " cannot share sockets or devices; connect over TCP.")
+                        ("--volume %s is not supported: a VM cannot share devices or pipes;"
+                                        + " bind a folder, a file or a socket.")
                                 .formatted(source));
             }
         }
         points.put(free(point.target()), point);
         labels.putIfAbsent(point.source(), volumeLabels);
+    }
+
+    private static boolean isSocket(Path path) {
+        try {
+            return ((int) Files.getAttribute(path, "unix:mode") & FILE_TYPE) == SOCKET;
+        } catch (IOException e) {
+            return false;
+        }
     }
 
     private static Path path(String source) throws DockerException {
@@ -154,6 +178,7 @@ final class ContainerMounts {
         }
         if (point.isBind()
                 && !mount.object("BindOptions").flag("CreateMountpoint")
+                && !ENGINE.contains(MountPoint.clean(source))
                 && !Files.exists(path(source))) {
             throw DockerException.invalid(wrong + "bind source path does not exist: " + source);
         }
@@ -209,6 +234,23 @@ final class ContainerMounts {
         return List.copyOf(points.values());
     }
 
+    /**
+     * The binds that are Unix sockets.
+     *
+     * @param engine the socket of this engine
+     */
+    List<RelaySettings.Socket> sockets(Path engine) {
+        return points.values().stream()
+                .filter(point -> sockets.contains(point.target()))
+                .map(point ->
+                        new RelaySettings.Socket(
+                                ENGINE.contains(MountPoint.clean(point.source()))
+                                        ? engine
+                                        : Path.of(point.source()),
+                                point.target()))
+                .toList();
+    }
+
     /** Each tmpfs as {@code PATH[:OPTIONS]}. */
     List<String> tmpfs() {
         return tmpfs.entrySet().stream()
@@ -226,6 +268,9 @@ final class ContainerMounts {
     List<Volume> create(Volumes volumes) throws DockerException, IOException {
         List<Volume> mounts = new ArrayList<>();
         for (MountPoint point : points.values()) {
+            if (sockets.contains(point.target())) {
+                continue;
+            }
             Path folder;
             if (point.isBind()) {
                 folder = path(point.source());

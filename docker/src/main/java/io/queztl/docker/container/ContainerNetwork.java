@@ -9,6 +9,7 @@ import io.queztl.docker.http.DockerException;
 import io.queztl.docker.http.Fields;
 import io.queztl.docker.network.Networks;
 import io.queztl.vmm.config.DeviceConfig;
+import io.queztl.vmm.config.Membership;
 import io.queztl.vmm.config.NetConfig;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
@@ -16,10 +17,13 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
 
 /** The network interfaces and published ports of a new container. */
 final class ContainerNetwork {
     private static final Set<String> DEFAULT = Set.of("", "default", "bridge");
+    private static final NetConfig DEFAULT_CARD =
+            new NetConfig(new NetConfig.UserLink(UserNetworkOptions.DEFAULT), null, 0, null);
 
     private final Networks networks;
     private final Memberships memberships;
@@ -28,6 +32,7 @@ final class ContainerNetwork {
     private final Fields host;
     private final Fields endpoints;
     private final Consumer<String> warnings;
+    private final @Nullable SharedNetwork shared;
 
     /**
      * @param body of the request
@@ -38,6 +43,7 @@ final class ContainerNetwork {
             Networks networks,
             Memberships memberships,
             PortRanges ranges,
+            SharedNetwork.Others others,
             Consumer<String> warnings)
             throws DockerException {
         this.networks = networks;
@@ -47,6 +53,36 @@ final class ContainerNetwork {
         host = body.object("HostConfig");
         endpoints = body.object("NetworkingConfig").object("EndpointsConfig");
         this.warnings = warnings;
+        shared = SharedNetwork.of(body, others, warnings);
+    }
+
+    /** The network that the container shares; null if it has only its own. */
+    @Nullable SharedNetwork shared() {
+        return shared;
+    }
+
+    /** Gives a container the interfaces of the network's owner, without its addresses and ports. */
+    private static List<DeviceConfig> like(Container owner) {
+        List<DeviceConfig> devices = new ArrayList<>();
+        for (NetConfig card : owner.spec().devices(NetConfig.class)) {
+            if (card.link() instanceof NetConfig.UserLink link) {
+                List<Membership> networks =
+                        link.networks().stream()
+                                .map(each ->
+                                        new Membership(
+                                                each.network(), List.of(), null, each.links()))
+                                .toList();
+                devices.add(
+                        new NetConfig(
+                                        new NetConfig.UserLink(
+                                                link.options().withForwards(List.of())),
+                                        null,
+                                        0,
+                                        null)
+                                .in(networks));
+            }
+        }
+        return devices;
     }
 
     /**
@@ -55,6 +91,13 @@ final class ContainerNetwork {
      * @param exposed the container's ports, such as {@code 80/tcp}
      */
     void addTo(VmSpecBuilder spec, Set<String> exposed) throws DockerException {
+        if (shared != null) {
+            spec.devices(
+                    shared.owner() instanceof Container owner
+                            ? like(owner)
+                            : List.of(DEFAULT_CARD));
+            return;
+        }
         List<DeviceConfig> devices = new ArrayList<>();
         String mode = host.text("NetworkMode");
         List<PortForward> ports = new PortBindings(host, ranges).forwards(exposed);
@@ -92,15 +135,7 @@ final class ContainerNetwork {
                                 + " container is alone: create one with 'docker network create' and"
                                 + " name it with --network.");
             }
-            devices.add(
-                    addressed(
-                            new NetConfig(
-                                    new NetConfig.UserLink(UserNetworkOptions.DEFAULT),
-                                    null,
-                                    0,
-                                    null),
-                            ofDefault,
-                            true));
+            devices.add(addressed(DEFAULT_CARD, ofDefault, true));
         }
         for (Map.Entry<String, Fields> each : joined.entrySet()) {
             NetworkInfo network = networks.get(each.getKey());

@@ -7,6 +7,7 @@ import io.queztl.api.spec.Guest;
 import io.queztl.api.spec.HealthCheckSpec;
 import io.queztl.api.spec.ImageOverrides;
 import io.queztl.api.spec.ProcessSettings;
+import io.queztl.api.spec.RelaySettings;
 import io.queztl.api.spec.Restart;
 import io.queztl.api.spec.VmSpec;
 import io.queztl.api.spec.VmSpecBuilder;
@@ -50,11 +51,16 @@ final class ContainerRequest {
         this.network = network;
     }
 
-    /** The VM, without a name. This creates its volumes. */
-    VmDefinition definition(String id, Volumes volumes) throws DockerException, IOException {
+    /**
+     * The VM, without a name. This creates its volumes.
+     *
+     * @param engine the socket of this engine
+     */
+    VmDefinition definition(String id, Volumes volumes, Path engine)
+            throws DockerException, IOException {
         ContainerResources resources = new ContainerResources(host);
         VmSpecBuilder spec =
-                VmSpec.builder(guest(Container.shortId(id)))
+                VmSpec.builder(guest(Container.shortId(id), engine))
                         .cpus(resources.cpus())
                         .memoryBytes(resources.memory())
                         .limits(resources.limits())
@@ -82,7 +88,7 @@ final class ContainerRequest {
      */
     Fields about(String id) throws DockerException {
         Map<String, @Nullable Object> merged = new LinkedHashMap<>(config.members());
-        Object hostConfig = merged.remove("HostConfig");
+        merged.remove("HostConfig");
         Object networking = merged.remove("NetworkingConfig");
         merged.put("Entrypoint", entrypoint());
         merged.put("Cmd", command());
@@ -114,7 +120,11 @@ final class ContainerRequest {
         about.put("version", 1);
         about.put("Image", config.text("Image"));
         about.put("Config", merged);
-        about.put("HostConfig", hostConfig == null ? Map.of() : hostConfig);
+        about.put(
+                "HostConfig",
+                network.shared() instanceof SharedNetwork sharing
+                        ? sharing.stored(host)
+                        : host.members());
         about.put("NetworkingConfig", networking == null ? Map.of() : networking);
         about.put("Mounts", mounts.points().stream().map(MountPoint::stored).toList());
         return new Fields(about);
@@ -147,7 +157,7 @@ final class ContainerRequest {
         return own.isEmpty() && !changed ? image.config().texts("Cmd") : own;
     }
 
-    private Guest guest(String hostName) throws DockerException {
+    private Guest guest(String hostName, Path engine) throws DockerException {
         Map<String, Optional<String>> variables = new LinkedHashMap<>();
         for (String each : config.texts("Env")) {
             int equals = each.indexOf('=');
@@ -167,7 +177,7 @@ final class ContainerRequest {
                         orNull(config.text("WorkingDir")),
                         orNull(config.text("User")),
                         ""),
-                surroundings(),
+                surroundings(engine),
                 Objects.requireNonNullElse(orNull(config.text("Hostname")), hostName),
                 false,
                 new Guest.Linux(null, false, false, false));
@@ -177,7 +187,11 @@ final class ContainerRequest {
         return text.isEmpty() ? null : text;
     }
 
-    private ContainerSetup surroundings() throws DockerException {
+    private ContainerSetup surroundings(Path engine) throws DockerException {
+        SharedNetwork sharing = network.shared();
+        // As in Docker, the owner of a network has the names for all that join it.
+        Fields names =
+                sharing != null && sharing.owner() instanceof Container owner ? owner.host() : host;
         List<String> settings = new ArrayList<>();
         host.strings("Sysctls").forEach((name, value) -> settings.add(name + "=" + value));
         if (config.isSet("Domainname")) {
@@ -188,14 +202,17 @@ final class ContainerRequest {
                         host.flag("ReadonlyRootfs"),
                         mounts.tmpfs(),
                         shared == 0 ? null : String.valueOf(shared),
-                        host.texts("ExtraHosts"),
+                        names.texts("ExtraHosts"),
                         settings)
                 .with(process())
                 .with(
+                        new RelaySettings(
+                                mounts.sockets(engine), sharing == null ? null : sharing.peer()))
+                .with(
                         new DnsSettings(
-                                host.texts("Dns"),
-                                host.texts("DnsSearch"),
-                                host.texts("DnsOptions")));
+                                names.texts("Dns"),
+                                (host.isSet("DnsSearch") ? host : names).texts("DnsSearch"),
+                                (host.isSet("DnsOptions") ? host : names).texts("DnsOptions")));
     }
 
     private ProcessSettings process() throws DockerException {

@@ -48,6 +48,7 @@ public final class Containers implements ImageUse {
     private static final Duration ARRIVAL_GRACE = Duration.ofSeconds(3);
 
     private final LocalNode node;
+    private final Path engineSocket;
     private final MigratedContainers migrated;
     private final StoredImages images;
     private final Volumes volumes;
@@ -56,8 +57,13 @@ public final class Containers implements ImageUse {
     private final AutoRemoval autoRemoval;
     private volatile Consumer<Container> started = container -> {};
 
-    /** The containers of a node. */
-    public Containers(LocalNode node, ClusterEngines cluster) {
+    /**
+     * The containers of a node.
+     *
+     * @param engineSocket what a container gets that binds {@code /var/run/docker.sock}
+     */
+    public Containers(LocalNode node, ClusterEngines cluster, Path engineSocket) {
+        this.engineSocket = engineSocket.toAbsolutePath();
         this.node = node;
         migrated = new MigratedContainers(cluster);
         images = new StoredImages(node.home());
@@ -199,14 +205,20 @@ public final class Containers implements ImageUse {
                 new ContainerMounts(image.config(), body, other -> get(other).mounts());
         ContainerNetwork network =
                 new ContainerNetwork(
-                        body, networks, new Memberships(node.store()), portRanges, warnings);
+                        body,
+                        networks,
+                        new Memberships(node.store()),
+                        portRanges,
+                        this::get,
+                        warnings);
         ContainerRequest request = new ContainerRequest(image, body, mounts, network);
         requireFree(name);
         String id = VmStore.newId();
         StoredVm vm = null;
         try {
             VmDefinition definition =
-                    request.definition(id, volumes).named(name.isEmpty() ? null : name);
+                    request.definition(id, volumes, engineSocket)
+                            .named(name.isEmpty() ? null : name);
             VmSpecBuilder spec = definition.spec().toBuilder();
             more.forEach(spec::device);
             vm =
@@ -263,6 +275,7 @@ public final class Containers implements ImageUse {
      */
     public void start(Container container)
             throws DockerException, IOException, InterruptedException {
+        requireNetworkOwner(container);
         CommandException failure = null;
         try {
             node.start(container.id(), line -> {});
@@ -288,6 +301,16 @@ public final class Containers implements ImageUse {
             node.call(container.id(), new Operation.Begun());
         } catch (CommandException e) {
             DebugLog.ended(Containers.class, "the wait for a command that has already exited", e);
+        }
+    }
+
+    private void requireNetworkOwner(Container container) throws DockerException {
+        if (container.networkOwner() instanceof String id
+                && !(find(id) instanceof Container owner && owner.vm().running())) {
+            throw new CommandException(
+                    ErrorCode.CONFLICT,
+                    "cannot join network of a non running container: %s; start that one first."
+                            .formatted(id));
         }
     }
 

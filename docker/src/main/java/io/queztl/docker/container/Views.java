@@ -173,6 +173,9 @@ public final class Views {
     private Map<String, Object> networks(Container container, boolean addresses)
             throws DockerException {
         Map<String, Object> all = new LinkedHashMap<>();
+        if (container.networkOwner() != null) {
+            return all; // clients look at the owner's
+        }
         String builtIn = container.builtInNetwork();
         if (builtIn != null) {
             Map<String, @Nullable Object> endpoint = endpoint(networks.id(builtIn), "", null);

@@ -9,6 +9,7 @@ import io.queztl.docker.http.Filters;
 import io.queztl.docker.http.HttpExchange;
 import io.queztl.docker.http.Routes;
 import io.queztl.docker.image.StoredImages;
+import io.queztl.store.network.AddressPool;
 import java.io.IOException;
 import java.time.Instant;
 import java.util.ArrayList;
@@ -25,6 +26,8 @@ import org.jspecify.annotations.Nullable;
 public final class NetworkRoutes {
     private static final String BRIDGE = "bridge";
     private static final String NONE = "none";
+    private static final String HOST = "host";
+    private static final List<String> BUILT_IN = List.of(BRIDGE, HOST, NONE);
 
     private final Networks networks;
     private final Endpoints endpoints;
@@ -63,9 +66,13 @@ public final class NetworkRoutes {
                         "Options",
                         Map.of(),
                         "Config",
-                        name.equals(NONE)
+                        !name.equals(BRIDGE)
                                 ? List.of()
-                                : List.of(addresses("127.0.0.0/8", "127.0.0.1"))));
+                                : List.of(
+                                        addresses(
+                                                "127.0.0.0/8",
+                                                "127.0.0.1",
+                                                AddressPool.of(Map.of())))));
         return members;
     }
 
@@ -76,7 +83,7 @@ public final class NetworkRoutes {
         members.put("Id", id);
         members.put("Created", created);
         members.put("Scope", "local");
-        members.put("Driver", driver.equals(NONE) ? "null" : BRIDGE);
+        members.put("Driver", driver.equals(NONE) ? "null" : driver);
         members.put("EnableIPv6", false);
         members.put("Internal", false);
         members.put("Attachable", false);
@@ -97,7 +104,7 @@ public final class NetworkRoutes {
                         network.id(),
                         network.created().toString(),
                         BRIDGE,
-                        network.labels());
+                        AddressPool.otherLabels(network.labels()));
         members.put("Internal", network.internal());
         members.put(
                 "IPAM",
@@ -107,17 +114,22 @@ public final class NetworkRoutes {
                         "Options",
                         Map.of(),
                         "Config",
-                        List.of(addresses(network.subnet(), network.gateway()))));
+                        List.of(
+                                addresses(
+                                        network.subnet(),
+                                        network.gateway(),
+                                        AddressPool.of(network.labels())))));
         return members;
     }
 
     /** Compose takes an empty range, unlike a null, for a network that has changed. */
-    private static Map<String, @Nullable Object> addresses(String subnet, String gateway) {
+    private static Map<String, @Nullable Object> addresses(
+            String subnet, String gateway, AddressPool pool) {
         Map<String, @Nullable Object> members = new LinkedHashMap<>();
         members.put("Subnet", subnet);
-        members.put("IPRange", null);
+        members.put("IPRange", pool.range());
         members.put("Gateway", gateway);
-        members.put("AuxiliaryAddresses", null);
+        members.put("AuxiliaryAddresses", pool.excluded().isEmpty() ? null : pool.excluded());
         return members;
     }
 
@@ -125,12 +137,12 @@ public final class NetworkRoutes {
         Filters filters =
                 Filters.of(exchange, "name", "id", "driver", "type", "scope", "label", "dangling");
         List<Map<String, Object>> all = new ArrayList<>();
-        for (String name : List.of(BRIDGE, NONE)) {
+        for (String name : BUILT_IN) {
             if (matches(
                             filters,
                             name,
                             networks.id(name),
-                            name.equals(NONE) ? "null" : BRIDGE,
+                            name.equals(NONE) ? "null" : name,
                             Map.of())
                     && filters.any("type", "builtin"::equals)
                     && filters.values("dangling").isEmpty()) {
@@ -170,7 +182,7 @@ public final class NetworkRoutes {
 
     private void inspect(HttpExchange exchange) throws DockerException, IOException {
         String word = exchange.name("id");
-        for (String name : List.of(BRIDGE, NONE)) {
+        for (String name : BUILT_IN) {
             if (word.equals(name) || word.length() >= 12 && networks.id(name).startsWith(word)) {
                 exchange.json(200, builtIn(name));
                 return;
@@ -193,12 +205,20 @@ public final class NetworkRoutes {
                     DockerException.CONFLICT,
                     "network with name %s already exists".formatted(name));
         }
-        List<Fields> addresses = body.object("IPAM").objects("Config");
+        List<Fields> addresses = new ArrayList<>();
+        for (Fields each : body.object("IPAM").objects("Config")) {
+            // The warning about --ipv6 covers its subnet.
+            if (!body.flag("EnableIPv6") || !each.text("Subnet").contains(":")) {
+                addresses.add(each);
+            }
+        }
         Fields first = addresses.isEmpty() ? new Fields(Map.of()) : addresses.getFirst();
         if (addresses.size() > 1) {
             exchange.warn(
                     "--subnet (IPAM.Config) is applied only once: a network has one subnet; create a network for each.");
         }
+        AddressPool pool =
+                new AddressPool(orNull(first.text("IPRange")), first.strings("AuxiliaryAddresses"));
         NetworkInfo created =
                 networks.service()
                         .create(
@@ -207,7 +227,11 @@ public final class NetworkRoutes {
                                         orNull(first.text("Subnet")),
                                         orNull(first.text("Gateway")),
                                         body.flag("Internal"),
-                                        body.strings("Labels")));
+                                        pool.addedTo(body.strings("Labels"))));
+        if (created.spansCluster() && !pool.isWhole()) {
+            exchange.warn(
+                    "--ip-range and --aux-address (IPAM.Config) are not applied: a cluster assigns the addresses of its networks; fix them with --ip.");
+        }
         exchange.json(
                 201, Map.of("Id", created.id(), "Warning", String.join("\n", exchange.warnings())));
     }

@@ -20,6 +20,7 @@ import io.queztl.docker.http.Routes;
 import io.queztl.docker.request.GuestOutput;
 import io.queztl.linux.Terminal;
 import java.io.IOException;
+import java.io.InputStream;
 import java.io.OutputStream;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
@@ -146,6 +147,7 @@ public final class ExecRoutes {
         if (request.texts("Cmd").isEmpty()) {
             throw new DockerException(DockerException.BAD_REQUEST, "No exec command specified");
         }
+        DetachKeys _ = DetachKeys.parse(request.text("DetachKeys"));
         byte[] random = new byte[ID_BYTES];
         RandomGenerator.of("SecureRandom").nextBytes(random);
         String id = HexFormat.of().formatHex(random);
@@ -195,14 +197,16 @@ public final class ExecRoutes {
             OutputStream out = stream(connection, raw, Frames.OUTPUT);
             OutputStream errors = stream(connection, raw, Frames.ERRORS);
             OutputStream nothing = OutputStream.nullOutputStream();
-            try {
+            try (DetachableClient client = new DetachableClient(connection)) {
+                InputStream typed =
+                        terminal
+                                ? client.in(DetachKeys.parse(request.text("DetachKeys")))
+                                : connection.in();
                 status =
                         program.run(
-                                request.flag("AttachStdin")
-                                        ? InputSource.of(connection.in())
-                                        : null,
-                                request.flag("AttachStdout") ? out : nothing,
-                                request.flag("AttachStderr") ? errors : nothing);
+                                request.flag("AttachStdin") ? InputSource.of(typed) : null,
+                                request.flag("AttachStdout") ? client.out(out) : nothing,
+                                request.flag("AttachStderr") ? client.out(errors) : nothing);
             } catch (CommandException e) {
                 errors.write((e.getMessage() + "\n").getBytes(StandardCharsets.UTF_8));
             }
@@ -289,7 +293,7 @@ public final class ExecRoutes {
         members.put("OpenStdout", exec.request.flag("AttachStdout"));
         members.put("CanRemove", false);
         members.put("ContainerID", exec.container.id());
-        members.put("DetachKeys", "");
+        members.put("DetachKeys", exec.request.text("DetachKeys"));
         members.put("Pid", 0);
         exchange.json(200, members);
     }

@@ -18,6 +18,7 @@ import io.queztl.store.vm.OutputLog;
 import io.queztl.store.vm.OutputReader;
 import java.io.Closeable;
 import java.io.IOException;
+import java.io.InputStream;
 import java.io.OutputStream;
 import java.time.Duration;
 import java.time.Instant;
@@ -167,14 +168,19 @@ public final class StreamRoutes {
                                 .measure(container.id(), Instant.EPOCH, false, false)
                                 .end();
         Long before = exchange.flag("stream") ? container.endedRuns() : null;
+        DetachKeys keys = DetachKeys.parse(exchange.query("detachKeys"));
         AtomicBoolean over = new AtomicBoolean();
         try (ContainerOutput recorded = new ContainerOutput(engines, located, position, before)) {
             HttpConnection connection = exchange.hijack(terminal);
             boolean input = exchange.flag("stdin") && container.openStdin();
+            InputStream typed =
+                    terminal && input
+                            ? keys.watch(connection.in(), connection::close)
+                            : connection.in();
             Thread forwarder =
                     Thread.ofVirtual()
                             .name("queztl-docker-input")
-                            .start(() -> forwardInput(container, connection, input, over));
+                            .start(() -> forwardInput(container, typed, input, over));
             OutputStream all = connection.out();
             OutputStream out = terminal ? all : Frames.stream(all, Frames.OUTPUT);
             OutputStream err = terminal ? all : Frames.stream(all, Frames.ERRORS);
@@ -200,19 +206,17 @@ public final class StreamRoutes {
 
     /** Forwards the client's input. Its end does not end the output. */
     private void forwardInput(
-            ContainerState container,
-            HttpConnection connection,
-            boolean input,
-            AtomicBoolean over) {
+            ContainerState container, InputStream typed, boolean input, AtomicBoolean over) {
         byte[] bytes = new byte[ExecFrames.MAX];
         try (ContainerInput stdin = new ContainerInput(engines, container.id(), over)) {
             int n;
-            while ((n = connection.read(bytes, 0, bytes.length)) >= 0) {
+            while ((n = typed.read(bytes)) >= 0) {
                 if (input) {
                     stdin.write(bytes, n);
                 }
             }
-            if (input && container.stdinOnce()) {
+            // As in Docker, a terminal stays open for the next client.
+            if (input && container.stdinOnce() && !container.terminal()) {
                 stdin.write(bytes, 0);
             }
         } catch (IOException e) {

@@ -7,11 +7,15 @@ import io.queztl.docker.http.Filters;
 import io.queztl.docker.http.HttpExchange;
 import io.queztl.docker.http.Routes;
 import io.queztl.docker.image.StoredImages;
+import io.queztl.store.volume.VolumeStore;
 import java.io.IOException;
+import java.nio.file.InvalidPathException;
+import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /** {@code /volumes}: named folders that outlive containers. */
@@ -59,7 +63,11 @@ public final class VolumeRoutes {
         members.put(
                 "Labels", damage == null ? volume.labels() : Map.of(StoredImages.DAMAGED, damage));
         members.put("Scope", "local");
-        members.put("Options", null);
+        members.put(
+                "Options",
+                VolumeStore.boundFolder(volume.folder()) instanceof Path bound
+                        ? Map.of("type", "none", "o", "bind", "device", bound.toString())
+                        : null);
         members.put("Status", null);
         members.put("UsageData", null);
         members.put("ClusterVolume", null);
@@ -102,15 +110,38 @@ public final class VolumeRoutes {
 
     private void create(HttpExchange exchange) throws DockerException, IOException {
         Fields body = new Fields(exchange.json());
-        String name = body.text("Name");
-        Map<String, String> labels = body.strings("Labels");
+        boolean anonymous = body.text("Name").isEmpty();
+        String name = anonymous ? Volumes.anonymousName() : body.text("Name");
+        Map<String, String> labels =
+                anonymous ? Volumes.anonymous(body.strings("Labels")) : body.strings("Labels");
+        Map<String, String> options = body.strings("DriverOpts");
         exchange.json(
                 201,
                 describe(
-                        name.isEmpty()
-                                ? volumes.service()
-                                        .create(Volumes.anonymousName(), Volumes.anonymous(labels))
-                                : volumes.service().create(name, labels)));
+                        options.isEmpty()
+                                ? volumes.service().create(name, labels)
+                                : volumes.service()
+                                        .createOnFolder(name, labels, boundFolder(options))));
+    }
+
+    /**
+     * Reads {@code type=none,o=bind,device=FOLDER}; as for mount(8), the type of a bind does not
+     * matter.
+     */
+    private static Path boundFolder(Map<String, String> options) throws DockerException {
+        List<String> flags = List.of(options.getOrDefault("o", "").split(",", -1));
+        if (!Set.of("type", "o", "device").containsAll(options.keySet())
+                || !Set.of("bind", "rbind", "rw", "defaults").containsAll(flags)
+                || flags.stream().noneMatch(flag -> flag.endsWith("bind"))) {
+            throw new DockerException(
+                    DockerException.NOT_IMPLEMENTED,
+                    "--opt (DriverOpts) is supported only as type=none, o=bind and device=FOLDER; mount other storage on the host, and name that folder.");
+        }
+        try {
+            return Path.of(options.getOrDefault("device", ""));
+        } catch (InvalidPathException e) {
+            throw DockerException.invalid("invalid device in --opt: %s.".formatted(e.getReason()));
+        }
     }
 
     private void inspect(HttpExchange exchange) throws DockerException, IOException {

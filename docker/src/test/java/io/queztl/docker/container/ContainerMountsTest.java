@@ -3,6 +3,7 @@ package io.queztl.docker.container;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.queztl.api.spec.RelaySettings;
 import io.queztl.base.json.Json;
 import io.queztl.devices.net.user.PortForward;
 import io.queztl.docker.TestEngine;
@@ -12,9 +13,13 @@ import io.queztl.store.vm.StoredVm;
 import io.queztl.vmm.config.ShareConfig;
 import java.net.InetAddress;
 import java.net.ServerSocket;
+import java.net.StandardProtocolFamily;
+import java.net.UnixDomainSocketAddress;
+import java.nio.channels.ServerSocketChannel;
 import java.nio.file.Path;
 import java.util.List;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
@@ -50,6 +55,25 @@ class ContainerMountsTest {
                                         each.writable()))
                 .containsExactly("own /a true", "more /b false", "- /c/d true");
         assertThat(mounts.tmpfs()).containsExactly("/t:mode=1770");
+    }
+
+    @Test
+    void sockets_areThoseThatAreBound_andDockersPathMeansThisEngine(@TempDir Path folder)
+            throws Exception {
+        Path engine = folder.resolve("engine");
+        Path own = folder.resolve("own");
+        try (ServerSocketChannel server = ServerSocketChannel.open(StandardProtocolFamily.UNIX)) {
+            server.bind(UnixDomainSocketAddress.of(own));
+            String host =
+                    """
+                    {"Binds":["%s:/a:ro","%s:/folder"],"Mounts":[{"Type":"bind","Source":"/var/run/docker.sock","Target":"/b"}]}
+                    """;
+            assertThat(mounts("{}", host.formatted(own, folder)).sockets(engine))
+                    .containsExactly(
+                            new RelaySettings.Socket(own, "/a"),
+                            new RelaySettings.Socket(engine, "/b"));
+        }
+        assertThat(mounts("{}", "{}").sockets(engine)).isEmpty();
     }
 
     @ParameterizedTest

@@ -152,7 +152,7 @@ class OptionTableTest {
             delimiter = '|',
             textBlock =
                     """
-                    {"NetworkMode":"host"}          | --network host (HostConfig.NetworkMode) is not supported
+                    {"PidMode":"host"}              | --pid host (HostConfig.PidMode) is not supported
                     {"ipcmode":"container:a"}       | --ipc container:a (HostConfig.IpcMode)
                     {"Devices":[{"PathOnHost":"x"}]} | --device (HostConfig.Devices)
                     """)

@@ -213,6 +213,11 @@ public final class AgentSession implements AutoCloseable {
         }
     }
 
+    /** Whether the program has exited, its agent is gone, or the session is closed. */
+    public synchronized boolean isFinished() {
+        return finished;
+    }
+
     /** Its exit status, if it has exited. */
     public OptionalInt status() {
         return end.isDone() ? OptionalInt.of(end.join()) : OptionalInt.empty();

@@ -92,6 +92,9 @@ final class ContainerScript {
                     "remount,size=" + setup.shmSize());
         }
         lines.mount(setup.tmpfsMounts(), devices);
+        if (setup.relay() != null) {
+            setup.relay().sockets().forEach(socket -> lines.mountPoint(socket.path()));
+        }
         if (setup.readOnly()) {
             lines.readOnlyRoot(volumes);
         }
@@ -165,6 +168,15 @@ final class ContainerScript {
                     "nosuid,nodev,noexec,mode=1777" + more,
                     tmpfs.path());
         }
+    }
+
+    /** Creates the file over which the relay mounts a socket. */
+    private void mountPoint(String path) {
+        add(
+                "a socket at " + path,
+                "[ -e %1$s ] || { mkdir -p %2$s && touch %1$s; }",
+                path,
+                path.substring(0, path.lastIndexOf('/') + 1));
     }
 
     private static boolean isMounted(DeviceConfig device) {

@@ -2,7 +2,6 @@ package io.queztl.runner.boot;
 
 import io.queztl.api.spec.Guest;
 import io.queztl.api.spec.ImageConfig;
-import io.queztl.api.spec.ProcessSettings;
 import io.queztl.api.spec.VmSpec;
 import io.queztl.base.files.CacheFolder;
 import io.queztl.base.files.Home;
@@ -95,7 +94,7 @@ public final class DeferredEntrypoint {
                         streams());
         boolean reads = carried != null || terminal == null && spec.interactive();
         String setup = setup(home, config);
-        String settings = ProcessSettings.of(image).encodedForCommand(detached);
+        String settings = image.surroundings().commandSettings(detached);
         if (setup.isEmpty()) {
             return new GuestProgram(
                     argv,

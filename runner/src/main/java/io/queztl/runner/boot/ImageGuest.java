@@ -3,7 +3,6 @@ package io.queztl.runner.boot;
 import io.queztl.api.spec.Guest;
 import io.queztl.api.spec.ImageConfig;
 import io.queztl.api.spec.ImageReference;
-import io.queztl.api.spec.ProcessSettings;
 import io.queztl.api.spec.PublishedPorts;
 import io.queztl.api.spec.VmSpec;
 import io.queztl.base.CommandException;
@@ -250,7 +249,7 @@ public final class ImageGuest {
                 argv,
                 hostName == null ? HOST_NAME : hostName,
                 streams,
-                ProcessSettings.of(image).encodedForCommand(stdio.detached()),
+                image.surroundings().commandSettings(stdio.detached()),
                 ContainerScript.of(home, image.surroundings(), config.volumes(), spec.devices()));
     }
 

@@ -2,6 +2,7 @@ package io.queztl.runner.migration;
 
 import io.queztl.api.migration.RunnerDescription;
 import io.queztl.api.spec.Guest;
+import io.queztl.api.spec.RelaySettings;
 import io.queztl.vmm.config.AgentConfig;
 import io.queztl.vmm.config.BalloonConfig;
 import io.queztl.vmm.config.ConsoleConfig;
@@ -36,6 +37,9 @@ record HostNeeds(
 
     /** Adds what the guest and the devices other than disks need. */
     void add(Guest guest, List<DeviceConfig> devices) {
+        if (RelaySettings.of(guest) instanceof RelaySettings relay) {
+            obstacles.add(relay.tie());
+        }
         if (guest instanceof Guest.Firmware firmware) {
             if (TargetSpec.hasOwnRom(firmware)) {
                 files.add(firmware.firmware());

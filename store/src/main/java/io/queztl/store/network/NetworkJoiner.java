@@ -45,7 +45,11 @@ public final class NetworkJoiner {
         NamedNetwork network = store().place(info);
         NetworkPlan plan = info.spansCluster() ? store().plan() : null;
         if (plan == null) {
-            return Endpoint.join(network, address, names);
+            return Endpoint.join(
+                    network,
+                    address,
+                    names,
+                    AddressPool.of(info.labels()).within(network.subnet()));
         }
         String reserved = reservation(plan).addresses().get(info.name());
         if (reserved != null && (address == null || address.equals(reserved))) {

@@ -15,6 +15,7 @@ import java.util.Collection;
 import java.util.HexFormat;
 import java.util.List;
 import java.util.Set;
+import java.util.function.IntPredicate;
 import java.util.function.Supplier;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
@@ -57,6 +58,7 @@ public final class NetworkSettings {
         checkName(request.name());
         checkBridge(request, cluster);
         Subnet subnet = subnet(request.subnet(), existing, cluster);
+        IntPredicate _ = AddressPool.of(request.labels()).within(subnet);
         byte[] id = new byte[ID_BYTES];
         new SecureRandom().nextBytes(id);
         NetworkInfo network =

@@ -8,6 +8,7 @@ import io.queztl.api.spec.FirstBoot;
 import io.queztl.api.spec.Guest;
 import io.queztl.api.spec.ImageOverrides;
 import io.queztl.api.spec.ProcessSettings;
+import io.queztl.api.spec.RelaySettings;
 import io.queztl.api.spec.VmSpec;
 import io.queztl.devices.net.MacAddress;
 import io.queztl.devices.net.user.PortForward;
@@ -84,7 +85,8 @@ public final class HostAccess {
         harmless(ImageOverrides.class, "environment workingFolder user entrypoint");
         harmless(
                 ContainerSetup.class,
-                "readOnly folders shared hosts settings archives process dns");
+                "readOnly folders shared hosts settings archives process dns relay");
+        access(RelaySettings.class, RelaySettings::tie);
         harmless(
                 ProcessSettings.class,
                 "ulimits groups dropCapabilities addCapabilities noNewPrivileges stopSignal");

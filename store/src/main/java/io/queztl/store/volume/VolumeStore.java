@@ -127,7 +127,34 @@ public final class VolumeStore {
      * @throws CommandException if the name is invalid, or the volume cannot be saved
      */
     public VolumeInfo create(String name, Map<String, String> labels) {
-        return create(name, new VolumeFile(Instant.now(), labels, null, 0), 0);
+        return create(name, new VolumeFile(Instant.now(), labels, null, 0), Files::createDirectory);
+    }
+
+    /**
+     * Creates a volume whose {@link VolumePaths#DATA} is a symbolic link to a folder. If it exists,
+     * returns it unchanged.
+     *
+     * @throws CommandException if there is no such folder
+     */
+    public VolumeInfo createOnFolder(String name, Map<String, String> labels, Path folder) {
+        if (find(name) == null && !(folder.isAbsolute() && Files.isDirectory(folder))) {
+            throw CommandException.usage(
+                    "cannot create volume '%s' on %s: it is not the absolute path of a folder; create the folder first."
+                            .formatted(name, folder));
+        }
+        return create(
+                name,
+                new VolumeFile(Instant.now(), labels, null, 0),
+                data -> Files.createSymbolicLink(data, folder));
+    }
+
+    /** The folder of {@link #createOnFolder}; null for other volumes. */
+    public static @Nullable Path boundFolder(Path data) {
+        try {
+            return Files.readSymbolicLink(data);
+        } catch (IOException e) {
+            return null;
+        }
     }
 
     /**
@@ -138,7 +165,13 @@ public final class VolumeStore {
     public VolumeInfo createDisk(String name, Map<String, String> labels, long bytes) {
         VolumeInfo.Disk.checkSize(bytes);
         VolumeInfo volume =
-                create(name, new VolumeFile(Instant.now(), labels, VolumeFile.LOCAL, 0), bytes);
+                create(
+                        name,
+                        new VolumeFile(Instant.now(), labels, VolumeFile.LOCAL, 0),
+                        data ->
+                                EmptyDisk.write(
+                                        Files.createDirectory(data).resolve(VolumePaths.DISK),
+                                        bytes));
         volume.requireDisk();
         return volume;
     }
@@ -148,7 +181,10 @@ public final class VolumeStore {
      * VolumePaths#disk}. Until then the volume counts as damaged.
      */
     public VolumeInfo createForDisk(String name, Map<String, String> labels) {
-        return create(name, new VolumeFile(Instant.now(), labels, VolumeFile.LOCAL, 0), 0);
+        return create(
+                name,
+                new VolumeFile(Instant.now(), labels, VolumeFile.LOCAL, 0),
+                Files::createDirectory);
     }
 
     /**
@@ -158,7 +194,7 @@ public final class VolumeStore {
     public void mirror(
             String name, Instant created, Map<String, String> labels, VolumeInfo.Disk disk) {
         VolumeFile metadata = new VolumeFile(created, labels, disk.location(), disk.bytes());
-        VolumeInfo known = create(name, metadata, 0);
+        VolumeInfo known = create(name, metadata, Files::createDirectory);
         if (known.disk() instanceof VolumeInfo.Disk old && old.shared() && !old.equals(disk)) {
             try {
                 DurableFiles.write(root.resolve(name).resolve(METADATA), metadata.encode(name));
@@ -183,10 +219,12 @@ public final class VolumeStore {
         }
     }
 
-    /**
-     * @param diskBytes the size of the image file to write; 0 for none
-     */
-    private VolumeInfo create(String name, VolumeFile metadata, long diskBytes) {
+    /** Creates the {@link VolumePaths#DATA} of a new volume. */
+    private interface Content {
+        void create(Path data) throws IOException;
+    }
+
+    private VolumeInfo create(String name, VolumeFile metadata, Content content) {
         checkName(name);
         VolumeInfo existing = find(name);
         if (existing != null) {
@@ -197,10 +235,7 @@ public final class VolumeStore {
             Path work = WorkFolder.make(DataFolder.createPrivate(root), NEW);
             try {
                 Path part = Files.createDirectory(work.resolve(name));
-                Path data = Files.createDirectory(part.resolve(VolumePaths.DATA));
-                if (diskBytes > 0) {
-                    EmptyDisk.write(data.resolve(VolumePaths.DISK), diskBytes);
-                }
+                content.create(part.resolve(VolumePaths.DATA));
                 Files.createFile(part.resolve(LOCK));
                 Files.write(part.resolve(METADATA), text);
                 DurableFiles.publish(part, root.resolve(name));
@@ -290,9 +325,12 @@ public final class VolumeStore {
         if (Files.isDirectory(folder(name))) {
             return described(name, metadata);
         }
+        Object missing =
+                boundFolder(folder(name)) instanceof Path bound
+                        ? "its folder " + bound
+                        : VolumePaths.DATA;
         return Files.exists(file)
-                ? new VolumeInfo(
-                        name, folder(name), created, Map.of(), VolumePaths.DATA + " is missing")
+                ? new VolumeInfo(name, folder(name), created, Map.of(), missing + " is missing")
                 : null;
     }
 

@@ -7,10 +7,12 @@ import io.queztl.api.resource.NetworkInfo;
 import io.queztl.api.resource.NetworkRequest;
 import io.queztl.base.CommandException;
 import io.queztl.base.files.Home;
+import io.queztl.devices.net.Subnet;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
+import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -27,6 +29,26 @@ class NetworkStoreTest {
     private static NetworkRequest request(
             String name, @Nullable String subnet, @Nullable String gateway) {
         return new NetworkRequest(name, subnet, gateway, true, Map.of("a", "b"));
+    }
+
+    @Test
+    void addressPool_isKeptInLabels_andMustBeWithinTheSubnet() {
+        AddressPool pool = new AddressPool("10.1.0.8/30", Map.of("printer", "10.1.0.9"));
+        Map<String, String> labels = pool.addedTo(Map.of("a", "b"));
+        store().create(new NetworkRequest("lab", "10.1.0.0/24", null, false, labels));
+        assertThat(AddressPool.of(store().get("lab").labels())).isEqualTo(pool);
+        assertThat(AddressPool.otherLabels(labels)).containsOnlyKeys("a");
+        Subnet subnet = Subnet.parse("10.1.0.0/24");
+        assertThat(
+                        IntStream.range(subnet.base(), subnet.broadcast())
+                                .filter(pool.within(subnet))
+                                .mapToObj(Subnet::text))
+                .containsExactly("10.1.0.8", "10.1.0.10", "10.1.0.11");
+        assertThatThrownBy(() ->
+                        store().create(
+                                        new NetworkRequest(
+                                                "other", "10.2.0.0/24", null, false, labels)))
+                .hasMessageContaining("within the subnet 10.2.0.0/24");
     }
 
     @Test

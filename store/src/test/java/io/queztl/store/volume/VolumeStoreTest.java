@@ -46,6 +46,24 @@ class VolumeStoreTest {
     }
 
     @Test
+    void volumeOnAFolder_hasItsFiles_andLeavesThem() throws Exception {
+        Path folder = home.resolve("placed");
+        assertThatThrownBy(() -> store().createOnFolder("data", Map.of(), folder))
+                .hasMessageContaining("create the folder first");
+        Path file = Files.writeString(Files.createDirectory(folder).resolve("file"), "kept");
+        VolumeInfo made = store().createOnFolder("data", Map.of(), folder);
+        assertThat(made.folder().resolve("file")).hasContent("kept");
+        assertThat(VolumeStore.boundFolder(made.folder())).isEqualTo(folder);
+        Path moved = Files.move(folder, home.resolve("moved"));
+        assertThat(store().get("data").damage())
+                .isEqualTo("its folder %s is missing".formatted(folder));
+        Files.move(moved, folder);
+        store().remove(made);
+        assertThat(store().list()).isEmpty();
+        assertThat(file).hasContent("kept");
+    }
+
+    @Test
     void diskVolume_hasAnEmptyFileSystem_andOnlyGrows() throws Exception {
         VolumeInfo made = store().createDisk("data", Map.of("a", "b"), 32 << 20);
         Path file = Path.of(made.requireDisk().location());
