@@ -26,9 +26,9 @@ import java.util.concurrent.locks.ReentrantLock;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The built-in replacement for Ryuk, Testcontainers' clean-up container, which cannot run in a
- * guest because it needs the engine's socket. Tests hold a connection to it; shortly after the last
- * one closes, it deletes everything that they created.
+ * The built-in replacement for Ryuk, Testcontainers' clean-up container, which saves the start of a
+ * VM. Tests hold a connection to it; shortly after the last one closes, it deletes everything that
+ * they created.
  */
 final class Reaper implements BuiltinContainer {
     private static final long FIRST_SECONDS = 60;
