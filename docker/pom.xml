@@ -14,6 +14,8 @@
     <dependency><groupId>io.queztl</groupId><artifactId>queztl-store</artifactId></dependency>
     <dependency><groupId>io.queztl</groupId><artifactId>queztl-guests</artifactId></dependency>
     <dependency><groupId>io.queztl</groupId><artifactId>queztl-node</artifactId></dependency>
+    <!-- For the gRPC in it, which buildx speaks. -->
+    <dependency><groupId>io.queztl</groupId><artifactId>queztl-ratis</artifactId></dependency>
     <dependency><groupId>org.apache.commons</groupId><artifactId>commons-compress</artifactId></dependency>
     <dependency>
       <groupId>org.apache.sshd</groupId><artifactId>sshd-osgi</artifactId><version>2.20.1</version>

@@ -84,6 +84,18 @@ if [ "${1:-}" = --all ] && ! install_kubernetes; then
     echo "dev: the Kubernetes tests need etcd, helm, kubectl and Kubernetes' servers, or micromamba, on the PATH." >&2
 fi
 
+# Debian 12 has neither buildx nor a current Compose.
+install_docker_plugins() {
+    [ ! -e target/docker-plugins/bin/docker-buildx ] || return 0
+    command -v micromamba >/dev/null 2>&1 || return 1
+    echo "dev: installing Docker's plugins into target/docker-plugins with micromamba."
+    micromamba create -q -y -p "$PWD/target/docker-plugins" --override-channels -c conda-forge \
+        docker-buildx docker-compose
+}
+if [ "${1:-}" = --all ] && ! install_docker_plugins; then
+    echo "dev: the tests with buildx need micromamba on the PATH." >&2
+fi
+
 missing=()
 while read -r tool package; do
     [ -e "$tool" ] || command -v "$tool" >/dev/null 2>&1 || missing+=("$package")

@@ -12,6 +12,7 @@ module io.queztl.docker {
     requires io.queztl.store;
     requires io.queztl.guests;
     requires io.queztl.node;
+    requires io.queztl.ratis;
     requires org.apache.commons.compress;
     requires org.apache.sshd.osgi;
     requires java.logging;

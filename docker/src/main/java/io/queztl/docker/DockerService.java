@@ -6,6 +6,7 @@ import io.queztl.base.process.ServiceLoop;
 import io.queztl.docker.archive.ArchiveRoutes;
 import io.queztl.docker.build.BuildRoutes;
 import io.queztl.docker.build.BuildVm;
+import io.queztl.docker.buildx.BuildxRoutes;
 import io.queztl.docker.cluster.ClusterEngines;
 import io.queztl.docker.cluster.Engine;
 import io.queztl.docker.cluster.Engines;
@@ -124,6 +125,7 @@ public final class DockerService implements Closeable {
         EndpointRoutes.addTo(routes, containers, engines);
         VolumeRoutes.addTo(routes, containers.volumes());
         BuildRoutes.addTo(routes, containers);
+        BuildxRoutes.addTo(routes, containers);
         Refusals.addTo(routes);
         return routes;
     }

@@ -2,6 +2,7 @@ package io.queztl.docker;
 
 import io.queztl.api.VmInfo;
 import io.queztl.base.QueztlVersion;
+import io.queztl.docker.build.CacheRecord;
 import io.queztl.docker.cluster.Engines;
 import io.queztl.docker.container.Container;
 import io.queztl.docker.container.ContainerList;
@@ -12,7 +13,6 @@ import io.queztl.docker.http.Routes;
 import io.queztl.docker.image.ImageRoutes;
 import io.queztl.docker.image.StoredImages;
 import io.queztl.docker.volume.VolumeRoutes;
-import io.queztl.guests.oci.StepStore;
 import io.queztl.linux.UsableMemory;
 import java.io.IOException;
 import java.util.ArrayList;
@@ -43,7 +43,7 @@ public final class SystemRoutes {
         routes.add("GET", "/system/df", all::usage);
     }
 
-    /** 'Builder-Version' keeps clients from BuildKit. */
+    /** 'Builder-Version' makes clients without buildx use the classic {@code /build}. */
     private static void ping(HttpExchange exchange) throws IOException {
         exchange.answer(
                 200,
@@ -170,17 +170,16 @@ public final class SystemRoutes {
     }
 
     private List<Map<String, Object>> steps() throws IOException {
-        StepStore store = containers.images().steps();
         List<Map<String, Object>> lines = new ArrayList<>();
-        for (StepStore.Step each : store.list()) {
+        for (CacheRecord each : CacheRecord.list(containers.images().steps())) {
             Map<String, Object> line = new LinkedHashMap<>();
             line.put("ID", each.id());
-            line.put("Type", "regular");
+            line.put("Type", each.type());
             line.put("Description", "");
             line.put("InUse", false);
             line.put("Shared", false);
-            line.put("Size", store.bytes(each));
-            line.put("CreatedAt", each.time(each.key()).toString());
+            line.put("Size", each.bytes());
+            line.put("CreatedAt", each.created().toString());
             line.put("LastUsedAt", each.used().toString());
             line.put("UsageCount", 1);
             lines.add(line);

@@ -34,6 +34,8 @@ class BuildOracleTest extends DockerFixture {
 
     private static final String SMALL = "localhost/small:1";
     private static final String SHELL = "localhost/shell:1";
+    private static final String SHELL_TEXT =
+            "FROM scratch\nCOPY busybox /bin/sh\nCOPY users/ /etc/\nCMD sh\n";
     private static final String SMALL_TEXT =
             """
             FROM scratch
@@ -67,10 +69,42 @@ class BuildOracleTest extends DockerFixture {
         assertThat(rules).containsOnlyKeys(BuildahDifference.values());
     }
 
+    @Test
+    @LongTest
+    void mountsAndUnusedStages_giveBuildahsImage() throws Exception {
+        Prerequisites.require(Files.exists(Tool.find("buildah")), "buildah");
+        base(SHELL, SHELL_TEXT);
+        Path context = Files.createDirectory(folder.resolve("mounts"));
+        GeneratedContext.write(context, new Random(0), false);
+        String text =
+                """
+                FROM SHELL AS unused
+                RUN exit 1
+                FROM scratch AS data
+                COPY --chown=3:4 dir /data
+                FROM SHELL
+                RUN --mount=type=bind,source=users,target=/in --mount=type=bind,from=data,source=/data,target=/data \\
+                    --mount=type=cache,id=KEY,target=/cache --mount=type=tmpfs,target=/scratch \\
+                    cp /in/passwd /cache/kept && cp -a /data /copy && echo gone >/scratch/file
+                RUN --mount=type=cache,id=KEY,target=/other cp /other/kept /from-cache
+                """
+                        .replace("SHELL", SHELL)
+                        .replace("KEY", folder.getFileName().toString());
+        Path file = Files.writeString(context.resolve("Dockerfile"), text);
+        assertThat(error(buildah(file, List.of(), context, folder.resolve("buildah.tar"))))
+                .isEmpty();
+        done("build", "-t", "mounts:1", context.toString());
+        done("save", "-o", folder + "/queztl.tar", "mounts:1");
+        SavedImage ours = new SavedImage(folder.resolve("queztl.tar"), 07777);
+        assertThat(ours.facts).containsKeys("/from-cache", "/copy");
+        assertThat(ours.differences(new SavedImage(folder.resolve("buildah.tar"), 07777)))
+                .isEmpty();
+    }
+
     private void compare(int[] seeds) throws Exception {
         Prerequisites.require(Files.exists(Tool.find("buildah")), "buildah");
         base(SMALL, SMALL_TEXT);
-        base(SHELL, "FROM scratch\nCOPY busybox /bin/sh\nCOPY users/ /etc/\nCMD sh\n");
+        base(SHELL, SHELL_TEXT);
         List<String> failures = new ArrayList<>();
         try (ExecutorService workers = Executors.newFixedThreadPool(WORKERS)) {
             Map<Integer, Future<String>> results = new TreeMap<>();
@@ -169,11 +203,16 @@ class BuildOracleTest extends DockerFixture {
     /** Starts a build into an archive. */
     private Process buildah(GeneratedDockerfile file, Path context, Path archive) throws Exception {
         Path text = Files.writeString(archive.resolveSibling("for-buildah"), file.textForBuildah());
+        return buildah(text, file.options, context, archive);
+    }
+
+    private Process buildah(Path text, List<String> options, Path context, Path archive)
+            throws Exception {
         List<String> words =
                 new ArrayList<>(List.of("build", "-q", "--format", "docker", "--pull-never"));
         words.addAll(List.of("--isolation", "chroot", "--network", "host"));
         words.addAll(List.of("-f", text.toString(), "-t", "docker-archive:" + archive));
-        words.addAll(file.options);
+        words.addAll(options);
         words.add(context.toString());
         return buildah(words);
     }

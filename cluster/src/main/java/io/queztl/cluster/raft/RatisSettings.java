@@ -1,6 +1,7 @@
 package io.queztl.cluster.raft;
 
 import io.queztl.api.cluster.NodeAddress;
+import io.queztl.base.process.NettySettings;
 import io.queztl.base.tls.MutualTls;
 import java.nio.file.Path;
 import java.util.List;
@@ -46,13 +47,7 @@ final class RatisSettings {
         }
         // It would end the JVM if its port is taken.
         ExitUtils.disableSystemExit();
-        String netty = "org.apache.ratis.thirdparty.io.netty.";
-        System.setProperty(netty + "transport.noNative", "true");
-        System.setProperty(netty + "handler.ssl.noOpenSsl", "true");
-        System.setProperty(netty + "eventLoopThreads", "2");
-        // Netty's pools hold megabytes for each thread.
-        System.setProperty(netty + "allocator.type", "unpooled");
-        System.setProperty("org.apache.ratis.thirdparty.io.grpc.netty.useCustomAllocator", "false");
+        NettySettings.apply();
     }
 
     private final double timeScale;

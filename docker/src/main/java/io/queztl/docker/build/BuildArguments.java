@@ -30,7 +30,8 @@ final class BuildArguments {
         }
         global.replaceAll(given::getOrDefault);
         unused.addAll(given.keySet());
-        unused.removeIf(StageWork::isProxy);
+        // Tools give the latter to every engine that takes buildx.
+        unused.removeIf(name -> StageWork.isProxy(name) || name.equals("BUILDKIT_INLINE_CACHE"));
     }
 
     /** The scope before the first stage, which FROM sees. */

@@ -23,7 +23,7 @@ import java.util.List;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
-/** {@code /build}: the classic builder, without BuildKit. */
+/** {@code /build}: the builder for clients without buildx. */
 public final class BuildRoutes {
     private final Containers containers;
 
@@ -35,10 +35,6 @@ public final class BuildRoutes {
         BuildRoutes all = new BuildRoutes(containers);
         routes.add("POST", "/build", all::build);
         routes.add("POST", "/build/prune", all::prune);
-        routes.refuse(
-                "POST",
-                "/session",
-                "BuildKit is not supported; set DOCKER_BUILDKIT=0 for 'docker build'.");
     }
 
     private void build(HttpExchange exchange)
@@ -80,7 +76,7 @@ public final class BuildRoutes {
     private void prune(HttpExchange exchange) throws DockerException, IOException {
         Filters.of(exchange); // refuses every filter
         StepStore steps = containers.images().steps();
-        List<String> ids = steps.list().stream().map(StepStore.Step::id).toList();
+        List<String> ids = CacheRecord.list(steps).stream().map(CacheRecord::id).toList();
         exchange.json(200, Map.of("CachesDeleted", ids, "SpaceReclaimed", steps.clear()));
     }
 

@@ -108,6 +108,11 @@ public final class BuildSources implements Closeable {
         return new Origin(context, false);
     }
 
+    /** Whether the context has a file. */
+    public boolean has(String path) throws IOException {
+        return context.tree(path).find(path) != null;
+    }
+
     /** Holds the contents of all files that come from the client. */
     public Spool spool() {
         return spool;

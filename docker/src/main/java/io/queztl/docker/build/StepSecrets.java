@@ -29,7 +29,7 @@ import org.jspecify.annotations.Nullable;
 final class StepSecrets implements Closeable {
     static final String SERIAL = "secrets";
 
-    private static final String PREFIX = ".build-secrets-";
+    private static final String PREFIX = "step-";
 
     /** The shell lines that export the secrets with {@code env}. */
     private static final String VARIABLES = "variables";
@@ -56,7 +56,11 @@ final class StepSecrets implements Closeable {
 
     /** Deletes the archives of a daemon that was killed. */
     static void clean(Home home) throws IOException {
-        WorkFolder.clean(RuntimeFolder.of(home).path(), PREFIX);
+        WorkFolder.clean(parent(home), PREFIX);
+    }
+
+    private static Path parent(Home home) {
+        return RuntimeFolder.of(home).path().resolve(".build-secrets");
     }
 
     /** Asks the client for the values, and writes the archive. */
@@ -77,7 +81,7 @@ final class StepSecrets implements Closeable {
             }
         }
         if (!values.isEmpty()) {
-            folder = WorkFolder.make(RuntimeFolder.of(home).path(), PREFIX);
+            folder = WorkFolder.make(Files.createDirectories(parent(home)), PREFIX);
             write(folder.resolve(SERIAL));
         }
     }

@@ -32,8 +32,14 @@ public final class ArchiveTree implements TarReader.Files {
     private int entries;
     private long nameBytes;
 
-    private ArchiveTree(Spool spool) {
+    /** Begins without files, for a caller that adds them one by one. */
+    public ArchiveTree(Spool spool) {
         this.spool = spool;
+    }
+
+    /** The files so far. */
+    public BuildTree tree() {
+        return tree;
     }
 
     /**

@@ -18,16 +18,27 @@ public final class IgnoreRules {
      */
     public static boolean excludes(String rules, String path) {
         List<String> names = names(path);
-        for (String line : rules.lines().toList().reversed()) {
-            String rule = line.strip();
-            boolean exception = rule.startsWith("!");
-            if (!line.startsWith("#")
-                    && rule.length() <= MAX_PATTERN
-                    && matches(names(exception ? rule.substring(1).strip() : rule), names)) {
+        for (String pattern : patterns(rules).reversed()) {
+            boolean exception = pattern.startsWith("!");
+            if (matches(names(pattern.substring(exception ? 1 : 0)), names)) {
                 return !exception;
             }
         }
         return false;
+    }
+
+    /** The patterns of a file as clean relative paths; an exception begins with {@code !}. */
+    public static List<String> patterns(String rules) {
+        List<String> patterns = new ArrayList<>();
+        for (String line : rules.lines().toList()) {
+            String rule = line.strip();
+            String mark = rule.startsWith("!") ? "!" : "";
+            String path = String.join("/", names(rule.substring(mark.length()).strip()));
+            if (!line.startsWith("#") && rule.length() <= MAX_PATTERN && !path.isEmpty()) {
+                patterns.add(mark + path);
+            }
+        }
+        return patterns;
     }
 
     /** The names of a path, with {@code .} and {@code ..} resolved; none leads above the root. */

@@ -309,6 +309,17 @@ public final class HttpExchange {
         return connection;
     }
 
+    /** Switches the connection to another protocol, which the client must have asked for. */
+    public HttpConnection upgrade(String protocol) throws DockerException, IOException {
+        if (!header("upgrade").equals(protocol)) {
+            throw DockerException.invalid(
+                    "this request needs the header 'Upgrade: %s'.".formatted(protocol));
+        }
+        last = true;
+        head(SWITCHING, "Connection: Upgrade", "Upgrade: " + protocol);
+        return connection;
+    }
+
     /**
      * Returns the head of this request for another engine, which gets the body in chunks and closes
      * the connection after its response.

@@ -1,0 +1,185 @@
+package io.queztl.docker.buildx;
+
+import io.queztl.docker.build.BuildContext;
+import io.queztl.docker.build.BuildOptions;
+import io.queztl.docker.dockerfile.DockerfileException;
+import io.queztl.docker.grpc.Message;
+import io.queztl.docker.http.DockerException;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.TreeMap;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+import org.jspecify.annotations.Nullable;
+
+/** The options that a client gives to BuildKit's Dockerfile frontend. */
+record SolveOptions(Map<String, String> all) {
+    // Fields of the gateway's SolveRequest.
+    private static final int OPTIONS = 3;
+    private static final int INPUTS = 13;
+
+    private static final String UPLOAD = "http://buildkit-session";
+    private static final String LOCAL = "local:";
+    private static final String TARGET = "input:";
+
+    private static final Pattern ULIMIT = Pattern.compile("(\\w+)=(-?[0-9]{1,18}):(-?[0-9]{1,18})");
+
+    /** The options that are applied, and those that only serve BuildKit's own bookkeeping. */
+    private static final Pattern KNOWN =
+            Pattern.compile(
+                    "filename|target|platform|no-cache|image-resolve-mode|force-network-mode"
+                            + "|add-hosts|shm-size|ulimit|context|dockerfilekey|frontend\\.caps"
+                            + "|(build-arg|label|context|input-metadata|local-sessionid|sharedkey|vcs):.*",
+                    Pattern.DOTALL);
+
+    /**
+     * Reads those of a request. A context that is the result of another target becomes its image.
+     */
+    static SolveOptions of(Message request) throws IOException {
+        Map<String, String> images = new HashMap<>();
+        for (Message input : request.messages(INPUTS)) {
+            images.put(TARGET + input.text(1), ImageDefinition.image(input.message(2)));
+        }
+        Map<String, String> all = request.map(OPTIONS);
+        all.replaceAll((name, value) ->
+                name.startsWith("context:") ? images.getOrDefault(value, value) : value);
+        return new SolveOptions(all);
+    }
+
+    /** The items of a value with commas; none if there is no value. */
+    static List<String> list(@Nullable String value) {
+        return value == null || value.isEmpty() ? List.of() : List.of(value.split(","));
+    }
+
+    private String text(String name) {
+        return all.getOrDefault(name, "");
+    }
+
+    /** The options whose names have a prefix, without it. */
+    private Map<String, String> group(String prefix) {
+        Map<String, String> group = new TreeMap<>();
+        all.forEach((name, value) -> {
+            if (name.startsWith(prefix)) {
+                group.put(name.substring(prefix.length()), value);
+            }
+        });
+        return group;
+    }
+
+    String dockerfile() {
+        return all.getOrDefault("filename", "Dockerfile");
+    }
+
+    /** The path under which the client offers its standard input; empty if it sends folders. */
+    String upload() {
+        return text("context").startsWith(UPLOAD) ? text("context").substring(UPLOAD.length()) : "";
+    }
+
+    /** The session's names of the folders of {@code --build-context}, by the user's names. */
+    Map<String, String> folders() {
+        Map<String, String> folders = group("context:");
+        folders.values().removeIf(value -> !value.startsWith(LOCAL));
+        folders.replaceAll((_, value) -> value.substring(LOCAL.length()));
+        return folders;
+    }
+
+    /** Translates the options, and refuses those that would make another result. */
+    BuildOptions forBuilder(Map<String, BuildContext> folders) throws DockerException {
+        if (all.containsKey("requestid")) {
+            throw DockerException.invalid(
+                    "--call and --check are not supported; remove the option.");
+        }
+        if (!text("context").isEmpty() && upload().isEmpty()) {
+            throw remote("a URL as the context");
+        }
+        BuildOptions.requireThisPlatform(text("platform"));
+        boolean noCache = all.containsKey("no-cache");
+        List<String> uncached = list(text("no-cache").toLowerCase(Locale.ROOT));
+        return new BuildOptions(
+                group("build-arg:"),
+                group("label:"),
+                text("target"),
+                stage -> !noCache || !uncached.isEmpty() && !uncached.contains(stage),
+                text("image-resolve-mode").equals("pull"),
+                images(),
+                folders,
+                host(),
+                warnings());
+    }
+
+    private static DockerException remote(String what) {
+        return DockerException.invalid(
+                "%s is not supported: the engine builds only what the client sends; download it and name its folder."
+                        .formatted(what));
+    }
+
+    private Map<String, String> images() throws DockerException {
+        Map<String, String> images = new TreeMap<>();
+        for (Map.Entry<String, String> each : group("context:").entrySet()) {
+            String value = each.getValue();
+            if (value.startsWith(ImageDefinition.SCHEME)) {
+                images.put(each.getKey(), value.substring(ImageDefinition.SCHEME.length()));
+            } else if (!value.startsWith(LOCAL)) {
+                throw remote(
+                        "the source of --build-context "
+                                + DockerfileException.shown(each.getKey()));
+            }
+        }
+        // The client has removed this tag from each name.
+        Map.copyOf(images).forEach((name, image) -> images.putIfAbsent(name + ":latest", image));
+        return images;
+    }
+
+    private Map<String, @Nullable Object> host() throws DockerException {
+        Map<String, @Nullable Object> host = new LinkedHashMap<>();
+        if (text("force-network-mode").equals("none")) {
+            host.put("NetworkMode", "none");
+        }
+        host.put(
+                "ExtraHosts",
+                list(text("add-hosts")).stream().map(each -> each.replaceFirst("=", ":")).toList());
+        if (text("shm-size").matches("[0-9]{1,18}")) {
+            host.put("ShmSize", Long.valueOf(text("shm-size")));
+        } else if (!text("shm-size").isEmpty()) {
+            throw DockerException.invalid("--shm-size must be a whole number of bytes.");
+        }
+        List<Object> ulimits = new ArrayList<>();
+        for (String each : list(text("ulimit"))) {
+            Matcher limit = ULIMIT.matcher(each);
+            if (!limit.matches()) {
+                throw DockerException.invalid("--ulimit takes NAME=SOFT:HARD.");
+            }
+            ulimits.add(
+                    Map.of(
+                            "Name", limit.group(1),
+                            "Soft", Long.valueOf(limit.group(2)),
+                            "Hard", Long.valueOf(limit.group(3))));
+        }
+        host.put("Ulimits", ulimits);
+        return host;
+    }
+
+    private List<String> warnings() {
+        List<String> warnings = new ArrayList<>();
+        if (text("force-network-mode").equals("host")) {
+            warnings.add(
+                    "--network host is not applied: each RUN is a VM with a network of its own.");
+        }
+        if (all.containsKey("cache-imports")) {
+            warnings.add("--cache-from is not applied: only this host's build cache is used.");
+        }
+        for (String name : new TreeMap<>(all).keySet()) {
+            if (!KNOWN.matcher(name).matches() && !name.matches("cache-imports|cache-from")) {
+                warnings.add(
+                        "the option '%s' is not applied; leave it out."
+                                .formatted(DockerfileException.shown(name)));
+            }
+        }
+        return warnings;
+    }
+}
