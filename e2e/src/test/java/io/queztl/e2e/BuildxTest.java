@@ -44,7 +44,8 @@ class BuildxTest extends DockerFixture {
 
     @Override
     ProcessBuilder builder(String... arguments) {
-        ProcessBuilder builder = super.builder(arguments).directory(context.toFile());
+        // The fixture runs the client before the context exists.
+        ProcessBuilder builder = super.builder(arguments).directory(Files.exists(folder.resolve("context")) ? context.toFile() : null);
         builder.environment().remove("DOCKER_BUILDKIT");
         return builder;
     }

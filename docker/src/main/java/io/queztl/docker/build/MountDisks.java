@@ -104,7 +104,7 @@ final class MountDisks implements Closeable {
         for (int i = 0; i < mounts.all().size(); i++) {
             StepMounts.Mount each = mounts.all().get(i);
             if (each.is(RunMount.Type.BIND)) {
-                steps.add(StepMounts.copy(Objects.requireNonNull(each.files()), "/" + i));
+                steps.add(FileStep.mirror(Objects.requireNonNull(each.files()), String.valueOf(i)));
             }
         }
         if (!steps.isEmpty()) {

@@ -16,6 +16,16 @@ public interface FileStep {
                 files.folder(BuildTree.names(path), Owner.ROOT).node().owned(mode, user, group);
     }
 
+    /** Copies a source into the root. Unlike with {@code COPY}, a folder keeps its mode and owner. */
+    static FileStep mirror(CopyStep.Source source, String name) {
+        BuildFile parent = BuildFile.folder(Owner.ROOT, BuildFile.Origin.IMPLIED);
+        CopyStep.Source whole = new CopyStep.Source("", parent, source.keepsOwners(), null);
+        return files -> {
+            parent.children().put(name, source.file());
+            new CopyStep(List.of(whole), "/", true, "", Chmod.NONE).applyTo(files);
+        };
+    }
+
     /** {@code WORKDIR}: missing folders are created, and belong to the current {@code USER}. */
     static FileStep workingFolder(String path, String user) {
         return files -> files.folder(BuildTree.names(path), Owner.ofUser(user, files.tree()));
