@@ -45,7 +45,10 @@ class BuildxTest extends DockerFixture {
     @Override
     ProcessBuilder builder(String... arguments) {
         // The fixture runs the client before the context exists.
-        ProcessBuilder builder = super.builder(arguments).directory(Files.exists(folder.resolve("context")) ? context.toFile() : null);
+        ProcessBuilder builder =
+                super.builder(arguments)
+                        .directory(
+                                Files.exists(folder.resolve("context")) ? context.toFile() : null);
         builder.environment().remove("DOCKER_BUILDKIT");
         return builder;
     }
@@ -91,6 +94,9 @@ class BuildxTest extends DockerFixture {
                 """);
         assertThat(progress("build --no-cache -t buildx:1 --label a=b ."))
                 .contains("[5/6] COPY --link", "naming to docker.io/library/buildx:1");
+        assertThat(progress("build -t buildx:1 --label a=b .")).contains("CACHED");
+        assertThat(done("build", "-q", "--label", "a=b", "."))
+                .isEqualTo(done("inspect", "-f", "{{.Id}}", "buildx:1"));
         Tool.run(
                 super.builder(
                         "build",
@@ -104,9 +110,6 @@ class BuildxTest extends DockerFixture {
                 .containsKeys("/all/many/3/10", "/linked/2", "/parents/5/12", "Labels a")
                 .doesNotContainKeys("/all/many/3/3", "/all/many/0/21")
                 .isEqualTo(saved("classic:1").facts);
-        assertThat(progress("build -t buildx:1 --label a=b .")).contains("CACHED");
-        assertThat(done("build", "-q", "--label", "a=b", "."))
-                .isEqualTo(done("inspect", "-f", "{{.Id}}", "buildx:1"));
     }
 
     @Test

@@ -1,6 +1,7 @@
 package io.queztl.docker.copy;
 
 import java.io.IOException;
+import java.util.List;
 
 /**
  * An instruction's change to a stage's files. It is applied only if no cached step has the result.
@@ -16,7 +17,9 @@ public interface FileStep {
                 files.folder(BuildTree.names(path), Owner.ROOT).node().owned(mode, user, group);
     }
 
-    /** Copies a source into the root. Unlike with {@code COPY}, a folder keeps its mode and owner. */
+    /**
+     * Copies a source into the root. Unlike with {@code COPY}, a folder keeps its mode and owner.
+     */
     static FileStep mirror(CopyStep.Source source, String name) {
         BuildFile parent = BuildFile.folder(Owner.ROOT, BuildFile.Origin.IMPLIED);
         CopyStep.Source whole = new CopyStep.Source("", parent, source.keepsOwners(), null);
