@@ -62,7 +62,7 @@ shellcheck shellcheck
 /usr/lib/python3/dist-packages/yaml python3-yaml
 /usr/lib/python3/dist-packages/docker python3-docker
 TOOLS
-    [ "${1:-}" != --all ] || printf '%s\n' 'npm npm' 'dockerd docker.io' \
+    [ "${1:-}" != --all ] || printf '%s\n' 'zsh zsh' 'fish fish' 'npm npm' 'dockerd docker.io' \
         'runc runc' 'iptables iptables' '/usr/lib/podman/netavark netavark' '/usr/lib/podman/aardvark-dns aardvark-dns' \
         'ceph-mon ceph-mon' 'ceph-osd ceph-osd' 'ceph-mgr ceph-mgr' 'rbd ceph-common' \
         '/usr/lib/x86_64-linux-gnu/qemu/block-rbd.so qemu-block-extra'

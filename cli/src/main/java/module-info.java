@@ -25,6 +25,8 @@ module io.queztl.cli {
             info.picocli;
     opens io.queztl.cli.common to
             info.picocli;
+    opens io.queztl.cli.completion to
+            info.picocli;
     opens io.queztl.cli.group to
             info.picocli;
     opens io.queztl.cli.help to
@@ -38,6 +40,8 @@ module io.queztl.cli {
     opens io.queztl.cli.run to
             info.picocli;
     opens io.queztl.cli.snapshot to
+            info.picocli;
+    opens io.queztl.cli.space to
             info.picocli;
     opens io.queztl.cli.vm to
             info.picocli;

@@ -4,6 +4,7 @@ import org.jspecify.annotations.NullMarked;
 @NullMarked
 module io.queztl.node {
     requires io.queztl.linux;
+    requires io.queztl.images;
     requires io.queztl.devices;
     requires io.queztl.vmm;
     requires io.queztl.base;
@@ -15,4 +16,5 @@ module io.queztl.node {
     exports io.queztl.node.link;
     exports io.queztl.node.migration;
     exports io.queztl.node.serve;
+    exports io.queztl.node.space;
 }

@@ -23,8 +23,15 @@ public sealed interface StreamRequest {
      *
      * @param tailLines start this many lines before the end; null for the whole log
      * @param follow continue until the VM ends
+     * @param marked send a {@link LogMark#FRAME} before each piece of output; a node of an earlier
+     *     version sends none
      */
-    record Logs(@Nullable Long tailLines, boolean follow) implements StreamRequest {}
+    record Logs(@Nullable Long tailLines, boolean follow, boolean marked) implements StreamRequest {
+        /** Requests the log without its marks. */
+        public Logs(@Nullable Long tailLines, boolean follow) {
+            this(tailLines, follow, false);
+        }
+    }
 
     /**
      * Connects to the terminal of a running background VM: reads {@code OUTPUT} frames until the VM

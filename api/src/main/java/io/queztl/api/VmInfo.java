@@ -1,6 +1,7 @@
 package io.queztl.api;
 
 import java.util.List;
+import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -22,6 +23,9 @@ import org.jspecify.annotations.Nullable;
  * @param health {@code starting}, {@code healthy} or {@code unhealthy}, if it has a health check
  * @param node the cluster member that it is on; null without a cluster
  * @param checkpoint null unless it fails over
+ * @param image the name of its image, or else the kind of its guest in brackets; null if unknown
+ * @param command what it runs, as a shell line of limited length
+ * @param labels null if it has none
  */
 public record VmInfo(
         String name,
@@ -41,7 +45,10 @@ public record VmInfo(
         @Nullable String restart,
         @Nullable String health,
         @Nullable String node,
-        @Nullable CheckpointInfo checkpoint) {
+        @Nullable CheckpointInfo checkpoint,
+        @Nullable String image,
+        @Nullable String command,
+        @Nullable Map<String, String> labels) {
     /** The state of a VM that has never been started. */
     public static final String CREATED = "created";
 
@@ -63,7 +70,7 @@ public record VmInfo(
     /** The state of a VM that has left one node, and is not listed by the next yet. */
     public static final String MIGRATING = "migrating";
 
-    /** Creates the state of a VM without checkpoints. */
+    /** Creates the state of a VM of which only the run is known. */
     public VmInfo(
             String name,
             @Nullable Long pid,
@@ -100,6 +107,9 @@ public record VmInfo(
                 restart,
                 health,
                 node,
+                null,
+                null,
+                null,
                 null);
     }
 
@@ -123,7 +133,10 @@ public record VmInfo(
                 restart,
                 health,
                 other,
-                checkpoint);
+                checkpoint,
+                image,
+                command,
+                labels);
     }
 
     /** Returns whether the VM has a runner process. */

@@ -9,6 +9,9 @@ import io.queztl.cli.cluster.ClusterCommands;
 import io.queztl.cli.common.CommandGroup;
 import io.queztl.cli.common.Suggestion;
 import io.queztl.cli.common.Version;
+import io.queztl.cli.completion.Completer;
+import io.queztl.cli.completion.CompletionCommand;
+import io.queztl.cli.completion.KnownNames;
 import io.queztl.cli.group.GroupCommands;
 import io.queztl.cli.help.CommandList;
 import io.queztl.cli.image.ImageCommand;
@@ -24,10 +27,13 @@ import io.queztl.cli.run.RestoreRun;
 import io.queztl.cli.run.RunArguments;
 import io.queztl.cli.run.RunCommand;
 import io.queztl.cli.run.RunHelp;
+import io.queztl.cli.space.DfCommand;
+import io.queztl.cli.space.PruneCommand;
 import io.queztl.cli.vm.VmCommands;
 import io.queztl.node.LocalNode;
 import io.queztl.node.Nodes;
 import io.queztl.runner.AotTraining;
+import io.queztl.runner.ExitStatus;
 import io.queztl.runner.Failures;
 import java.io.InputStream;
 import java.io.OutputStream;
@@ -75,9 +81,27 @@ public final class Cli extends CommandGroup {
     }
 
     private static int run(Home home, HostIo io, String... arguments) {
+        if (arguments.length > 1 && arguments[0].equals(Completer.COMMAND)) {
+            return complete(home, io, List.of(arguments).subList(1, arguments.length));
+        }
         // The training run of the AOT cache uses picocli, so that the cache has its classes.
         Callable<Integer> quick = AotTraining.isRecording() ? null : quick(home, io, arguments);
         return quick == null ? execute(home, io, arguments) : Failures.guarded(io, quick);
+    }
+
+    /** Prints the candidates for the last of the words, for the scripts of {@code completion}. */
+    private static int complete(Home home, HostIo io, List<String> typed) {
+        String[] words =
+                DockerAliases.translated(typed.subList(0, typed.size() - 1).toArray(String[]::new));
+        List<String> before = List.of(words);
+        if (!before.isEmpty() && before.getFirst().equals("help")) {
+            before = before.subList(1, before.size());
+        }
+        CommandLine line = line(home, io, neededCommands(before.toArray(String[]::new)));
+        new Completer(new KnownNames(home))
+                .candidates(line.getCommandSpec(), before, typed.getLast())
+                .forEach(io.lines()::println);
+        return ExitStatus.OK;
     }
 
     /** Returns the command if it can be parsed without picocli; else null. */
@@ -124,6 +148,9 @@ public final class Cli extends CommandGroup {
             case "pool" -> PoolCommand.line(home, io);
             case "daemon" -> new CommandLine(new DaemonCommand(home, io));
             case "doctor" -> new CommandLine(new DoctorCommand(home, io));
+            case "df" -> new CommandLine(new DfCommand(home, io));
+            case "prune" -> new CommandLine(new PruneCommand(home, io));
+            case "completion" -> new CommandLine(new CompletionCommand(io));
             case "web" -> new CommandLine(new WebCommand(home, io));
             case "docker" -> new CommandLine(new DockerCommand(home, io));
             case "cluster" -> ClusterCommands.line(home, io);
@@ -157,10 +184,7 @@ public final class Cli extends CommandGroup {
             return io.fail(
                     ErrorCode.INVALID_ARGUMENT,
                     "%s%s see '%s --help'."
-                            .formatted(
-                                    errorText(e.getMessage()),
-                                    meant == null ? ";" : "; " + meant,
-                                    command));
+                            .formatted(errorText(e), meant == null ? ";" : "; " + meant, command));
         });
         line.setExecutionExceptionHandler((e, command, result) -> Failures.report(io, e));
         // An argument that starts with @ is not a file of further arguments.
@@ -204,6 +228,9 @@ public final class Cli extends CommandGroup {
         CommandLine at = e.getCommandLine();
         String word = unmatched.getUnmatched().getFirst();
         boolean option = word.startsWith("-");
+        if (at.getParent() == null && word.equals("system")) {
+            return "use 'queztl df' or 'queztl prune';";
+        }
         if (at.getParent() == null && DockerAliases.needsDockerClient(word)) {
             return "use 'docker %s' after 'export DOCKER_HOST=$(queztl docker)';".formatted(word);
         }
@@ -240,7 +267,18 @@ public final class Cli extends CommandGroup {
     }
 
     /** Turns picocli's message into the start of an error message. */
-    private static String errorText(@Nullable String message) {
+    private static String errorText(CommandLine.ParameterException e) {
+        if (e instanceof CommandLine.UnmatchedArgumentException unmatched
+                && !unmatched.isUnknownOption()) {
+            boolean command =
+                    e.getCommandLine().getCommandSpec().positionalParameters().isEmpty()
+                            && !e.getCommandLine().getSubcommands().isEmpty();
+            return "%s '%s'"
+                    .formatted(
+                            command ? "unknown command" : "unexpected argument",
+                            unmatched.getUnmatched().getFirst());
+        }
+        String message = e.getMessage();
         String m = message == null || message.isEmpty() ? "invalid arguments" : message;
         m = m.lines().findFirst().orElse(m).strip();
         if (m.endsWith(".")) {

@@ -31,14 +31,14 @@ final class DockerAliases {
             run | --pids-limit | value | -1|0 | '--sysctl kernel.pid_max=N' limits processes.
             run | --pid --ipc --uts --userns --cgroupns | value | private | a guest has its own kernel and shares no namespace with the host; leave it out.
             run | --volumes-from | value | none | name each folder with '-v FOLDER:/PATH'.
-            run | --label --label-file --cidfile | value | none | identify the VM with '--name NAME'.
+            run | --label-file | value | none | give each label with '--label NAME=VALUE'.
+            run | --cidfile | value | none | identify the VM with '--name NAME'.
             run | --domainname | value | none | use '--hostname NAME.DOMAIN'.
             run | --stop-timeout | value | none | use 'queztl stop -t SECONDS'.
             run | --attach | value | none | the guest has the streams of this command; -i passes on standard input, too.
             run | --detach-keys | value | none | Ctrl-A x ends the VM; -d starts it in the background.
             exec | --detach-keys | value | none | all keys go to the program; -d runs it in the background.
-            ps | --no-trunc | flag | .*
-            ps | -f --filter --format | value | none | 'queztl ps -q' prints names only, and --json all details.
+            ps | --format | value | none | 'queztl ps -q' prints names only, and --json all details.
             stop | -s --signal | value | (SIG)?TERM|15 | 'queztl exec NAME kill -SIGNAL PID' sends other signals.
             cp | -a --archive | flag | none | 'tar -c FILE | queztl cp - NAME:/PATH' keeps owners, too.
             cp | -L --follow-link | flag | none | links are copied as links; name the link's target.
@@ -79,8 +79,7 @@ final class DockerAliases {
                     "login",
                     "logout",
                     "port",
-                    "save",
-                    "system");
+                    "save");
 
     private DockerAliases() {}
 

@@ -3,6 +3,7 @@ package io.queztl.cli;
 import io.queztl.base.QueztlVersion;
 import io.queztl.base.files.Home;
 import io.queztl.base.process.HostIo;
+import io.queztl.cli.completion.CompletionCommand;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -10,18 +11,42 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
-import picocli.AutoComplete;
 import picocli.CommandLine;
 import picocli.CommandLine.Model.ArgSpec;
 import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Model.OptionSpec;
 import picocli.CommandLine.Model.PositionalParamSpec;
+import picocli.CommandLine.Model.UsageMessageSpec;
 
 /**
  * Generates manual pages and shell completion for packages from the options, so that they cannot
  * become outdated.
  */
 public final class ManualPages {
+    /** The end of {@code queztl(1)}. */
+    private static final String OVERVIEW =
+            """
+            .SH EXAMPLES
+            .TP
+            .B queztl run \\-it alpine:3.20
+            Runs an OCI image as a VM with its own kernel. It needs neither root nor KVM.
+            .TP
+            .B queztl run \\-d \\-\\-name web debian; queztl shell web
+            Starts Debian in the background, and opens a shell in it.
+            .SH FILES
+            .TP
+            .I ~/.local/share/queztl
+            VMs, snapshots, volumes and other data; XDG_DATA_HOME moves it.
+            .TP
+            .I ~/.cache/queztl
+            Kernels, pulled images and warm starts; XDG_CACHE_HOME moves it.
+            .SH SEE ALSO
+            The manual starts at
+            .IR docs/README.md ,
+            in the unpacked archive or in
+            .IR /usr/share/doc/queztl .
+            """;
+
     private ManualPages() {}
 
     /**
@@ -34,8 +59,13 @@ public final class ManualPages {
         CommandLine line = Cli.line(new Home(Map.of()), HostIo.NONE);
         Path pages = Files.createDirectories(share.resolve("man/man1"));
         write(line, pages);
-        Path completions = Files.createDirectories(share.resolve("bash-completion/completions"));
-        Files.writeString(completions.resolve("queztl"), AutoComplete.bash("queztl", line));
+        install("bash", share.resolve("bash-completion/completions"), "queztl");
+        install("zsh", share.resolve("zsh/vendor-completions"), "_queztl");
+        install("fish", share.resolve("fish/vendor_completions.d"), "queztl.fish");
+    }
+
+    private static void install(String shell, Path folder, String name) throws IOException {
+        Files.write(Files.createDirectories(folder).resolve(name), CompletionCommand.script(shell));
     }
 
     private static void write(CommandLine line, Path folder) throws IOException {
@@ -77,13 +107,27 @@ public final class ManualPages {
             statuses.forEach((status, meaning) ->
                     text.append(".TP\n.B %s\n%s\n".formatted(plain(status), plain(meaning))));
         }
-        if (!spec.subcommands().isEmpty()) {
-            text.append(".SH SEE ALSO\n");
-            for (String other : spec.subcommands().keySet()) {
-                text.append(".BR %s (1)\n".formatted(plain(name + "-" + other)));
-            }
+        appendCommands(text, spec, name);
+        if (spec.parent() == null) {
+            text.append(OVERVIEW);
         }
         return text.toString();
+    }
+
+    private static void appendCommands(StringBuilder text, CommandSpec spec, String name) {
+        if (!spec.subcommands().isEmpty()) {
+            text.append(".SH COMMANDS\n");
+        }
+        spec.subcommands()
+                .forEach((other, command) -> {
+                    UsageMessageSpec usage = command.getCommandSpec().usageMessage();
+                    if (!usage.hidden()) {
+                        text.append(".TP\n.BR %s (1)\n".formatted(plain(name + "-" + other)));
+                        lines(usage.description()).stream()
+                                .limit(1)
+                                .forEach(line -> text.append(plain(line)).append('\n'));
+                    }
+                });
     }
 
     private static String head(ArgSpec argument) {
@@ -99,7 +143,11 @@ public final class ManualPages {
     private static List<String> lines(String... texts) {
         List<String> lines = new ArrayList<>();
         for (String text : texts) {
-            text.replace("%n", "\n").lines().filter(line -> !line.isBlank()).forEach(lines::add);
+            text.replace("%n", "\n")
+                    .replace("%%", "%")
+                    .lines()
+                    .filter(line -> !line.isBlank())
+                    .forEach(lines::add);
         }
         return lines;
     }

@@ -38,7 +38,7 @@ class BadInputTest {
             textBlock =
                     """
                     ''                               | 2 | no command given
-                    frob                             | 2 | unmatched argument
+                    frob                             | 2 | unknown command 'frob'
                     run --frob                       | 2 | unknown option: '--frob'
                     run Extra                        | 2 | is not a valid image name
                     run --kernel @good extra         | 2 | leave kernel files, --initrd and --firmware out

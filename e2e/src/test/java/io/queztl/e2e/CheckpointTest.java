@@ -164,7 +164,8 @@ class CheckpointTest extends ClusterFixture {
         assertHeld(data);
         write(4);
         assertHeld(data);
-        assertThat(node(2).done("ps")).containsPattern("UPTIME CHECKPOINT\nkept .* \\d+s +\\d+s\n");
+        assertThat(node(2).done("ps"))
+                .containsPattern("UPTIME CHECKPOINT  PORTS.*\nkept .* \\d+s +\\d+s  ");
 
         node(1).done("stop", "--force", VM);
         assertHeld(own("root.qcow2", "run.json"));

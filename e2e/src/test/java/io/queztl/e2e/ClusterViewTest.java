@@ -35,12 +35,16 @@ class ClusterViewTest extends ClusterFixture {
     void vmOnAnotherNode_isRunListedEnteredAndStopped() throws Exception {
         run(1, "web", "node2", "trap 'exit 7' TERM; echo up; while :; do sleep 1; done");
 
-        assertThat(node(3).done("ps")).containsPattern("NAME +NODE +PID.*\nweb +node2 +[0-9]+ ");
+        assertThat(node(3).done("ps"))
+                .containsPattern("NAME +NODE +PID.*\nweb +node2 +[0-9]+ ")
+                .contains("(stock)  trap 'exit 7' TERM");
         assertThat(node(3).done("exec", "web", "echo", "inside")).isEqualTo("inside\n");
         node(3).refused(12, "on node 'node2'", "run", "-d", "--name", "web", "--exec", "true");
         node(1).done("stop", "web");
         assertThat(node(3).done("wait", "web")).isEqualTo("7\n");
         assertThat(node(1).done("logs", "web")).contains("up\n");
+        assertThat(node(3).done("logs", "-t", "--since=1h", "web"))
+                .containsPattern("^20\\S+Z up\n");
     }
 
     @Test
@@ -54,6 +58,12 @@ class ClusterViewTest extends ClusterFixture {
         assertThat(node(1).done("inspect", "db")).contains("\"paused\"", "\"node2\"");
         node(1).done("resume", "db");
         assertThat(node(1).done("top", "-d", "1")).containsPattern("db +node2 +[0-9]+ +[0-9]+%");
+        assertThat(node(1).done("stats")).containsPattern("db +node2 +[0-9]+ +[0-9]+%");
+        assertThat(node(1).done("__complete", "shell", "d")).isEqualTo("db\n");
+        assertThat(node(1).done("__complete", "migrate", "db", "").lines()).contains("node3");
+        assertThat(node(1).done("df", "-v")).doesNotContain(" db ");
+        assertThat(node(2).done("df", "-v")).containsPattern("vms +db .* running");
+        node(3).done("shell", "db");
         assertThat(node(1).done("stats", "--json", "db")).startsWith("{");
         assertThat(node(1).done("update", "db", "--limit", "cpu=0.5")).contains("50 %");
 

@@ -31,6 +31,7 @@ import java.net.InetSocketAddress;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -179,6 +180,7 @@ class RunnerMigrationTest extends TwoHostsFixture {
 
         migration(a, b).start().complete();
         b.node.migrations().migrate("vm", null, MigrationOptions.DEFAULT, progress -> {});
+        Instant arrived = Instant.now();
 
         b.assertCounting("vm");
         b.node.stop("vm", StopOptions.FORCE);
@@ -189,6 +191,12 @@ class RunnerMigrationTest extends TwoHostsFixture {
             }
         }
         assertThat(b.node.store().get("vm").log()).hasBinaryContent(output.toByteArray());
+        // All three processes have marked their lines, and the first one's marks have migrated.
+        Queztl.Result timed = b.cli.run("logs", "-t", "vm");
+        assertThat(timed.err()).isEmpty();
+        List<String> times = timed.out().lines().map(line -> line.substring(0, 30)).toList();
+        assertThat(times).isSorted();
+        assertThat(Instant.parse(times.getLast())).isAfter(arrived);
     }
 
     @Test

@@ -1,5 +1,6 @@
 package io.queztl.node;
 
+import io.queztl.api.LogMark;
 import io.queztl.api.StreamRequest;
 import io.queztl.api.control.ControlClient;
 import io.queztl.api.control.ExecFrames;
@@ -14,6 +15,7 @@ import java.nio.charset.StandardCharsets;
 import java.util.ArrayDeque;
 import java.util.Arrays;
 import java.util.Deque;
+import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /** The log of a background VM as a stream; with a control connection, its console. */
@@ -28,6 +30,7 @@ final class LogStream implements VmStream {
     private final @Nullable ControlClient console;
     private final byte[] buffer = new byte[ExecFrames.MAX];
     private final Deque<ExecFrames.Frame> preamble = new ArrayDeque<>();
+    private boolean marked;
     private boolean idle;
 
     private LogStream(LogReader log, boolean follow, @Nullable ControlClient console) {
@@ -39,6 +42,7 @@ final class LogStream implements VmStream {
     /** Takes ownership of the reader. */
     static LogStream ofLog(LogReader log, StreamRequest.Logs request) throws IOException {
         LogStream stream = new LogStream(log, request.follow(), null);
+        stream.marked = request.marked();
         if (request.tailLines() != null) {
             log.tail(request.tailLines());
         } else if (log.discarded() > 0) {
@@ -100,7 +104,25 @@ final class LogStream implements VmStream {
             }
         }
         idle = length <= 0;
+        if (marked && !idle) {
+            return marksOf(length);
+        }
         return new ExecFrames.Frame(ExecFrames.OUTPUT, Arrays.copyOf(buffer, Math.max(length, 0)));
+    }
+
+    /** Returns the marks of the bytes in the buffer, and queues those bytes. */
+    private ExecFrames.Frame marksOf(int length) throws IOException {
+        long end = log.position();
+        long start = end - length;
+        List<LogMark> marks = log.marks(start, end, LogMark.MAX);
+        if (marks.size() == LogMark.MAX) {
+            end = marks.getLast().offset();
+            log.seek(end);
+        }
+        preamble.add(
+                new ExecFrames.Frame(
+                        ExecFrames.OUTPUT, Arrays.copyOf(buffer, (int) (end - start))));
+        return LogMark.encode(marks, start);
     }
 
     private void pause() throws InterruptedIOException {

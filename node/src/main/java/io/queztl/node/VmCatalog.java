@@ -5,10 +5,12 @@ import io.queztl.api.VmRef;
 import io.queztl.api.control.ControlClient;
 import io.queztl.api.control.Operation;
 import io.queztl.api.control.Operations;
+import io.queztl.api.spec.VmSpecJson;
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
 import io.queztl.base.files.Home;
 import io.queztl.base.files.RuntimeFolder;
+import io.queztl.guests.oci.GuestSummary;
 import io.queztl.store.checkpoint.CheckpointStatus;
 import io.queztl.store.vm.Health;
 import io.queztl.store.vm.Place;
@@ -226,7 +228,10 @@ final class VmCatalog {
                 metadata == null ? null : metadata.restart().toString(),
                 runs ? health(vm, stored) : null,
                 null,
-                stored == null ? null : CheckpointStatus.info(stored));
+                stored == null ? null : CheckpointStatus.info(stored),
+                vm.image(),
+                vm.command(),
+                metadata == null || metadata.labels().isEmpty() ? null : metadata.labels());
     }
 
     /** For a VM that does not answer, the store may have the last result. */
@@ -251,7 +256,28 @@ final class VmCatalog {
         } else {
             state = VmInfo.STARTING;
         }
-        return new Operation.Summary(vm.title(), null, state, reason, null, null, null);
+        GuestSummary guest = guest(vm);
+        return new Operation.Summary(
+                vm.title(),
+                null,
+                state,
+                reason,
+                null,
+                null,
+                null,
+                null,
+                null,
+                guest == null ? null : guest.image(),
+                guest == null ? null : guest.command());
+    }
+
+    private @Nullable GuestSummary guest(StoredVm vm) {
+        try {
+            return GuestSummary.of(
+                    VmSpecJson.read(vm.description(), home).guest(), vm.folder(), home);
+        } catch (CommandException e) {
+            return null; // it is damaged, or has just been deleted
+        }
     }
 
     /**

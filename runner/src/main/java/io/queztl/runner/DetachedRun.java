@@ -1,6 +1,7 @@
 package io.queztl.runner;
 
 import io.queztl.api.LaunchRequest;
+import io.queztl.api.LogMark;
 import io.queztl.api.VmDefinition;
 import io.queztl.api.migration.ReceiveRequest;
 import io.queztl.api.migration.TargetCheck;
@@ -10,15 +11,16 @@ import io.queztl.base.process.HostIo;
 import io.queztl.linux.Terminal;
 import io.queztl.runner.anchor.AnchorProcess;
 import io.queztl.runner.migration.TargetAccelerator;
+import io.queztl.store.vm.LogWriter;
 import io.queztl.store.vm.VmStore;
 import java.io.FileDescriptor;
 import java.io.FileOutputStream;
 import java.io.IOException;
 import java.io.InputStream;
-import java.io.OutputStream;
 import java.io.PrintStream;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
+import java.time.Clock;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CountDownLatch;
@@ -35,18 +37,23 @@ public final class DetachedRun {
     public static int run(
             Home home, LaunchRequest request, EventChannel channel, RunnerFactory runners) {
         Path file = Objects.requireNonNull(request.log());
-        LaunchReporter reporter = new LaunchReporter(home, request, file, channel);
-        OutputStream log = new FileOutputStream(FileDescriptor.err);
+        LogWriter log = new LogWriter(new FileOutputStream(FileDescriptor.err), Clock.systemUTC());
+        // Any other log is a temporary file for now.
+        if (request.id() != null && request.migration() == null) {
+            log.mark(file);
+        }
+        LaunchReporter reporter = new LaunchReporter(home, request, file, log, channel);
         HostIo io =
                 new HostIo(
                         request.vm().spec().interactive()
                                 ? new EndlessInput()
                                 : InputStream.nullInputStream(),
-                        log,
+                        log.stream(LogMark.Source.OUTPUT),
                         new PrintStream(
                                 new StartupErrors(reporter, log), true, StandardCharsets.UTF_8),
                         null,
-                        true);
+                        true,
+                        log.stream(LogMark.Source.ERRORS));
         try {
             Terminal.leaveSession();
             if (request.parent() != null) {
@@ -62,7 +69,7 @@ public final class DetachedRun {
             CommandException failure = Failures.classify(e);
             // A restart policy has no terminal: the log of a VM that has run tells why it stopped.
             if (reporter.hasStarted() || file.toFile().length() > 0) {
-                new PrintStream(log, true, StandardCharsets.UTF_8)
+                new PrintStream(log.stream(LogMark.Source.MESSAGE), true, StandardCharsets.UTF_8)
                         .println("queztl: " + failure.getMessage());
             }
             reporter.failed(failure);

@@ -213,6 +213,9 @@ final class GuestRun {
     private ControlServer.Handler controlService(@Nullable HealthProbes probes) {
         boolean restored = built.phase() == BuiltVm.Phase.TO_RESTORE;
         InitChannel init = new InitChannel(vm, built.status(), restored, handedOff);
+        if (stdio.io().terminal() != null && vm.peripherals().console() == null) {
+            init.followWindow(stdio.io());
+        }
         vm.peripherals().onPaused(this::pausedByWatchdog);
         RunningVm running =
                 new RunningVm(

@@ -37,7 +37,8 @@ final class IncomingRun {
                     ErrorCode.NOT_FOUND, "the folder of the migrating VM has been deleted.");
         }
         try (VmLock lock = VmLock.incoming(vm, request.migration());
-                IncomingMigration migration = new IncomingMigration(home, lock, request)) {
+                IncomingMigration migration =
+                        new IncomingMigration(home, lock, request, reporter::tookOverLog)) {
             // First, so that the source connects and prepares during the warm-up.
             reporter.listening(migration.port());
             TargetWarmUp.briefly(home, launch.vm().spec());

@@ -8,6 +8,8 @@ import io.queztl.base.ErrorCode;
 import io.queztl.base.files.Home;
 import io.queztl.runner.anchor.AnchorProcess;
 import io.queztl.store.vm.CappedLog;
+import io.queztl.store.vm.LogMarks;
+import io.queztl.store.vm.LogWriter;
 import io.queztl.store.vm.TransientLogs;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -22,6 +24,7 @@ import org.jspecify.annotations.Nullable;
 final class LaunchReporter implements RunListener {
     private final Home home;
     private final LaunchRequest request;
+    private final LogWriter writer;
     private final EventChannel channel;
 
     // All guarded by this.
@@ -32,10 +35,12 @@ final class LaunchReporter implements RunListener {
     private LaunchEvent.@Nullable Failed commandFailure;
     private @Nullable AnchorProcess anchor;
 
-    LaunchReporter(Home home, LaunchRequest request, Path log, EventChannel channel) {
+    LaunchReporter(
+            Home home, LaunchRequest request, Path log, LogWriter writer, EventChannel channel) {
         this.home = home;
         this.request = request;
         this.log = log;
+        this.writer = writer;
         this.channel = channel;
     }
 
@@ -53,6 +58,11 @@ final class LaunchReporter implements RunListener {
     synchronized void listening(int port) {
         started = true;
         sendLast(new LaunchEvent.Listening(port));
+    }
+
+    /** The target of a migration writes to the VM's log from now on. */
+    void tookOverLog(Path file) {
+        writer.mark(file);
     }
 
     @Override
@@ -76,7 +86,9 @@ final class LaunchReporter implements RunListener {
     public synchronized void guestStarted(String name, boolean commandFollows) throws IOException {
         if (request.id() == null) {
             Path named = TransientLogs.file(home, name);
+            Files.deleteIfExists(LogMarks.file(named));
             log = Files.move(log, named, StandardCopyOption.REPLACE_EXISTING);
+            writer.mark(log);
         }
         CappedLog.watch(log);
         started = true;
@@ -113,6 +125,7 @@ final class LaunchReporter implements RunListener {
     @Override
     public synchronized void migrated(AnchorProcess relay) {
         anchor = relay;
+        writer.mark(null); // the log is the target's now
     }
 
     /** What relays the connections of a guest that has migrated; null if it has not. */

@@ -3,6 +3,7 @@ package io.queztl.runner;
 import io.queztl.api.LaunchEvent;
 import io.queztl.api.LaunchJson;
 import io.queztl.api.LaunchRequest;
+import io.queztl.api.LogMark;
 import io.queztl.api.VmDefinition;
 import io.queztl.base.CommandException;
 import io.queztl.base.DebugLog;
@@ -19,6 +20,8 @@ import io.queztl.store.snapshot.CloneSpec;
 import io.queztl.store.snapshot.RestoredState;
 import io.queztl.store.snapshot.SnapshotManifest;
 import io.queztl.store.vm.CappedLog;
+import io.queztl.store.vm.LogMarks;
+import io.queztl.store.vm.LogWriter;
 import io.queztl.store.vm.OutputLog;
 import io.queztl.store.vm.PendingFiles;
 import io.queztl.store.vm.StoredVm;
@@ -113,6 +116,10 @@ public final class RunnerMain {
                 CommandWatch.class,
                 DescriptorSocket.class,
                 CappedLog.class,
+                LogMark.class,
+                LogMark.Source.class,
+                LogMarks.class,
+                LogWriter.class,
                 OutputLog.class,
                 PendingFiles.class,
                 RestoredState.class,

@@ -1,5 +1,7 @@
 package io.queztl.runner;
 
+import io.queztl.api.LogMark;
+import io.queztl.store.vm.LogWriter;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.OutputStream;
@@ -7,7 +9,7 @@ import java.nio.charset.StandardCharsets;
 
 /**
  * The standard error of a detached VM. Until the guest starts, its lines go to the launcher, and
- * Queztl's own stay out of the log. From then on everything goes to the log.
+ * Queztl's own stay out of the log. From then on everything goes to the log, where they are marked.
  */
 final class StartupErrors extends OutputStream {
     private static final String OWN = "queztl: ";
@@ -16,10 +18,13 @@ final class StartupErrors extends OutputStream {
     private static final int MAX_LINE = 1 << 16;
 
     private final LaunchReporter reporter;
-    private final OutputStream log;
+    private final LogWriter log;
     private final ByteArrayOutputStream line = new ByteArrayOutputStream();
 
-    StartupErrors(LaunchReporter reporter, OutputStream log) {
+    /** Whether the line that is being written is Queztl's own. */
+    private boolean withinMessage;
+
+    StartupErrors(LaunchReporter reporter, LogWriter log) {
         this.reporter = reporter;
         this.log = log;
     }
@@ -33,10 +38,10 @@ final class StartupErrors extends OutputStream {
     public synchronized void write(byte[] bytes, int start, int length) throws IOException {
         if (reporter.hasStarted()) {
             if (line.size() > 0) {
-                line.writeTo(log);
+                append(line.toByteArray(), 0, line.size());
                 line.reset();
             }
-            log.write(bytes, start, length);
+            append(bytes, start, length);
             return;
         }
         for (int i = start; i < start + length; i++) {
@@ -47,13 +52,22 @@ final class StartupErrors extends OutputStream {
         }
     }
 
+    /** A message comes in several writes, of which the first has its whole prefix. */
+    private void append(byte[] bytes, int start, int length) throws IOException {
+        String prefix =
+                new String(bytes, start, Math.min(length, OWN.length()), StandardCharsets.US_ASCII);
+        boolean own = withinMessage || prefix.equals(OWN);
+        log.write(own ? LogMark.Source.MESSAGE : LogMark.Source.ERRORS, bytes, start, length);
+        withinMessage = own && (length == 0 || bytes[start + length - 1] != '\n');
+    }
+
     private void endLine() throws IOException {
         byte[] bytes = line.toByteArray();
         line.reset();
         String text = new String(bytes, StandardCharsets.UTF_8).stripTrailing();
         reporter.line(text);
         if (!text.startsWith(OWN)) {
-            log.write(bytes);
+            append(bytes, 0, bytes.length);
         }
     }
 }

@@ -57,6 +57,8 @@ public sealed interface Operation<R extends Record> {
      * @param ports the forwarded host ports, such as {@code 127.0.0.1:8080->80/tcp}
      * @param health {@code starting}, {@code healthy} or {@code unhealthy}, if it has a health
      *     check
+     * @param image what it has booted
+     * @param command what it runs, as a shell line
      */
     record Summary(
             String name,
@@ -67,7 +69,34 @@ public sealed interface Operation<R extends Record> {
             @Nullable Long memoryBytes,
             @Nullable Long uptimeSeconds,
             @Nullable List<String> ports,
-            @Nullable String health) {
+            @Nullable String health,
+            @Nullable String image,
+            @Nullable String command) {
+        /** Creates a summary without image and command. */
+        public Summary(
+                String name,
+                @Nullable Long pid,
+                String state,
+                @Nullable String reason,
+                @Nullable Long cpus,
+                @Nullable Long memoryBytes,
+                @Nullable Long uptimeSeconds,
+                @Nullable List<String> ports,
+                @Nullable String health) {
+            this(
+                    name,
+                    pid,
+                    state,
+                    reason,
+                    cpus,
+                    memoryBytes,
+                    uptimeSeconds,
+                    ports,
+                    health,
+                    null,
+                    null);
+        }
+
         /** Creates a summary without ports and health. */
         public Summary(
                 String name,

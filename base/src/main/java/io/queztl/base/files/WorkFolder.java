@@ -3,6 +3,7 @@ package io.queztl.base.files;
 import io.queztl.linux.DurableFiles;
 import java.io.IOException;
 import java.nio.channels.FileChannel;
+import java.nio.file.DirectoryStream;
 import java.nio.file.Files;
 import java.nio.file.LinkOption;
 import java.nio.file.NoSuchFileException;
@@ -11,6 +12,7 @@ import java.nio.file.StandardOpenOption;
 import java.nio.file.attribute.FileTime;
 import java.time.Duration;
 import java.time.Instant;
+import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -82,6 +84,28 @@ public final class WorkFolder {
         try (FileChannel guard = guard(parent)) {
             sweep(guard, parent, prefix);
         }
+    }
+
+    /** Returns the folders of processes that have exited. */
+    public static synchronized List<Path> abandoned(Path where, String prefix) throws IOException {
+        Path parent = where.toAbsolutePath().normalize();
+        List<Path> found = new ArrayList<>();
+        if (!Files.isDirectory(parent)) {
+            return found;
+        }
+        try (FileChannel _ = guard(parent);
+                DirectoryStream<Path> folders = Files.newDirectoryStream(parent, prefix + "*")) {
+            for (Path folder : folders) {
+                if (!HELD.containsKey(folder) && Files.exists(lockOf(folder))) {
+                    try (FileChannel free = lock(lockOf(folder))) {
+                        if (free != null) {
+                            found.add(folder);
+                        }
+                    }
+                }
+            }
+        }
+        return found;
     }
 
     /**

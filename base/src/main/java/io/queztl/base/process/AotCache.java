@@ -150,15 +150,22 @@ public final class AotCache {
 
     /** Returns the cache of a JVM, which may not exist yet; null with {@code QUEZTL_AOT=off}. */
     static @Nullable Path fileOf(ClassPathJvm jvm, Home home) {
+        boolean off = "off".equals(home.environment().get("QUEZTL_AOT"));
+        return off ? null : folder(home).resolve(jvm.key() + ".aot");
+    }
+
+    /** Returns the folder of the caches, which need not exist. */
+    public static Path folder(Home home) {
         String setting = home.environment().getOrDefault("QUEZTL_AOT", "");
-        if (setting.equals("off")) {
-            return null;
-        }
-        Path folder =
-                setting.startsWith("/")
-                        ? Path.of(setting)
-                        : CacheFolder.of(home).root().resolve("aot");
-        return folder.resolve(jvm.key() + ".aot");
+        return setting.startsWith("/")
+                ? Path.of(setting)
+                : CacheFolder.of(home).root().resolve("aot");
+    }
+
+    /** Returns whether a file is a cache of the installation that runs this process. */
+    public static boolean isCurrent(Path file) {
+        return System.getProperty(FILE) instanceof String own
+                && (file.equals(Path.of(own)) || file.equals(ofDaemon(own)));
     }
 
     /** Starts a training run unless the cache exists or is being built. Returns at once. */

@@ -14,6 +14,8 @@ public final class Suggestion {
                     Map.entry("list", "ps"),
                     Map.entry("start", "run"),
                     Map.entry("attach", "exec"),
+                    Map.entry("ssh", "shell"),
+                    Map.entry("du", "df"),
                     Map.entry("top", "stats"),
                     Map.entry("create", "run"),
                     Map.entry("--ram", "--memory"),

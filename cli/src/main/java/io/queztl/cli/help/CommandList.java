@@ -14,6 +14,7 @@ public final class CommandList {
               ps        list running VMs; -a includes stopped ones
               stop      stop a VM gracefully, or by force
               exec      run a command in a VM
+              shell     open a shell in a VM
               cp        copy files to or from a VM
               logs      show the output of a background VM
               console   attach to the console of a background VM
@@ -21,7 +22,7 @@ public final class CommandList {
               start     start a stopped VM
               restart   stop a VM and start it again
               rm        delete a VM and its disk
-              prune     delete all stopped VMs
+              prune     delete all stopped VMs, or other things that nothing needs
               rename    rename a VM
               cluster   join nodes into a cluster; list, drain and remove them
               migrate   move a VM to another node while it runs
@@ -41,7 +42,8 @@ public final class CommandList {
               balloon   reclaim memory from a VM
             Monitoring:
               top       show the host resources that VMs use
-              stats     show the CPU statistics of a VM
+              stats     show the load of all VMs, or the CPU statistics of one
+              df        show the disk space that Queztl uses
               inspect   show the details of a VM
               events    show VM events as they happen
             Images, kernels, networks, volumes, the daemon:
@@ -53,6 +55,7 @@ public final class CommandList {
               docker    print the address of the Docker engine for Docker clients
               daemon    serve the HTTP API and the web console
               doctor    check that this host can run VMs
+              completion print the completion script for bash, zsh or fish
             """;
 
     private CommandList() {}

@@ -6,28 +6,15 @@ import io.queztl.api.spec.ContainerSetup;
 import io.queztl.api.spec.ImageOverrides;
 import io.queztl.base.CommandException;
 import java.util.Map;
-import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 
 /** The options that {@code queztl run IMAGE} shares with {@code docker run}. */
 final class ContainerOptions {
-    @Mixin private EnvironmentOptions variables = new EnvironmentOptions();
+    @Mixin private CommandOptions command = new CommandOptions();
 
     @Mixin private ContainerSetupOptions setup = new ContainerSetupOptions();
-
-    @Option(
-            names = {"-w", "--workdir"},
-            paramLabel = "PATH",
-            description = "the command's working directory")
-    private @Nullable String workingFolder;
-
-    @Option(
-            names = "--entrypoint",
-            paramLabel = "PROGRAM",
-            description = "replace the image's entry point; COMMAND supplies its arguments")
-    private @Nullable String entrypoint;
 
     @Option(
             names = "--rm",
@@ -52,8 +39,7 @@ final class ContainerOptions {
      * @param exec whether a shell runs in place of the image's own programs
      */
     void check(boolean container, boolean persist, boolean exec) {
-        boolean any = variables.given() || workingFolder != null || entrypoint != null;
-        if (any && !container) {
+        if (command.given() && !container) {
             throw usage(
                     "--env, --env-file, --workdir and --entrypoint are for the command of an"
                             + " IMAGE; name one.");
@@ -63,7 +49,7 @@ final class ContainerOptions {
                     "--read-only, --tmpfs, --shm-size, --add-host and --sysctl are for the command of"
                             + " an IMAGE; name one.");
         }
-        if (entrypoint != null && exec) {
+        if (command.hasEntrypoint() && exec) {
             throw usage(
                     "--exec runs the image's shell and conflicts with --entrypoint; leave"
                             + " one of them out.");
@@ -83,8 +69,7 @@ final class ContainerOptions {
      * @throws CommandException if a variable or a file of variables is invalid
      */
     ImageOverrides overrides(@Nullable String user, Map<String, String> host) {
-        Map<String, Optional<String>> environment = variables.read(host);
-        return new ImageOverrides(environment, workingFolder, user, entrypoint);
+        return command.applyTo(ImageOverrides.NONE, user, host);
     }
 
     /**

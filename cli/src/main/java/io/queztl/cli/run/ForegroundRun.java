@@ -5,8 +5,8 @@ import io.queztl.api.VmDefinition;
 import io.queztl.base.files.Home;
 import io.queztl.base.process.HostIo;
 import io.queztl.base.process.Progress;
-import io.queztl.cli.common.NodeColumn;
 import io.queztl.cli.common.SnapshotFolder;
+import io.queztl.cli.common.Table;
 import io.queztl.node.Launcher;
 import io.queztl.node.LocalNode;
 import io.queztl.node.Nodes;
@@ -44,7 +44,7 @@ public final class ForegroundRun {
         if (AotTraining.isRecording()) {
             RunnerMain.rehearse(home, vm);
             AotTraining.load(RestoreRun.class, RestoreOptions.class, SnapshotFolder.class);
-            AotTraining.load(Nodes.class, MemberFile.class, NodeColumn.class);
+            AotTraining.load(Nodes.class, MemberFile.class, Table.class);
             AotTraining.load(LocalNode.class, Launcher.class, StartQueue.class, PoolClient.class);
         }
         return new VmRunner(home, vm.spec(), io, listener)

@@ -14,12 +14,8 @@ import io.queztl.cli.common.CpuAmount;
 import io.queztl.guests.debian.DebianImage;
 import io.queztl.node.SpecResolver;
 import io.queztl.vmm.config.MemorySize;
-import java.util.HashMap;
-import java.util.LinkedHashMap;
 import java.util.List;
-import java.util.Map;
 import java.util.Objects;
-import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
@@ -49,13 +45,7 @@ public final class MemberOptions {
             description = "what runs the vCPUs")
     private @Nullable String accelerator;
 
-    @Mixin private EnvironmentOptions variables = new EnvironmentOptions();
-
-    @Option(
-            names = {"-w", "--workdir"},
-            paramLabel = "PATH",
-            description = "the command's working directory")
-    private @Nullable String workingFolder;
+    @Mixin private CommandOptions process = new CommandOptions();
 
     @Option(
             names = {"-u", "--user"},
@@ -63,17 +53,7 @@ public final class MemberOptions {
             description = "the user that runs the command")
     private @Nullable String user;
 
-    @Option(
-            names = "--entrypoint",
-            paramLabel = "PROGRAM",
-            description = "replace the image's entry point; COMMAND supplies its arguments")
-    private @Nullable String entrypoint;
-
-    @Option(
-            names = "--label",
-            paramLabel = "NAME=VALUE",
-            description = "set a label of the members; repeatable")
-    private Map<String, String> labels = new LinkedHashMap<>();
+    @Mixin private LabelOptions labels = new LabelOptions();
 
     @Option(
             names = "--pull",
@@ -143,11 +123,8 @@ public final class MemberOptions {
         if (accelerator != null) {
             spec.accelerator(AcceleratorChoice.parse(accelerator));
         }
-        Map<String, String> allLabels = new HashMap<>(old.labels());
-        allLabels.putAll(labels);
-        return rules.addRules(old)
+        return labels.addLabels(rules.addRules(old))
                 .withSpec(spec.build())
-                .withLabels(allLabels)
                 .withHealth(health.read(true, true, true, old.health()));
     }
 
@@ -160,21 +137,14 @@ public final class MemberOptions {
         if (image != null) {
             FileAsImage.refuse(image);
         }
-        ImageOverrides before = old.changes();
-        Map<String, Optional<String>> environment = new LinkedHashMap<>(before.environment());
-        environment.putAll(variables.read(ProcessText.environment(home)));
         Guest.Linux linux = old.linux();
         return new Guest.Image(
                 Objects.requireNonNullElse(image, old.image()),
                 pull,
                 null,
                 false,
-                command.isEmpty() && entrypoint == null ? old.command() : command,
-                new ImageOverrides(
-                        environment,
-                        workingFolder == null ? before.workingFolder() : workingFolder,
-                        user == null ? before.user() : user,
-                        entrypoint == null ? before.entrypoint() : entrypoint),
+                command.isEmpty() && !process.hasEntrypoint() ? old.command() : command,
+                process.applyTo(old.changes(), user, ProcessText.environment(home)),
                 old.surroundings(),
                 null,
                 old.publishAll(),

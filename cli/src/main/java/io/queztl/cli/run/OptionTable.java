@@ -23,7 +23,7 @@ final class OptionTable {
             """
             --help --version --spec --print-spec --detach --restart --rm --quiet | +++++++
             --name --cpus --memory --limit --cpu-shares --max-memory --cpu --accel | +++++++
-            --on-reboot --tty --interactive --node --local | +++++++
+            --on-reboot --tty --interactive --node --local --label | +++++++
             --node-label --affinity --anti-affinity --ha | +++++++
             --max-cpus | ++++++-
             --trace --gdb --debug-exit --debug-console --check | +++++++

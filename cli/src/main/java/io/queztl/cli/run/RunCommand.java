@@ -91,6 +91,7 @@ public final class RunCommand implements Callable<Integer> {
                     "--detach",
                     "--rm",
                     "--restart",
+                    "--label",
                     "--no-healthcheck",
                     "--node",
                     "--node-label",
@@ -250,7 +251,7 @@ public final class RunCommand implements Callable<Integer> {
             names = "--spec",
             paramLabel = "FILE",
             description =
-                    "run the VM that this JSON file describes; only -d, --rm, --restart, the cluster's options"
+                    "run the VM that this JSON file describes; only -d, --rm, --restart, --label, the cluster's options"
                             + " and the health options may be added")
     private @Nullable Path specFile;
 
@@ -278,6 +279,8 @@ public final class RunCommand implements Callable<Integer> {
                     "with -d: start the VM on another node if its own fails; 'unfenced' also with"
                             + " disks on NBD or NFS")
     private @Nullable String ha;
+
+    @Mixin private LabelOptions labels = new LabelOptions();
 
     @Mixin private PlacementOptions placement = new PlacementOptions();
     @Mixin private DeviceOptions devices = new DeviceOptions();
@@ -336,6 +339,7 @@ public final class RunCommand implements Callable<Integer> {
         if (typed().contains("--restart")) {
             vm = vm.withRestart(restart);
         }
+        vm = labels.addLabels(vm);
         boolean stored = guestOptions.detached() && !guestOptions.removes();
         if (!stored && !printSpec && (!vm.restart().equals(Restart.NO) || !vm.labels().isEmpty())) {
             warn("'restart' and 'labels' have no effect without -d, or with --rm.");

@@ -30,6 +30,7 @@ public final class RunHelp {
                         "--volume",
                         "--mount",
                         "--name",
+                        "--label",
                         "--persist",
                         "--detach",
                         "--restart",

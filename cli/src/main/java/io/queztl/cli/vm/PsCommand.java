@@ -7,7 +7,8 @@ import io.queztl.base.json.Json;
 import io.queztl.base.json.RecordJson;
 import io.queztl.base.process.HostIo;
 import io.queztl.cli.common.ListOptions;
-import io.queztl.cli.common.NodeColumn;
+import io.queztl.cli.common.Table;
+import io.queztl.store.cluster.MemberFile;
 import io.queztl.vmm.config.MemorySize;
 import java.io.IOException;
 import java.io.PrintStream;
@@ -29,12 +30,17 @@ import picocli.CommandLine.Option;
                 "Lists this user's running virtual machines; in a cluster, those of all nodes.",
         mixinStandardHelpOptions = true)
 final class PsCommand extends NodeCommand {
-    private static final String FORMAT = "%-20s %s%8s %-8s %5s %8s %10s%s%s%n";
+    private static final int COMMAND_WIDTH = 30;
 
     @Option(
             names = {"-a", "--all"},
             description = "also list the stopped persistent VMs")
     private boolean all;
+
+    @Option(names = "--no-trunc", description = "do not shorten commands")
+    private boolean whole;
+
+    @Mixin private LabelFilter filter = new LabelFilter();
 
     @Mixin private ListOptions form = new ListOptions();
 
@@ -44,7 +50,7 @@ final class PsCommand extends NodeCommand {
 
     @Override
     public Integer call() throws IOException {
-        List<VmInfo> vms = node().list(all);
+        List<VmInfo> vms = node().list(all).stream().filter(filter.predicate()).toList();
         PrintStream out = io.lines();
         if (form.json) {
             out.println(Json.write(vms.stream().map(RecordJson.PLAIN::write).toList()));
@@ -54,34 +60,48 @@ final class PsCommand extends NodeCommand {
             vms.forEach(vm -> out.println(vm.name()));
             return 0;
         }
-        NodeColumn nodes = NodeColumn.of(home, vms.stream().map(VmInfo::node).toList());
-        // The column exists only if a VM fails over.
-        String checkpoints = vms.stream().anyMatch(vm -> vm.checkpoint() != null) ? " %10s" : "";
-        out.printf(
-                FORMAT,
-                "NAME",
-                nodes.heading(),
-                "PID",
-                "STATE",
-                "CPUS",
-                "MEMORY",
-                "UPTIME",
-                checkpoints.formatted("CHECKPOINT"),
-                "");
-        for (VmInfo vm : vms) {
-            out.printf(
-                    FORMAT,
-                    vm.name(),
-                    nodes.cell(vm.node()),
-                    text(vm.pid()),
-                    vm.state(),
-                    text(vm.cpus()),
-                    vm.memoryBytes() == null ? "-" : MemorySize.format(vm.memoryBytes()),
-                    vm.uptimeSeconds() == null ? "-" : uptime(vm.uptimeSeconds()),
-                    checkpoints.formatted(age(vm.checkpoint())),
-                    remark(vm));
-        }
+        table(vms).print(out);
         return 0;
+    }
+
+    /** Scripts count the columns, so new ones go last. */
+    private Table table(List<VmInfo> vms) {
+        Table table =
+                new Table()
+                        .left("NAME", 20)
+                        .left("NODE", 0)
+                        .onlyIf(MemberFile.exists(home))
+                        .right("PID", 8)
+                        .left("STATE", 8)
+                        .right("CPUS", 5)
+                        .right("MEMORY", 8)
+                        .right("UPTIME", 10)
+                        .right("CHECKPOINT", 10)
+                        .onlyIf(vms.stream().anyMatch(vm -> vm.checkpoint() != null))
+                        .apart("PORTS/STATUS")
+                        .apart("IMAGE")
+                        .apart("COMMAND");
+        for (VmInfo vm : vms) {
+            table.add(
+                    vm.name(),
+                    vm.node(),
+                    vm.pid(),
+                    vm.state(),
+                    vm.cpus(),
+                    vm.memoryBytes() == null ? null : MemorySize.format(vm.memoryBytes()),
+                    vm.uptimeSeconds() == null ? null : uptime(vm.uptimeSeconds()),
+                    age(vm.checkpoint()),
+                    remark(vm),
+                    vm.image(),
+                    shortened(vm.command()));
+        }
+        return table;
+    }
+
+    private @Nullable String shortened(@Nullable String command) {
+        return whole || command == null || command.length() <= COMMAND_WIDTH
+                ? command
+                : command.substring(0, COMMAND_WIDTH - 3) + "...";
     }
 
     private static String age(@Nullable CheckpointInfo checkpoint) {
@@ -92,21 +112,17 @@ final class PsCommand extends NodeCommand {
         return checkpoint.problem() == null ? age : age + "!";
     }
 
-    private static String remark(VmInfo vm) {
+    private static @Nullable String remark(VmInfo vm) {
         if (vm.reason() != null) {
-            return "  " + vm.reason();
+            return vm.reason();
         }
         if (vm.ended() == null) {
             List<String> known = new ArrayList<>(vm.ports() == null ? List.of() : vm.ports());
             Stream.of(vm.health(), vm.outcome()).filter(Objects::nonNull).forEach(known::add);
-            return known.isEmpty() ? "" : "  " + String.join(", ", known);
+            return known.isEmpty() ? null : String.join(", ", known);
         }
         long ago = Duration.between(Instant.parse(vm.ended()), Instant.now()).toSeconds();
-        return "  status %d, %s ago".formatted(vm.status(), uptime(Math.max(ago, 0)));
-    }
-
-    private static String text(@Nullable Object value) {
-        return value == null ? "-" : value.toString();
+        return "status %d, %s ago".formatted(vm.status(), uptime(Math.max(ago, 0)));
     }
 
     /** Such as {@code 75s}, {@code 12m05s}, {@code 3h04m}, {@code 5d02h}. */

@@ -19,7 +19,7 @@ public final class VmCommands {
             case "start" -> new CommandLine(new StartCommand(home, io));
             case "restart" -> new CommandLine(new RestartCommand(home, io));
             case "rm" -> new CommandLine(new RmCommand(home, io));
-            case "prune" -> new CommandLine(new PruneCommand(home, io));
+            case "shell" -> new CommandLine(new ShellCommand(home, io));
             case "rename" -> new CommandLine(new RenameCommand(home, io));
             case "wait" -> new CommandLine(new WaitCommand(home, io));
             case "inspect" -> new CommandLine(new InspectCommand(home, io));

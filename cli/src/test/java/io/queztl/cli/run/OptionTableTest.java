@@ -53,7 +53,7 @@ class OptionTableTest {
             --security-opt=no-new-privileges; --stop-signal=INT; --user=me; --hostname=box
             --ssh-key=DIR/key; --run=true; --user-data=DIR/data
             --firmware-vars=DIR/vars; --firmware-debug
-            --node-label=zone=a; --affinity=db; --anti-affinity=web; --ha
+            --node-label=zone=a; --affinity=db; --anti-affinity=web; --ha; --label=a=b
             """;
 
     /** They choose the kind of guest, or concern the run; other tests have them. */

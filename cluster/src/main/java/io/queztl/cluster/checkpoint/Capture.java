@@ -15,6 +15,7 @@ import io.queztl.node.LocalNode;
 import io.queztl.store.checkpoint.Checkpoint;
 import io.queztl.store.checkpoint.DeltaSender;
 import io.queztl.store.checkpoint.UnitStream;
+import io.queztl.store.vm.LogMarks;
 import io.queztl.store.vm.OutputLog;
 import io.queztl.store.vm.StoredVm;
 import io.queztl.store.vm.VmRun;
@@ -167,7 +168,9 @@ final class Capture implements AutoCloseable {
                                 : MigratableImage.Baseline.BACKING);
         // The time of a block device does not show that a run has written it.
         String run = disk && vm.run() instanceof VmRun last ? " " + last.number() : "";
-        boolean log = item.file().equals(vm.log()) || item.file().equals(OutputLog.file(vm));
+        boolean log =
+                List.of(vm.log(), LogMarks.file(vm.log()), OutputLog.file(vm))
+                        .contains(item.file());
         return new DeltaSender.Source(
                 new Checkpoint.Part(target, image.size(), file.stamp() + run),
                 log ? new LogEnd(image) : image,

@@ -3,6 +3,10 @@ package io.queztl.runner.console;
 import static java.nio.charset.StandardCharsets.US_ASCII;
 
 import io.queztl.api.spec.SignalName;
+import io.queztl.base.DebugLog;
+import io.queztl.base.process.HostIo;
+import io.queztl.linux.LinuxException;
+import io.queztl.linux.Terminal;
 import io.queztl.machine.time.Clock;
 import io.queztl.vmm.builder.VirtualMachine;
 import java.util.concurrent.CompletableFuture;
@@ -10,13 +14,15 @@ import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Sends requests to Queztl's own init, as lines on the guest's second serial port: to stop, and to
- * set the clock after the VM was paused or the host slept. Other guests never report that they
- * listen, and are sent nothing.
+ * Sends requests to Queztl's own init, as lines on the guest's second serial port: to stop, to set
+ * the clock after the VM was paused or the host slept, and to resize the serial console. Other
+ * guests never report that they listen, and are sent nothing.
  */
 public final class InitChannel {
     private static final long CHECK_MILLIS = 10_000;
     private static final long TOLERANCE_NANOS = 50_000_000;
+
+    private static final long WINDOW_MILLIS = 250;
 
     private final VirtualMachine machine;
     private final StatusPort port;
@@ -53,6 +59,41 @@ public final class InitChannel {
         String request =
                 signal == null ? "stop" : "stop " + SignalName.number(signal).orElseThrow();
         port.whenListening(() -> handedOff.thenRun(() -> send(request)));
+    }
+
+    /** Sets the size of the serial console; returns false if the guest is not ready for that. */
+    public boolean resize(Terminal.Size size) {
+        boolean ready = port.isListening() && handedOff.isDone() && !machine.paused();
+        if (ready) {
+            send("size " + size.rows() + " " + size.columns());
+        }
+        return ready;
+    }
+
+    /**
+     * Gives the serial console the size of a terminal, until the VM ends. It polls, because a pool
+     * worker does not receive the terminal's signals.
+     */
+    public void followWindow(HostIo io) {
+        Thread.ofPlatform().daemon().name("queztl-window").start(() -> watchWindow(io));
+    }
+
+    private void watchWindow(HostIo io) {
+        try {
+            Terminal.Size sent = null;
+            // A short command has ended by then, and is not slowed down.
+            Thread.sleep(2 * WINDOW_MILLIS);
+            while (!machine.ended()) {
+                if (io.size() instanceof Terminal.Size size && !size.equals(sent) && resize(size)) {
+                    sent = size;
+                }
+                Thread.sleep(WINDOW_MILLIS);
+            }
+        } catch (LinuxException e) {
+            DebugLog.ended(InitChannel.class, "the terminal", e);
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+        }
     }
 
     private void send(String request) {

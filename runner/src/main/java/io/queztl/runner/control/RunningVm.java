@@ -2,11 +2,13 @@ package io.queztl.runner.control;
 
 import io.queztl.api.control.ControlException;
 import io.queztl.api.control.Operation;
+import io.queztl.api.spec.Guest;
 import io.queztl.api.spec.ProcessSettings;
 import io.queztl.api.spec.VmSpec;
 import io.queztl.api.spec.VmSpecJson;
 import io.queztl.base.CommandException;
 import io.queztl.base.files.Home;
+import io.queztl.guests.oci.GuestSummary;
 import io.queztl.images.disk.NoRoomException;
 import io.queztl.runner.agent.GuestAgent;
 import io.queztl.runner.console.InitChannel;
@@ -42,6 +44,8 @@ public final class RunningVm {
     private final InitChannel init;
     private final Future<Void> handedOff;
     private final ProcessSettings settings;
+    private final Guest guest;
+    private @Nullable GuestSummary summary; // guarded by this
     private volatile String name;
     private volatile long startedNanos = System.nanoTime();
     private volatile boolean pausedByMigration;
@@ -71,7 +75,16 @@ public final class RunningVm {
         this.init = init;
         this.handedOff = handedOff;
         name = Objects.requireNonNull(socket.name());
-        settings = ProcessSettings.of(spec.guest());
+        guest = spec.guest();
+        settings = ProcessSettings.of(guest);
+    }
+
+    /** What the VM runs. It is looked up on first use, so that a start does not wait for it. */
+    synchronized GuestSummary summary() {
+        if (summary == null) {
+            summary = GuestSummary.of(guest, lock == null ? null : lock.vm().folder(), home);
+        }
+        return summary;
     }
 
     /** The current name. */
@@ -113,6 +126,10 @@ public final class RunningVm {
 
     VirtualMachine machine() {
         return machine;
+    }
+
+    InitChannel init() {
+        return init;
     }
 
     /** The settings that programs of {@code exec} start with. */

@@ -70,7 +70,7 @@ public final class TerminalControl {
         }
     }
 
-    /** Sets the size of the guest's terminal; a serial console has none. */
+    /** Sets the size of the guest's terminal; only Queztl's init can resize a serial console. */
     void resize(long rows, long columns) throws InterruptedException {
         int height = Math.clamp(rows, 1, MAX_TERMINAL);
         int width = Math.clamp(columns, 1, MAX_TERMINAL);
@@ -79,6 +79,8 @@ public final class TerminalControl {
             command.resize(new Terminal.Size(height, width));
         } else if (port != null) {
             port.resize(width, height);
+        } else {
+            boolean _ = vm.init().resize(new Terminal.Size(height, width));
         }
     }
 

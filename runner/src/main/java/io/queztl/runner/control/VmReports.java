@@ -41,7 +41,9 @@ final class VmReports {
                     size.memoryBytes(),
                     vm.uptime().toSeconds(),
                     ports,
-                    probes == null ? null : probes.health().status().text());
+                    probes == null ? null : probes.health().status().text(),
+                    vm.summary().image(),
+                    vm.summary().command());
         }
     }
 

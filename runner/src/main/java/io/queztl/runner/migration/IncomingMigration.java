@@ -38,6 +38,7 @@ import java.time.Duration;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Future;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -58,6 +59,7 @@ public final class IncomingMigration implements VmSource, AutoCloseable {
     private final Home home;
     private final VmLock lock;
     private final ReceiveRequest request;
+    private final Consumer<Path> onLog;
     private final MigrationFiles files;
     private final MigrationSockets.Listener listener;
     private final ByteArrayOutputStream setupBytes = new ByteArrayOutputStream();
@@ -77,10 +79,11 @@ public final class IncomingMigration implements VmSource, AutoCloseable {
      * @param lock from {@link VmLock#incoming}
      * @throws CommandException if the migration has been settled, or no port is available
      */
-    public IncomingMigration(Home home, VmLock lock, ReceiveRequest request) {
+    public IncomingMigration(Home home, VmLock lock, ReceiveRequest request, Consumer<Path> onLog) {
         this.home = home;
         this.lock = lock;
         this.request = request;
+        this.onLog = onLog;
         files = MigrationFiles.of(lock.vm());
         if (files.isDecided(request.migration())) {
             throw new CommandException(
@@ -309,6 +312,7 @@ public final class IncomingMigration implements VmSource, AutoCloseable {
             try {
                 DescriptorSocket.replace(STDERR, lock.vm().log());
                 DescriptorSocket.replace(STDOUT, lock.vm().log());
+                onLog.accept(lock.vm().log());
             } catch (IOException e) {
                 DebugLog.ended(IncomingMigration.class, "opening the log of a migrated VM", e);
             }

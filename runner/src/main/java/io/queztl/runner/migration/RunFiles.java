@@ -4,6 +4,7 @@ import io.queztl.base.files.CacheFolder;
 import io.queztl.linux.DurableFiles;
 import io.queztl.linux.HostFile;
 import io.queztl.linux.LinuxException;
+import io.queztl.store.vm.LogMarks;
 import io.queztl.store.vm.MigrationFiles;
 import io.queztl.store.vm.OutputLog;
 import io.queztl.store.vm.StoredVm;
@@ -34,19 +35,23 @@ import java.util.Map;
  */
 final class RunFiles {
     private static final String EXTENSION = "files";
-    private static final int LOGS = 2;
     private static final int HEADER = 1 + Long.BYTES;
     private static final int CHUNK = 256 << 10;
 
     private RunFiles() {}
 
-    /** Returns the files, relative to the VM's folder; the logs come first. */
+    /** Returns the files, relative to the VM's folder. */
     static List<String> names(StoredVm vm) {
         List<String> names = new ArrayList<>();
         names.add(String.valueOf(vm.log().getFileName()));
         names.add(String.valueOf(OutputLog.file(vm).getFileName()));
         names.addAll(MigrationFiles.RUN);
+        names.add(String.valueOf(LogMarks.file(vm.log()).getFileName()));
         return names;
+    }
+
+    private static boolean isLog(Path file) {
+        return !MigrationFiles.RUN.contains(String.valueOf(file.getFileName()));
     }
 
     private static List<Path> paths(StoredVm vm) {
@@ -56,11 +61,12 @@ final class RunFiles {
     /** The source's end. Its messages of the downtime must follow those of {@link RunSender}. */
     static final class Sender implements SourceExtension {
         private final List<Path> files;
-        private final long[] sent = new long[LOGS];
+        private final long[] sent;
         private final Map<Integer, byte[]> records = new HashMap<>();
 
         Sender(StoredVm vm) {
             files = paths(vm);
+            sent = new long[files.size()];
         }
 
         @Override
@@ -71,8 +77,10 @@ final class RunFiles {
         @Override
         public long pendingBytes() {
             long bytes = 0;
-            for (int i = 0; i < LOGS; i++) {
-                bytes += Math.max(0, files.get(i).toFile().length() - sent[i]);
+            for (int i = 0; i < files.size(); i++) {
+                if (isLog(files.get(i))) {
+                    bytes += Math.max(0, files.get(i).toFile().length() - sent[i]);
+                }
             }
             return bytes;
         }
@@ -83,7 +91,7 @@ final class RunFiles {
                 return;
             }
             for (int i = 0; i < files.size(); i++) {
-                if (i < LOGS) {
+                if (isLog(files.get(i))) {
                     sendLog(i, out);
                 } else if (Files.exists(files.get(i))) {
                     byte[] bytes = Files.readAllBytes(files.get(i));
@@ -152,7 +160,7 @@ final class RunFiles {
             }
             Path path = files.get(index);
             try {
-                if (index < LOGS) {
+                if (isLog(path)) {
                     write(path, offset, data);
                 } else {
                     DurableFiles.writeUnsynced(

@@ -42,12 +42,14 @@ class RunFilesTest {
         Files.writeString(from.resolve("health.json"), "{}");
         assertThat(sender.pendingBytes()).isEqualTo(5);
 
+        Files.writeString(from.resolve("log.marks"), "marks");
         sender.send(ExtensionPhase.DOWNTIME, receiver()::receive);
 
         assertThat(Files.mismatch(to.resolve("log"), from.resolve("log"))).isEqualTo(-1);
         assertThat(CappedLog.start(to.resolve("log")))
                 .isEqualTo(CappedLog.start(from.resolve("log")));
         assertThat(to.resolve("health.json")).hasContent("{}");
+        assertThat(to.resolve("log.marks")).hasContent("marks");
         assertThat(to.resolve("output")).doesNotExist();
     }
 
@@ -68,7 +70,7 @@ class RunFilesTest {
             strings = {
                 "",
                 "00",
-                "050000000000000000",
+                "060000000000000000",
                 "ff0000000000000000",
                 "00ffffffffffffffff",
                 "007fffffffffffffff41"

@@ -103,6 +103,11 @@ public final class WarmStore {
         CacheFolder.delete(root().resolve(name(text)));
     }
 
+    /** Deletes all entries. */
+    public void clear() throws IOException {
+        shrink(-1);
+    }
+
     /** Deletes the entries whose image has been deleted, and those over the size limit. */
     public void shrink() throws IOException {
         shrink(MOST_BYTES);

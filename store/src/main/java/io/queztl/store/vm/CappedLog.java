@@ -41,7 +41,10 @@ public final class CappedLog {
         WATCHERS.forEach(Thread::interrupt);
     }
 
-    /** Caps a file for as long as this process lives, or until {@link #stopWatching}. */
+    /**
+     * Caps a file and its {@link LogMarks} for as long as this process lives, or until {@link
+     * #stopWatching}.
+     */
     public static void watch(Path log) {
         Thread watcher =
                 Thread.ofPlatform()
@@ -52,6 +55,7 @@ public final class CappedLog {
                                 CappedLog capped = new CappedLog(file, RETAINED_BYTES);
                                 do {
                                     TimeUnit.SECONDS.sleep(CHECK_SECONDS);
+                                    shortenMarks(log);
                                 } while (capped.shorten());
                             } catch (LinuxException e) {
                                 // A log that cannot be capped is no reason to end a VM.
@@ -60,6 +64,15 @@ public final class CappedLog {
                             }
                         });
         WATCHERS.add(watcher);
+    }
+
+    private static void shortenMarks(Path log) {
+        Path marks = LogMarks.file(log);
+        if (marks.toFile().length() > RETAINED_BYTES) {
+            try (HostFile file = HostFile.open(marks.toString(), false)) {
+                boolean _ = new CappedLog(file, RETAINED_BYTES).shorten();
+            }
+        }
     }
 
     /**

@@ -1,5 +1,6 @@
 package io.queztl.store.vm;
 
+import io.queztl.api.LogMark;
 import io.queztl.base.CommandException;
 import io.queztl.base.files.Home;
 import io.queztl.base.files.RuntimeFolder;
@@ -15,15 +16,19 @@ public final class LogReader implements AutoCloseable {
     private static final int BUFFER = 1 << 16;
 
     private final RandomAccessFile file;
+    private final Path log;
     private final long first;
     private final Running running;
     private final @Nullable RunWatch watch;
+
+    private @Nullable LogMarks marks;
 
     private interface Running {
         boolean now() throws IOException;
     }
 
     private LogReader(Path log, Running running, @Nullable RunWatch watch) throws IOException {
+        this.log = log;
         this.watch = watch;
         this.running = running;
         first = CappedLog.start(log);
@@ -116,8 +121,21 @@ public final class LogReader implements AutoCloseable {
         return file.read(buffer);
     }
 
+    /**
+     * Returns the marks of bytes that have been read: the one that applies at {@code start}, if
+     * there is one, and those that follow before {@code end}, but no more than {@code most}.
+     */
+    public List<LogMark> marks(long start, long end, int most) throws IOException {
+        if (marks == null) {
+            marks = LogMarks.open(log);
+        }
+        return marks == null ? List.of() : marks.within(start, end, most);
+    }
+
     @Override
     public void close() throws IOException {
-        file.close();
+        try (LogMarks _ = marks) {
+            file.close();
+        }
     }
 }

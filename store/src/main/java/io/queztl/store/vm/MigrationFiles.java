@@ -179,7 +179,12 @@ public final class MigrationFiles {
         if (place.state() != Place.State.ARRIVING) {
             return;
         }
-        for (Path file : List.of(vm.log(), OutputLog.file(vm), vm.folder().resolve(StoredVm.RUN))) {
+        for (Path file :
+                List.of(
+                        vm.log(),
+                        LogMarks.file(vm.log()),
+                        OutputLog.file(vm),
+                        vm.folder().resolve(StoredVm.RUN))) {
             if (Files.exists(file)) {
                 DurableFiles.sync(file);
             }

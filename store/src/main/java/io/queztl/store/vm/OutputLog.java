@@ -134,7 +134,7 @@ public final class OutputLog implements Closeable {
                 io.err(),
                 null,
                 io.standard(),
-                stream(Kind.ERRORS, io.err()));
+                stream(Kind.ERRORS, io.errors()));
     }
 
     @Override

@@ -29,7 +29,8 @@ public final class TransientLogs {
         long oldest = System.currentTimeMillis() - TimeUnit.DAYS.toMillis(RETENTION_DAYS);
         try (DirectoryStream<Path> files = Files.newDirectoryStream(folder)) {
             for (Path file : files) {
-                String name = String.valueOf(file.getFileName()).replaceFirst("\\.log$", "");
+                String name =
+                        String.valueOf(file.getFileName()).replaceFirst("\\.log(\\.marks)?$", "");
                 if (!running.contains(name) && file.toFile().lastModified() < oldest) {
                     Files.deleteIfExists(file);
                 }

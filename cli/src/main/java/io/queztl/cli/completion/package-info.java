@@ -1,0 +1,2 @@
+/** Shell completion: the scripts, and the command that they ask for candidates. */
+package io.queztl.cli.completion;
