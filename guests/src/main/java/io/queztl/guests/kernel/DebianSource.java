@@ -89,7 +89,7 @@ final class DebianSource implements AutoCloseable {
             for (String each : apt.dependencies(PACKAGE)) {
                 name = each.startsWith(PACKAGE + "-") ? each : name;
             }
-            progress.accept("downloading %s %s".formatted(name, version));
+            progress.accept(apt.announcement(name));
             Path archive = work.resolve("source.tar.xz");
             apt.extract(name, "usr/src/" + name + ".tar.xz", archive);
             progress.accept("unpacking " + name);

@@ -9,6 +9,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Locale;
 import java.util.concurrent.TimeUnit;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
@@ -21,6 +22,7 @@ import java.util.stream.Stream;
 public final class Apt {
     private static final Pattern DEPENDS = Pattern.compile("(?m)^Depends: (.*)$");
     private static final Pattern VERSION = Pattern.compile("(?m)^Version: (\\S+)");
+    private static final Pattern SIZE = Pattern.compile("(?m)^Size: ([0-9]{1,18})$");
     private static final Pattern FILE = Pattern.compile("(?m)^Filename: (\\S+)");
 
     private final Path folder;
@@ -89,6 +91,22 @@ public final class Apt {
         Matcher file = FILE.matcher(text);
         Matcher version = VERSION.matcher(text);
         return file.find() && version.find() ? version.group(1) : "";
+    }
+
+    /** Returns the line that announces the download of a package, with its version and size. */
+    public String announcement(String packageName) throws IOException {
+        String text = show(packageName);
+        Matcher version = VERSION.matcher(text);
+        Matcher size = SIZE.matcher(text);
+        return "downloading "
+                + packageName
+                + (version.find() ? " " + version.group(1) : "")
+                + (size.find()
+                        ? String.format(
+                                Locale.ROOT,
+                                ", %.1f MiB",
+                                Long.parseLong(size.group(1)) / (double) (1 << 20))
+                        : "");
     }
 
     /** Returns the dependencies of a package; of alternatives, the first. */

@@ -280,14 +280,14 @@ public record StockGuest(Path kernel, Path busybox, String release, Path modules
             String release = names.getFirst().replaceFirst("^linux-image-(unsigned-)?", "");
             List<Path> files = new ArrayList<>();
             for (String name : names) {
-                progress.accept("downloading " + name + " " + apt.version(name));
+                progress.accept(apt.announcement(name));
                 files.add(apt.download(name));
             }
             Path kernel = folder.resolve("vmlinuz-" + release);
             Path modules = Files.createDirectories(folder.resolve("modules-" + release));
             KernelPackages.unpack(files, kernel, modules);
 
-            progress.accept("downloading " + BUSYBOX_PACKAGE + " " + apt.version(BUSYBOX_PACKAGE));
+            progress.accept(apt.announcement(BUSYBOX_PACKAGE));
             Path busybox = folder.resolve("busybox");
             new DebArchive(apt.download(BUSYBOX_PACKAGE))
                     .extract(n -> n.endsWith("bin/busybox"), "busybox", busybox);
