@@ -28,10 +28,13 @@ echo "queztl: building the bundled Java runtime ..." >&2
 }
 cp -R target/dist "$home/dist"
 rm -f "$home"/dist/.built "$home"/dist/.sources
-cp queztl LICENSE README.md "$home/"
+manual='README.md ARCHITECTURE.md CHANGELOG.md CONTRIBUTING.md deploy docs licenses'
+cp -R queztl LICENSE $manual "$home/"
 cp scripts/jdk.sh scripts/environment.sh "$home/scripts/"
 "$home/runtime/bin/java" -XX:+UseSerialGC --module-path "$home/dist" \
     -m io.queztl.cli/io.queztl.cli.ManualPages "$home/share"
+"$home/runtime/bin/java" -XX:+UseSerialGC --module-path "$home/dist" \
+    -m io.queztl.cli/io.queztl.cli.BundledLicenses "$home/dist" "$home/licenses"
 if [ "${1:-}" = --folder ]; then
     echo "$home"
     exit 0
@@ -45,8 +48,19 @@ root=$package/root
 mkdir -p "$root/DEBIAN" "$root/usr/lib" "$root/usr/bin" "$root/usr/share/doc/queztl" \
     "$root/usr/lib/systemd/user"
 cp -R "$home" "$root/usr/lib/queztl"
-mv "$root/usr/lib/queztl/LICENSE" "$root/usr/share/doc/queztl/copyright"
-mv "$root/usr/lib/queztl/README.md" "$root/usr/share/doc/queztl/"
+doc=$root/usr/share/doc/queztl
+for each in $manual; do
+    mv "$root/usr/lib/queztl/$each" "$doc/"
+done
+rm "$root/usr/lib/queztl/LICENSE"
+ln -s ../../common-licenses/Apache-2.0 "$doc/LICENSE"
+gzip -9n <CHANGELOG.md >"$doc/changelog.gz"
+{
+    echo "Copyright the Queztl authors. The licence's text is in /usr/share/common-licenses/Apache-2.0."
+    echo "The licences of the bundled libraries are in /usr/share/doc/queztl/licenses."
+    echo
+    cat licenses/README.md
+} >"$doc/copyright"
 cp -R "$root/usr/lib/queztl/share/." "$root/usr/share/"
 rm -rf "$root/usr/lib/queztl/share"
 find "$root/usr/share/man" -type f -exec gzip -9n {} +

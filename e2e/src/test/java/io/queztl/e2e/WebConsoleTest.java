@@ -17,6 +17,16 @@ class WebConsoleTest {
     @Test
     void vm_isMadeUsedAndDeleted() throws Exception {
         Launcher unpacked = Launcher.ofPackage(folder.resolve("package"));
+        for (String file :
+                List.of(
+                        "docs/use/first-steps.md",
+                        "licenses/NOTICES.txt",
+                        "runtime/legal",
+                        "share/zsh/vendor-completions/_queztl")) {
+            assertThat(unpacked.script().resolveSibling(file)).exists();
+        }
+        assertThat(unpacked.script().resolveSibling("licenses"))
+                .isDirectoryContaining("glob:**/slf4j-api-*");
         OwnFolders own = new OwnFolders(folder, unpacked.command(List.of()));
         assertThat(own.done("run", "--exec", "uname")).isEqualTo("Linux\n");
         try (Browser browser = Browser.start(folder)) {
