@@ -53,6 +53,7 @@ class BuildOracleTest extends DockerFixture {
     private final AtomicInteger verbatim = new AtomicInteger();
 
     @Test
+    @LongTest
     void generatedDockerfiles_giveBuildahsImages() throws Exception {
         String chosen = System.getenv("QUEZTL_BUILD_SEEDS");
         compare(

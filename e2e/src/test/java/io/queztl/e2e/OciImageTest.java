@@ -7,6 +7,7 @@ import io.airlift.compress.v3.zstd.ZstdOutputStream;
 import io.queztl.base.files.CacheFolder;
 import io.queztl.base.files.Home;
 import io.queztl.guests.stock.StockGuest;
+import io.queztl.testkit.LongTest;
 import io.queztl.testkit.random.Seeds;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
@@ -266,6 +267,7 @@ class OciImageTest {
 
     /** The same, where the guest then boots by itself, and hears again what it is for. */
     @Test
+    @LongTest
     void guestThatReboots_startsAgain_alsoWhereItHadNotBooted() throws Exception {
         publish();
         String name = host + "/team/app:1";
@@ -607,6 +609,7 @@ class OciImageTest {
     }
 
     @Test
+    @LongTest
     void fullDisk_isNamed() throws Exception {
         assumeTrue(
                 new ProcessBuilder("unshare", "-m", "true").start().waitFor() == 0,

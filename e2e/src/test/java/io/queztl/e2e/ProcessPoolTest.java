@@ -3,6 +3,7 @@ package io.queztl.e2e;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.queztl.cli.Main;
+import io.queztl.testkit.LongTest;
 import java.io.BufferedReader;
 import java.io.IOException;
 import java.io.InputStream;
@@ -84,6 +85,7 @@ class ProcessPoolTest {
     }
 
     @Test
+    @LongTest
     void typedLine_isDoneThere_whatMeansSomethingElseThereIsNot() throws Exception {
         ProcessBuilder elsewhere = typed("run", "--exec", "true");
         elsewhere.environment().put("TMPDIR", folder.toString());
@@ -110,6 +112,7 @@ class ProcessPoolTest {
     }
 
     @Test
+    @LongTest
     void savedGuest_goesOnThere_andEndsWithWhoHasAskedForIt() throws Exception {
         own.done("run", "-d", "--name=counts", "--exec=while sleep 0.1; do echo x; done");
         own.done("snapshot", "counts", "saved");

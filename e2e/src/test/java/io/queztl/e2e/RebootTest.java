@@ -2,6 +2,7 @@ package io.queztl.e2e;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.queztl.testkit.LongTest;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import org.junit.jupiter.api.Test;
@@ -51,6 +52,7 @@ class RebootTest {
 
     /** What boots it is in the snapshot, and in each that follows. */
     @Test
+    @LongTest
     void vmThatWasRestored_andItsCopy_startAgain() throws Exception {
         OwnFolders own = new OwnFolders(folder);
         try {

@@ -70,6 +70,7 @@ class RestoreTest {
 
     @ParameterizedTest
     @ValueSource(ints = {1, 2})
+    @LongTest
     void guest_savedInTheMiddle_goesOnInAnotherProcess(int cpus) throws Exception {
         SavedGuest guest = new SavedGuest(folder, cpus, CHAIN);
         assertThat(runToTheEnd(guest, 0, random())).contains("\n400 ");

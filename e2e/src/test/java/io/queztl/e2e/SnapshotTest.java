@@ -2,6 +2,7 @@ package io.queztl.e2e;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.queztl.testkit.LongTest;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -89,6 +90,7 @@ class SnapshotTest extends OwnFoldersFixture {
 
     /** What a command prints goes on, and its status is that of the run. */
     @Test
+    @LongTest
     void command_printsOnInItsCopy_andEndsItWithItsStatus() throws Exception {
         String count =
                 "i=0; while [ $i -lt 60 ]; do i=$((i+1)); echo $i; usleep 200000; done; exit 7";

@@ -118,6 +118,7 @@ class WarmStartTest {
     }
 
     @Test
+    @LongTest
     void randomNumbersAndDate_areNew() throws Exception {
         String draw =
                 "date +%s; head -c 16 /dev/urandom | md5sum; cat /proc/sys/kernel/random/uuid";
@@ -196,6 +197,7 @@ class WarmStartTest {
     }
 
     @Test
+    @LongTest
     void damagedGuest_isNotUsed_andMadeAnew() throws Exception {
         String first = run("--exec", LOG);
         Path memory = kept().getFirst();
