@@ -103,6 +103,7 @@ class ContainerSettingsTest extends OwnFoldersFixture {
     }
 
     @Test
+    @LongTest
     void detachedCommandThatCannotStart_saysWhy() throws Exception {
         assertThat(queztl("run -d -q --name typo IMAGE nosuch"))
                 .isEqualTo(

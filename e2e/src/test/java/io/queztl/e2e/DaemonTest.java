@@ -179,6 +179,7 @@ class DaemonTest extends OwnFoldersFixture {
 
     /** As when its user has logged out. */
     @Test
+    @LongTest
     void daemonWhoseSocketIsGone_ends() throws Exception {
         OwnFolders other = new OwnFolders(Files.createDirectory(folder.resolve("other")));
         Process process = other.builder("daemon").redirectErrorStream(true).start();

@@ -54,6 +54,7 @@ class DamagedStoresTest extends DockerFixture {
     }
 
     @Test
+    @LongTest
     void restoredVm_keepsItsVolumeAndItsSnapshotShowsDiskDamage() throws Exception {
         own.done("volume", "create", "v");
         own.done("run", "-d", "--name", "a", "-v", "v:/v", image, "sleep", "1d");

@@ -56,6 +56,7 @@ class RestoredVmTest extends OwnFoldersFixture {
     }
 
     @Test
+    @LongTest
     void forkWithoutParentOrImage_bootsFromItsOwnDiskAfterAStop() throws Exception {
         runImage("-e", "KEY=value");
         shell("a", "echo parent >/before");

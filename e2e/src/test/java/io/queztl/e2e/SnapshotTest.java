@@ -116,6 +116,7 @@ class SnapshotTest extends OwnFoldersFixture {
     }
 
     @Test
+    @LongTest
     void whatCannotBe_isOneSentence() throws Exception {
         own.refused(9, "snapshot 'nothing' does not exist", "restore", "nothing");
         own.refused(9, "snapshot 'nothing' does not exist", "snapshot", "rm", "nothing");
