@@ -33,7 +33,6 @@ import io.queztl.store.volume.VolumeLocks;
 import io.queztl.vmm.builder.VirtualMachine;
 import io.queztl.vmm.config.DiskConfig;
 import java.io.IOException;
-import java.util.function.Consumer;
 import java.util.function.ToIntFunction;
 import org.jspecify.annotations.Nullable;
 
@@ -52,7 +51,6 @@ public final class VmRunner {
     private @Nullable BuiltVm standby;
     private @Nullable IncomingMigration incoming;
     private boolean rehearsal;
-    private @Nullable Consumer<VirtualMachine> observer;
 
     /**
      * Creates a runner for a VM that is deleted when it exits.
@@ -104,12 +102,6 @@ public final class VmRunner {
         return this;
     }
 
-    /** Passes the VM to {@code built} before it starts. */
-    VmRunner onBuilt(Consumer<VirtualMachine> built) {
-        observer = built;
-        return this;
-    }
-
     /** Starts the slow initialization that a process's first VM needs, in the background. */
     public static void prepare() {
         SoftwareAccelerator.prepare();
@@ -152,9 +144,6 @@ public final class VmRunner {
                     new StartContext(home, spec, stdio, lock, socket, listener::progress);
             BuiltVm built = open(context);
             try (VirtualMachine vm = built.vm()) {
-                if (observer != null) {
-                    observer.accept(vm);
-                }
                 if (stored != null && lease != null) {
                     LeaseWatch.start(stored, lease, vm, io.err());
                 }
