@@ -2,6 +2,7 @@ package io.queztl.e2e;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.queztl.testkit.LongTest;
 import java.net.Socket;
 import java.net.http.HttpResponse;
 import java.nio.file.Files;
