@@ -32,7 +32,7 @@ public record Chmod(String text) {
         }
     }
 
-    /** What stands for it in a cache key. */
+    /** Its part of a cache key. */
     String key() {
         return text.isEmpty() ? "-1" : text.matches(OCTAL) ? "" + apply(0, false) : text;
     }

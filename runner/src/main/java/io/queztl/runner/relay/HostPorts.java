@@ -35,7 +35,7 @@ final class HostPorts implements HostRelay.Targets, Closeable {
     private final Consumer<String> problems;
     private final HostRelay relay;
 
-    /** The ports of the host's programs, as the guest was told; null before the first scan. */
+    /** The ports of the host's programs, as sent to the guest; null before the first scan. */
     private volatile @Nullable Map<Integer, InetAddress> ofHost;
 
     // guarded by this
