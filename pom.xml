@@ -17,6 +17,7 @@
     <module>testkit</module>
     <module>emulator</module>
     <module>kvm</module>
+    <module>gpu</module>
     <module>images</module>
     <module>devices</module>
     <module>vmm</module>
@@ -61,6 +62,7 @@
       <dependency><groupId>io.queztl</groupId><artifactId>queztl-machine</artifactId><version>${project.version}</version></dependency>
       <dependency><groupId>io.queztl</groupId><artifactId>queztl-emulator</artifactId><version>${project.version}</version></dependency>
       <dependency><groupId>io.queztl</groupId><artifactId>queztl-kvm</artifactId><version>${project.version}</version></dependency>
+      <dependency><groupId>io.queztl</groupId><artifactId>queztl-gpu</artifactId><version>${project.version}</version></dependency>
       <dependency><groupId>io.queztl</groupId><artifactId>queztl-devices</artifactId><version>${project.version}</version></dependency>
       <dependency><groupId>io.queztl</groupId><artifactId>queztl-vmm</artifactId><version>${project.version}</version></dependency>
       <dependency><groupId>io.queztl</groupId><artifactId>queztl-base</artifactId><version>${project.version}</version></dependency>

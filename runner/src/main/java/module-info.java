@@ -8,6 +8,7 @@ module io.queztl.runner {
     requires io.queztl.images;
     requires io.queztl.machine;
     requires io.queztl.emulator;
+    requires io.queztl.gpu;
     requires io.queztl.devices;
     requires io.queztl.vmm;
     requires io.queztl.base;
