@@ -17,6 +17,7 @@ import io.queztl.cluster.state.MemoryStore;
 import io.queztl.guests.kernel.KernelStore;
 import io.queztl.guests.oci.ImageStore;
 import io.queztl.guests.stock.StockGuest;
+import io.queztl.guests.stock.StockModules;
 import io.queztl.node.LocalNode;
 import io.queztl.store.transfer.Content;
 import io.queztl.store.transfer.ContentStore;
@@ -109,8 +110,11 @@ final class GuestSupplyTest {
         supply(new Guest.Stock(null, LINUX), meter());
         List<String> steps = new ArrayList<>();
         StockGuest arrived =
-                StockGuest.obtainWithVirtioFs(
-                        CacheFolder.of(second), StockGuest.Flavour.CLOUD, steps::add);
+                StockGuest.obtainWith(
+                        CacheFolder.of(second),
+                        StockGuest.Flavour.CLOUD,
+                        StockModules.VIRTIO_FS,
+                        steps::add);
         assertThat(steps).isEmpty();
         assertThat(Files.mismatch(arrived.kernel(), original.kernel())).isEqualTo(-1);
 

@@ -47,6 +47,12 @@ final class Bootstrap {
                     "drivers/staging",
                     "sound");
 
+    /** The exceptions among them: the driver of the VirtIO GPU, and the modules that it needs. */
+    private static final List<String> INCLUDED =
+            List.of("drivers/gpu/drm/drm*", "drivers/gpu/drm/virtio/*");
+
+    private static final String DRIVERS = "/lib/modules/*[0-9]-amd64/kernel/";
+
     private static final int LAST_SECONDS = 60;
 
     private final Path folder;
@@ -126,7 +132,10 @@ final class Bootstrap {
         line.add("--include=" + PACKAGES);
         line.add("--dpkgopt=force-unsafe-io");
         for (String drivers : EXCLUDED) {
-            line.add("--dpkgopt=path-exclude=/lib/modules/*[0-9]-amd64/kernel/" + drivers + "/*");
+            line.add("--dpkgopt=path-exclude=" + DRIVERS + drivers + "/*");
+        }
+        for (String files : INCLUDED) {
+            line.add("--dpkgopt=path-include=" + DRIVERS + files);
         }
         sources.proxies().forEach(proxy -> line.add("--aptopt=" + proxy));
         line.add("--essential-hook=" + hook("build-hook"));

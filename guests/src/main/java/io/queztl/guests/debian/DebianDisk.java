@@ -91,9 +91,12 @@ final class DebianDisk {
     /** The links in the root folder point to the newest installed kernel. */
     private static String menu(UUID uuid) {
         return """
-        serial --unit=0 --speed=115200
-        terminal_input serial
-        terminal_output serial
+        # The console of UEFI is both the screen and the serial port.
+        if [ "$grub_platform" != efi ]; then
+            serial --unit=0 --speed=115200
+            terminal_input serial
+            terminal_output serial
+        fi
         set timeout=0
         menuentry 'Debian GNU/Linux' {
             linux /vmlinuz root=UUID=%s ro net.ifnames=0 console=ttyS0 quiet panic=-1

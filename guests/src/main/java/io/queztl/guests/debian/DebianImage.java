@@ -37,7 +37,10 @@ public record DebianImage(Path disk, String release, long bytes) {
     private static final String PROPERTIES = "image.properties";
 
     /** The version of the recipe; an image of another version is rebuilt. */
-    private static final String VERSION = "3";
+    private static final String VERSION = "4";
+
+    /** An older version that is still usable, but has no driver for a screen. */
+    private static final String WITHOUT_SCREEN = "3";
 
     /** An older version that is still usable, but has no kernel with 9P. */
     private static final String WITHOUT_SHARES = "2";
@@ -64,6 +67,12 @@ public record DebianImage(Path disk, String release, long bytes) {
     public static DebianImage obtainForShares(CacheFolder cache, Consumer<String> progress) {
         boolean old = WITHOUT_SHARES.equals(facts(cache.folder(FOLDER)).getProperty("version"));
         return old ? build(cache, progress) : obtain(cache, progress);
+    }
+
+    /** Like {@link #obtain}, but rebuilds an older image that has no driver for a screen. */
+    public static DebianImage obtainForScreen(CacheFolder cache, Consumer<String> progress) {
+        boolean current = VERSION.equals(facts(cache.folder(FOLDER)).getProperty("version"));
+        return current || cached(cache) == null ? obtain(cache, progress) : build(cache, progress);
     }
 
     /** Builds the image from the current packages. */
@@ -99,7 +108,8 @@ public record DebianImage(Path disk, String release, long bytes) {
     private static @Nullable DebianImage read(Path folder) {
         Properties facts = facts(folder);
         boolean whole =
-                List.of(VERSION, WITHOUT_SHARES).contains(facts.getProperty("version", ""))
+                List.of(VERSION, WITHOUT_SCREEN, WITHOUT_SHARES)
+                                .contains(facts.getProperty("version", ""))
                         && facts.getProperty("bytes", "").matches("[0-9]{1,18}")
                         && Files.isRegularFile(folder.resolve("disk.raw"))
                         && folder.resolve("disk.raw").toFile().length() > 0;

@@ -106,6 +106,7 @@ final class DebianTree {
         add("etc/profile.d/queztl-terminal.sh", "terminal.sh");
         add("etc/udev/rules.d/80-queztl.rules", "devices.rules");
         add(UNITS + "serial-getty@.service.d/queztl.conf", "autologin.conf");
+        add(UNITS + "getty@tty1.service.d/queztl.conf", "screen-login.conf");
         add(UNITS + "queztl-agent.service", "agent.service");
         tree.file("usr/local/lib/queztl/agent", 0755, agent);
         add(UNITS + "queztl-ssh-host-key.service", "ssh-host-key.service");

@@ -50,6 +50,10 @@ final class KernelPackages {
                     "fscache",
                     "9pnet",
                     "fuse",
+                    "drm",
+                    "drm_kms_helper",
+                    "drm_shmem_helper",
+                    "virtio_dma_buf",
                     "watchdog",
                     "pvpanic");
 

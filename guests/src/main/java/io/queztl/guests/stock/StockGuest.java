@@ -79,29 +79,29 @@ public record StockGuest(Path kernel, Path busybox, String release, Path modules
     }
 
     /**
-     * Like {@link #obtain}, but fetches again if an earlier version cached the kernel without
-     * virtio-fs.
+     * Like {@link #obtain}, but fetches again if an earlier version cached the kernel without these
+     * drivers of {@link StockModules}.
      */
-    public static StockGuest obtainWithVirtioFs(
-            CacheFolder cache, Flavour flavour, Consumer<String> progress) {
-        return obtain(cache, AptSources.of(cache.home()), flavour, true, progress);
+    public static StockGuest obtainWith(
+            CacheFolder cache, Flavour flavour, List<String> drivers, Consumer<String> progress) {
+        return obtain(cache, AptSources.of(cache.home()), flavour, drivers, progress);
     }
 
     /** Finds or fetches the files, using the given apt sources. */
     static StockGuest obtain(
             CacheFolder cache, AptSources sources, Flavour flavour, Consumer<String> progress) {
-        return obtain(cache, sources, flavour, false, progress);
+        return obtain(cache, sources, flavour, List.of(), progress);
     }
 
     static StockGuest obtain(
             CacheFolder cache,
             AptSources sources,
             Flavour flavour,
-            boolean virtioFs,
+            List<String> drivers,
             Consumer<String> progress) {
         String name = flavour.folder + sources.key();
         Path folder = folder(cache, name);
-        StockGuest cached = cached(folder, virtioFs);
+        StockGuest cached = cached(folder, drivers);
         if (cached != null) {
             return cached;
         }
@@ -111,7 +111,7 @@ public record StockGuest(Path kernel, Path busybox, String release, Path modules
                     progress,
                     () -> {
                         StockGuest old = adopted(folder, flavour);
-                        StockGuest meanwhile = cached(folder, virtioFs);
+                        StockGuest meanwhile = cached(folder, drivers);
                         if (meanwhile != null) {
                             return meanwhile;
                         }
@@ -158,7 +158,7 @@ public record StockGuest(Path kernel, Path busybox, String release, Path modules
     /** Returns the cached files of a flavour, which are in one folder; none if it is incomplete. */
     public static List<Path> cachedFiles(CacheFolder cache, Flavour flavour) throws IOException {
         Path folder = folder(cache, flavour.folder + AptSources.of(cache.home()).key());
-        StockGuest guest = cached(folder, false);
+        StockGuest guest = cached(folder, List.of());
         if (guest == null) {
             return List.of();
         }
@@ -175,14 +175,14 @@ public record StockGuest(Path kernel, Path busybox, String release, Path modules
             throws IOException {
         String name = flavour.folder + AptSources.of(cache.home()).key();
         Path folder = folder(cache, name);
-        cache.locked(name, () -> cached(folder, false) != null || adopt(folder, files));
+        cache.locked(name, () -> cached(folder, List.of()) != null || adopt(folder, files));
     }
 
     private static boolean adopt(Path folder, FolderWriter files) throws IOException {
         Path work = WorkFolder.make(folder, "apt");
         try {
             files.write(work);
-            StockGuest guest = cached(work, false);
+            StockGuest guest = cached(work, List.of());
             if (guest == null) {
                 throw new IOException("the files of the stock kernel are incomplete");
             }
@@ -209,9 +209,9 @@ public record StockGuest(Path kernel, Path busybox, String release, Path modules
                 : cache.folder(name);
     }
 
-    private static @Nullable StockGuest cached(Path folder, boolean virtioFs) {
+    private static @Nullable StockGuest cached(Path folder, List<String> drivers) {
         StockGuest guest = read(folder);
-        return guest != null && StockModules.complete(guest.modules, virtioFs) ? guest : null;
+        return guest != null && StockModules.complete(guest.modules, drivers) ? guest : null;
     }
 
     /**

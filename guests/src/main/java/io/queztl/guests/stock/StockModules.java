@@ -63,6 +63,9 @@ public final class StockModules {
     /** Drivers for pvpanic. */
     public static final List<String> PANIC = List.of("pvpanic_mmio");
 
+    /** Drivers for a screen with keyboard and tablet; Debian's cloud kernel has no DRM. */
+    public static final List<String> SCREEN = List.of("virtio_gpu", "virtio_input", "evdev");
+
     private StockModules() {}
 
     /** Returns every driver that a guest may need. */
@@ -71,7 +74,7 @@ public final class StockModules {
         for (List<String> more :
                 List.of(
                         DISK, NETWORK, ENTROPY, CONSOLE, BALLOON, SOCKETS, WATCHDOG, PANIC, SHARE,
-                        VIRTIO_FS)) {
+                        VIRTIO_FS, SCREEN)) {
             names.addAll(more);
         }
         return names;
@@ -89,15 +92,16 @@ public final class StockModules {
     /**
      * Whether the folder holds every driver's modules, as far as the kernel's packages have them.
      *
-     * @param virtioFs whether to require that driver, which earlier versions did not extract
+     * @param needed those of {@link #VIRTIO_FS} and {@link #SCREEN} that are required: earlier
+     *     versions did not extract them
      */
-    static boolean complete(Path folder, boolean virtioFs) {
+    static boolean complete(Path folder, List<String> needed) {
         try {
             Properties index = index(folder);
             Set<String> drivers = drivers();
-            if (!virtioFs) {
-                VIRTIO_FS.forEach(drivers::remove);
-            }
+            VIRTIO_FS.forEach(drivers::remove);
+            SCREEN.forEach(drivers::remove);
+            drivers.addAll(needed);
             return index.keySet().containsAll(drivers)
                     && drivers.stream()
                             .flatMap(driver -> load(index, driver).stream())

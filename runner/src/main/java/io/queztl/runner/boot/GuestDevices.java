@@ -115,7 +115,9 @@ public record GuestDevices(
         if (!uses(Protocol.VIRTIOFS) || GuestKernel.custom(home, linux) != null) {
             return this;
         }
-        StockGuest guest = StockGuest.obtainWithVirtioFs(CacheFolder.of(home), flavour(), progress);
+        StockGuest guest =
+                StockGuest.obtainWith(
+                        CacheFolder.of(home), flavour(), StockModules.VIRTIO_FS, progress);
         return StockModules.has(guest.modules(), StockModules.VIRTIO_FS) ? this : withNineP();
     }
 
