@@ -7,6 +7,7 @@ module io.queztl.machine {
     requires transitive io.queztl.linux;
 
     exports io.queztl.machine.bus;
+    exports io.queztl.machine.compute;
     exports io.queztl.machine.cpu;
     exports io.queztl.machine.irq;
     exports io.queztl.machine.memory;

@@ -14,6 +14,7 @@ import io.queztl.vmm.config.BalloonConfig;
 import io.queztl.vmm.config.ConsoleConfig;
 import io.queztl.vmm.config.DeviceConfig;
 import io.queztl.vmm.config.DiskConfig;
+import io.queztl.vmm.config.GpuConfig;
 import io.queztl.vmm.config.NetConfig;
 import io.queztl.vmm.config.PanicConfig;
 import io.queztl.vmm.config.PortConfig;
@@ -145,6 +146,7 @@ public record GuestDevices(
                                                 ? StockModules.VIRTIO_FS
                                                 : StockModules.SHARE);
                         case VsockConfig v -> List.of(StockModules.SOCKETS);
+                        case GpuConfig g -> List.of(StockModules.SOCKETS);
                         case BalloonConfig b -> List.of(StockModules.BALLOON);
                         case WatchdogConfig w -> List.of(StockModules.WATCHDOG);
                         case PanicConfig p -> List.of(StockModules.PANIC);

@@ -8,6 +8,7 @@ import io.queztl.vmm.config.BalloonConfig;
 import io.queztl.vmm.config.ConsoleConfig;
 import io.queztl.vmm.config.DeviceConfig;
 import io.queztl.vmm.config.DiskConfig;
+import io.queztl.vmm.config.GpuConfig;
 import io.queztl.vmm.config.NetConfig;
 import io.queztl.vmm.config.PanicConfig;
 import io.queztl.vmm.config.PortConfig;
@@ -61,6 +62,7 @@ record HostNeeds(
                         AgentConfig _,
                         ConsoleConfig _,
                         BalloonConfig _,
+                        GpuConfig _,
                         WatchdogConfig _,
                         PanicConfig _ -> {}
             }

@@ -17,6 +17,7 @@ import io.queztl.vmm.config.AgentConfig;
 import io.queztl.vmm.config.BalloonConfig;
 import io.queztl.vmm.config.ConsoleConfig;
 import io.queztl.vmm.config.DiskConfig;
+import io.queztl.vmm.config.GpuConfig;
 import io.queztl.vmm.config.Limits;
 import io.queztl.vmm.config.Membership;
 import io.queztl.vmm.config.NetConfig;
@@ -98,6 +99,10 @@ public final class HostAccess {
         harmless(AgentConfig.class, "");
         harmless(ConsoleConfig.class, "");
         harmless(PanicConfig.class, "");
+        checked(
+                GpuConfig.class,
+                "backend memoryBytes timePercent",
+                gpu -> gpu.backend() == GpuConfig.Backend.HOST ? "the host's GPU" : null);
         harmless(BalloonConfig.class, "target");
         harmless(WatchdogConfig.class, "action");
         checked(

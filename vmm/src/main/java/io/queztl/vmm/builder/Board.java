@@ -8,6 +8,7 @@ import io.queztl.devices.power.GenerationId;
 import io.queztl.devices.virtio.VirtioDevice;
 import io.queztl.images.disk.MigratableImage;
 import io.queztl.machine.bus.Bus;
+import io.queztl.machine.compute.ComputeService;
 import io.queztl.machine.cpu.Accelerator;
 import io.queztl.machine.cpu.Vcpu;
 import io.queztl.machine.cpu.VmCpus;
@@ -93,6 +94,9 @@ final class Board {
 
     /** Null unless the machine is the target of a migration; set before devices are added. */
     @Nullable IncomingMachine incoming;
+
+    /** The GPU's service; null without a GPU. Set before devices are added. */
+    @Nullable ComputeService compute;
 
     /** The firmware's variables; null without firmware. */
     @Nullable VariableStore variables;

@@ -5,6 +5,7 @@ import io.queztl.devices.legacy.ResetControl;
 import io.queztl.devices.pci.PciHostBridge;
 import io.queztl.devices.power.AcpiPm;
 import io.queztl.linux.LinuxException;
+import io.queztl.machine.compute.ComputeService;
 import io.queztl.machine.cpu.Accelerator;
 import io.queztl.machine.cpu.AcceleratorException;
 import io.queztl.machine.cpu.CpuModel;
@@ -16,6 +17,7 @@ import io.queztl.vmm.acpi.AcpiTables;
 import io.queztl.vmm.boot.BootEntry;
 import io.queztl.vmm.boot.BootLoader;
 import io.queztl.vmm.config.FirmwareConfig;
+import io.queztl.vmm.config.GpuConfig;
 import io.queztl.vmm.config.MemorySize;
 import io.queztl.vmm.config.PanicConfig;
 import io.queztl.vmm.config.VmConfig;
@@ -28,6 +30,7 @@ import java.io.OutputStream;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.function.Consumer;
+import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -43,6 +46,7 @@ public final class MachineBuilder {
     private NetworkFinder finder = NetworkFinder.NONE;
     private @Nullable Consumer<String> trace;
     private @Nullable SavedMachine saved;
+    private @Nullable Function<GpuConfig, ComputeService> gpus;
     private @Nullable IncomingMachine incoming;
 
     /** Builds what {@code config} says, its CPUs made by {@code accelerator}. */
@@ -88,6 +92,12 @@ public final class MachineBuilder {
     /** Who knows the named networks that the VM is to be in. */
     public MachineBuilder networks(NetworkFinder networks) {
         finder = networks;
+        return this;
+    }
+
+    /** Who makes the service of the VM's GPU; it is closed with the machine. */
+    public MachineBuilder gpus(Function<GpuConfig, ComputeService> factory) {
+        gpus = factory;
         return this;
     }
 
@@ -191,6 +201,13 @@ public final class MachineBuilder {
                 origin == null ? memory(firmware, new Backing.Fresh()) : memory(firmware, origin);
         Board board = new Board(config, accelerator, memory, finder, closer);
         board.incoming = incoming;
+        for (GpuConfig gpu : config.devices(GpuConfig.class)) {
+            if (gpus == null) {
+                throw new VmException(
+                        VmException.Code.CONFIGURATION, "this program cannot give a VM a GPU.");
+            }
+            board.compute = closer.add(gpus.apply(gpu));
+        }
         AcpiMachine machine =
                 new AcpiMachine(config.cpus(), Chipset.SERIAL_PORTS, false, true)
                         .with(

@@ -10,6 +10,7 @@ import io.queztl.vmm.config.ConsoleConfig;
 import io.queztl.vmm.config.DeviceConfig;
 import io.queztl.vmm.config.DiskConfig;
 import io.queztl.vmm.config.FileFailure;
+import io.queztl.vmm.config.GpuConfig;
 import io.queztl.vmm.config.NetConfig;
 import io.queztl.vmm.config.PanicConfig;
 import io.queztl.vmm.config.PortConfig;
@@ -22,6 +23,7 @@ import io.queztl.vmm.layout.Layout;
 import io.queztl.vmm.snapshot.SavedMachine;
 import java.io.IOException;
 import java.io.OutputStream;
+import java.nio.file.Path;
 import org.jspecify.annotations.Nullable;
 
 /** Adds the devices that a configuration asks for: a line for each kind, in {@link #add}. */
@@ -52,6 +54,7 @@ final class OptionalDevices {
      */
     static void check(VmConfig config) {
         once(config, VsockConfig.class, "socket device (--vsock)");
+        once(config, GpuConfig.class, "GPU");
         once(config, BalloonConfig.class, "balloon");
         once(config, WatchdogConfig.class, "watchdog");
         once(config, PanicConfig.class, "panic port");
@@ -80,7 +83,8 @@ final class OptionalDevices {
                 case PortConfig port -> consoles.note(port);
                 case AgentConfig agent -> consoles.addAgent();
                 case ShareConfig share -> SharedFolders.add(share, saved, board, slots);
-                case VsockConfig vsock -> add(vsock);
+                case VsockConfig vsock -> addSockets(vsock.cid(), vsock.socket());
+                case GpuConfig gpu -> addGpuSockets();
                 case BalloonConfig balloon -> add(balloon);
                 case WatchdogConfig watchdog -> add(watchdog);
                 case PanicConfig panic -> addPanicPort();
@@ -93,16 +97,23 @@ final class OptionalDevices {
         return disks;
     }
 
-    private void add(VsockConfig config) {
+    /** The GPU's sessions use the user's socket device, or else one without host sockets. */
+    private void addGpuSockets() {
+        if (board.config.devices(VsockConfig.class).isEmpty()) {
+            addSockets(VsockConfig.FIRST_CID, null);
+        }
+    }
+
+    private void addSockets(long cid, @Nullable Path socket) {
         try {
             slots.add(
-                    new VirtioVsock("vsock", board.memory, config.cid(), config.socket()),
+                    new VirtioVsock("vsock", board.memory, cid, socket, board.compute),
                     VirtioVsock.PCI_CLASS);
         } catch (IOException e) {
             throw new VmException(
                     VmException.Code.HOST,
                     "--vsock cannot listen on the socket %s: %s."
-                            .formatted(config.socket(), FileFailure.reason(e)),
+                            .formatted(socket, FileFailure.reason(e)),
                     e);
         }
     }

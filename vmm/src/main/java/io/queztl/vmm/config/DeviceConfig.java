@@ -9,6 +9,7 @@ public sealed interface DeviceConfig
                 ShareConfig,
                 AgentConfig,
                 VsockConfig,
+                GpuConfig,
                 BalloonConfig,
                 WatchdogConfig,
                 PanicConfig {}

@@ -9,7 +9,9 @@ import java.nio.file.Path;
  * @param socket the host's Unix socket
  */
 public record VsockConfig(long cid, Path socket) implements DeviceConfig {
-    private static final long FIRST_CID = 3;
+    /** The lowest address of a guest. */
+    public static final long FIRST_CID = 3;
+
     private static final long LAST_CID = 0xffff_fffeL;
 
     /** Checks the address. */

@@ -5,22 +5,28 @@ import static io.queztl.devices.virtio.vsock.VsockLayout.*;
 import io.queztl.devices.virtio.DescriptorChain;
 import io.queztl.devices.virtio.VirtioDevice;
 import io.queztl.devices.virtio.Virtqueue;
+import io.queztl.devices.virtio.vsock.VirtioVsockState.Reset;
+import io.queztl.machine.compute.ComputeService;
 import io.queztl.machine.memory.GuestMemory;
 import io.queztl.machine.state.Snapshottable;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.SelectionKey;
-import java.nio.channels.SocketChannel;
 import java.nio.file.Path;
 import java.util.ArrayDeque;
+import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
+import java.util.TreeMap;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The socket device (VirtIO 1.2, 5.10): streams between the guest and the host's Unix sockets, as
  * defined by {@link VsockHost}. A packet that is invalid in a connection's current state resets it;
- * a packet for an unknown connection is answered with a reset.
+ * a packet for an unknown connection is answered with a reset. In a VM with a GPU, connections to
+ * {@link #COMPUTE_PORT} are sessions of its {@link ComputeService}.
  *
  * <p>Threads: the device's worker serves the queues, and the host's thread reports which sockets
  * are ready. {@link #table} guards connections; it is taken after a queue's lock, and no socket
@@ -36,6 +42,9 @@ public final class VirtioVsock extends VirtioDevice implements Snapshottable<Vir
     /** The most connections at a time. */
     public static final int MAX_CONNECTIONS = 1024;
 
+    /** The host's port for the GPU: "QGPU" in ASCII. */
+    public static final int COMPUTE_PORT = 0x5147_5055;
+
     /** How long the guest, or a program of the host, may take to answer. */
     static final long PATIENCE_NANOS = 30_000_000_000L;
 
@@ -50,14 +59,12 @@ public final class VirtioVsock extends VirtioDevice implements Snapshottable<Vir
 
     private static final int FIRST_HOST_PORT = 1 << 30;
 
-    /** A packet without a connection. */
-    private record Reset(long hostCid, int hostPort, int guestPort) {}
-
     /** Guards everything below. */
     final Object table = new Object();
 
     private final long guestCid;
-    private final VsockHost host;
+    private final @Nullable VsockHost host;
+    private final @Nullable ComputeService compute;
     private final DescriptorChain chain;
     private final byte[] packet = new byte[VsockConnection.WINDOW];
     private final Map<Long, VsockConnection> connections = new HashMap<>();
@@ -69,18 +76,28 @@ public final class VirtioVsock extends VirtioDevice implements Snapshottable<Vir
     /**
      * @param name for threads and messages
      * @param guestCid the guest's address, 3 to 2^32 - 2
-     * @param path the host's sockets: this one, and those that begin with it and {@code _}
+     * @param path the host's sockets: this one, and those that begin with it and {@code _}; null
+     *     for none
+     * @param compute serves {@link #COMPUTE_PORT}; null without a GPU
      * @throws IOException with a message for the user, if the socket cannot be had
      */
     @SuppressWarnings("this-escape") // the last statement
-    public VirtioVsock(String name, GuestMemory memory, long guestCid, Path path)
+    public VirtioVsock(
+            String name,
+            GuestMemory memory,
+            long guestCid,
+            @Nullable Path path,
+            @Nullable ComputeService compute)
             throws IOException {
         super(name, DEVICE_ID, memory, CONFIG_BYTES, 1, QUEUE_SIZE, QUEUE_SIZE, QUEUE_SIZE);
         this.guestCid = guestCid;
         chain = new DescriptorChain(memory);
         setConfig(0, 8, guestCid);
-        host = new VsockHost(this, path);
-        host.start();
+        this.compute = compute;
+        host = path == null ? null : new VsockHost(this, path);
+        if (host != null) {
+            host.start();
+        }
     }
 
     @Override
@@ -206,26 +223,34 @@ public final class VirtioVsock extends VirtioDevice implements Snapshottable<Vir
     }
 
     private void request(int hostPort, int guestPort, int alloc, int forwarded) {
-        SocketChannel channel = null;
         try {
             if (connections.size() >= MAX_CONNECTIONS) {
                 throw new IOException("too many connections");
             }
-            channel = host.connect(hostPort);
-            SelectionKey key = host.register(channel);
-            VsockConnection c = new VsockConnection(hostPort, guestPort, channel, key, 0);
+            VsockConnection c = new VsockConnection(hostPort, guestPort, connect(hostPort), 0);
             add(c);
             c.peer(alloc, forwarded);
             c.pending = 1 << RESPONSE;
             enqueue(c);
         } catch (IOException e) {
-            VsockHost.close(channel);
             resets.add(new Reset(HOST_CID, hostPort, guestPort));
         }
     }
 
+    private VsockPeer connect(int hostPort) throws IOException {
+        if (compute != null && hostPort == COMPUTE_PORT) {
+            int session = compute.open();
+            if (session != 0) {
+                return new VsockPeer.Compute(this, compute, session);
+            }
+        } else if (host != null) {
+            return host.connect(hostPort);
+        }
+        throw new IOException("the port accepts no connection");
+    }
+
     private void add(VsockConnection c) {
-        c.key.attach(c);
+        c.end.attach(c);
         VsockConnection none = connections.put(key(c.hostPort, c.guestPort), c);
     }
 
@@ -233,8 +258,8 @@ public final class VirtioVsock extends VirtioDevice implements Snapshottable<Vir
     private boolean greet(VsockConnection c) {
         try {
             byte[] text = VsockHost.accepted(c.hostPort);
-            if (c.channel.write(ByteBuffer.wrap(text)) == text.length) {
-                host.await(c, SelectionKey.OP_READ);
+            if (c.end.write(ByteBuffer.wrap(text)) == text.length) {
+                c.end.await(SelectionKey.OP_READ);
                 return true;
             }
         } catch (IOException e) {
@@ -246,7 +271,7 @@ public final class VirtioVsock extends VirtioDevice implements Snapshottable<Vir
     private void flush(VsockConnection c) {
         try {
             if (!c.flush()) {
-                host.await(c, SelectionKey.OP_WRITE);
+                c.end.await(SelectionKey.OP_WRITE);
             } else if (c.finished()) {
                 reset(c);
             }
@@ -265,9 +290,7 @@ public final class VirtioVsock extends VirtioDevice implements Snapshottable<Vir
     private void remove(VsockConnection c) {
         c.gone = true;
         connections.remove(key(c.hostPort, c.guestPort));
-        c.key.cancel();
-        VsockHost.close(c.channel);
-        host.wakeup();
+        c.end.close();
     }
 
     private void enqueue(VsockConnection c) {
@@ -280,16 +303,15 @@ public final class VirtioVsock extends VirtioDevice implements Snapshottable<Vir
     // ---- from the host; with the table's lock held
 
     /** A program wants a port of the guest; false if there is no room for it. */
-    boolean connectGuest(int guestPort, SocketChannel channel, SelectionKey key) {
+    boolean connectGuest(int guestPort, VsockPeer end) {
         if (connections.size() >= MAX_CONNECTIONS || !live()) {
             return false;
         }
         while (connections.containsKey(key(nextHostPort, guestPort))) {
             nextPort();
         }
-        key.interestOpsAnd(0);
         long deadline = System.nanoTime() + PATIENCE_NANOS;
-        VsockConnection c = new VsockConnection(nextHostPort, guestPort, channel, key, deadline);
+        VsockConnection c = new VsockConnection(nextHostPort, guestPort, end, deadline);
         nextPort();
         c.connecting = true;
         c.pending = 1 << REQUEST;
@@ -363,7 +385,7 @@ public final class VirtioVsock extends VirtioDevice implements Snapshottable<Vir
         }
         Reset reset = resets.poll();
         if (reset != null) {
-            header(reset.hostCid, reset.hostPort, reset.guestPort, 0, RST, 0, 0, 0);
+            header(reset.hostCid(), reset.hostPort(), reset.guestPort(), 0, RST, 0, 0, 0);
             return true;
         }
         VsockConnection c = ready.poll();
@@ -399,7 +421,7 @@ public final class VirtioVsock extends VirtioDevice implements Snapshottable<Vir
         int room = (int) Math.min(chain.writable() - HEADER_BYTES, PACKET_BYTES);
         int n;
         try {
-            n = c.channel.read(ByteBuffer.wrap(packet, 0, Math.min(room, c.credit())));
+            n = c.end.read(ByteBuffer.wrap(packet, 0, Math.min(room, c.credit())));
         } catch (IOException e) {
             n = -1;
         }
@@ -407,11 +429,15 @@ public final class VirtioVsock extends VirtioDevice implements Snapshottable<Vir
             header(c, n, RW, 0);
             chain.write(packet, 0, n);
             c.sent(n);
+            if (c.end instanceof VsockPeer.Compute) {
+                // The end of a reply lets the session take the next request.
+                flush(c);
+            }
             return true;
         }
         c.readable = false;
         if (n == 0) {
-            host.await(c, SelectionKey.OP_READ);
+            c.end.await(SelectionKey.OP_READ);
             return false;
         }
         c.hostDone = true;
@@ -500,10 +526,47 @@ public final class VirtioVsock extends VirtioDevice implements Snapshottable<Vir
     public VirtioVsockState state() {
         return atRest(() -> {
             synchronized (table) {
+                if (compute != null) {
+                    return stateWithStreams();
+                }
                 boolean lost = connectionsLost || !connections.isEmpty();
-                return new VirtioVsockState(commonState(), guestCid, lost);
+                return new VirtioVsockState(commonState(), guestCid, lost, null, null);
             }
         });
+    }
+
+    /** The event that all connections are lost would end those to the GPU, too. */
+    private VirtioVsockState stateWithStreams() {
+        List<VirtioVsockState.Stream> streams = new ArrayList<>();
+        List<Reset> lost = new ArrayList<>(resets);
+        for (VsockConnection c : new TreeMap<>(connections).values()) {
+            if (c.end instanceof VsockPeer.Compute end) {
+                streams.add(c.state(end.session()));
+            } else {
+                lost.add(new Reset(HOST_CID, c.hostPort, c.guestPort));
+            }
+        }
+        return new VirtioVsockState(
+                commonState(), guestCid, false, List.copyOf(streams), List.copyOf(lost));
+    }
+
+    private void restoreStreams(ComputeService service, VirtioVsockState state) {
+        List<VirtioVsockState.Stream> streams =
+                Objects.requireNonNullElse(state.streams(), List.of());
+        List<Reset> lost = Objects.requireNonNullElse(state.resets(), List.of());
+        if (streams.size() > MAX_CONNECTIONS || lost.size() > MAX_RESETS + 2 * MAX_CONNECTIONS) {
+            throw new IllegalArgumentException(name() + " has too many connections");
+        }
+        resets.addAll(lost);
+        for (VirtioVsockState.Stream stream : streams) {
+            VsockConnection c =
+                    new VsockConnection(
+                            COMPUTE_PORT,
+                            new VsockPeer.Compute(this, service, stream.session()),
+                            stream);
+            add(c);
+            enqueue(c);
+        }
     }
 
     /**
@@ -519,8 +582,14 @@ public final class VirtioVsock extends VirtioDevice implements Snapshottable<Vir
         atRest(() -> {
             restoreCommon(state.common());
             synchronized (table) {
+                // The sessions have been restored already, and must not end with their former
+                // connections.
+                connections.values().removeIf(c -> c.gone = c.end instanceof VsockPeer.Compute);
                 closeAll();
                 connectionsLost = state.connectionsLost();
+                if (compute != null) {
+                    restoreStreams(compute, state);
+                }
             }
             return true;
         });
@@ -532,6 +601,8 @@ public final class VirtioVsock extends VirtioDevice implements Snapshottable<Vir
         synchronized (table) {
             closeAll();
         }
-        VsockHost.close(host::close);
+        if (host != null) {
+            VsockHost.close(host::close);
+        }
     }
 }

@@ -1,9 +1,8 @@
 package io.queztl.devices.virtio.vsock;
 
+import io.queztl.machine.state.Bytes;
 import java.io.IOException;
 import java.nio.ByteBuffer;
-import java.nio.channels.SelectionKey;
-import java.nio.channels.SocketChannel;
 import java.util.Arrays;
 
 /**
@@ -20,8 +19,7 @@ final class VsockConnection {
 
     final int hostPort;
     final int guestPort;
-    final SocketChannel channel;
-    final SelectionKey key;
+    final VsockPeer end;
 
     /** When the guest must have answered, by {@link System#nanoTime}. */
     final long deadline;
@@ -57,13 +55,48 @@ final class VsockConnection {
     private int peerAlloc;
     private int peerForwarded;
 
-    VsockConnection(
-            int hostPort, int guestPort, SocketChannel channel, SelectionKey key, long deadline) {
+    VsockConnection(int hostPort, int guestPort, VsockPeer end, long deadline) {
         this.hostPort = hostPort;
         this.guestPort = guestPort;
-        this.channel = channel;
-        this.key = key;
+        this.end = end;
         this.deadline = deadline;
+    }
+
+    /** Continues a saved connection. */
+    VsockConnection(int hostPort, VsockPeer end, VirtioVsockState.Stream saved) {
+        this(hostPort, saved.guestPort(), end, 0);
+        if (saved.buffered().size() > WINDOW) {
+            throw new IllegalArgumentException("a connection has more bytes than its window");
+        }
+        pending = saved.pending() & (1 << VsockLayout.RESPONSE | 1 << VsockLayout.CREDIT_UPDATE);
+        hostDone = saved.hostDone();
+        guestShutdown = saved.guestShutdown();
+        buffer = saved.buffered().toArray();
+        count = buffer.length;
+        forwarded = saved.forwarded();
+        received = forwarded + count;
+        told = saved.told();
+        sent = saved.sent();
+        peer(saved.peerAlloc(), saved.peerForwarded());
+        readable = true;
+    }
+
+    /** The state of a connection to a session of the GPU. */
+    VirtioVsockState.Stream state(int session) {
+        byte[] buffered = new byte[count];
+        copyOut(buffered);
+        return new VirtioVsockState.Stream(
+                session,
+                guestPort,
+                pending,
+                hostDone,
+                guestShutdown,
+                Bytes.of(buffered),
+                forwarded,
+                told,
+                sent,
+                peerAlloc,
+                peerForwarded);
     }
 
     // ---- to the guest
@@ -138,7 +171,7 @@ final class VsockConnection {
      */
     boolean flush() throws IOException {
         while (count > 0) {
-            int n = channel.write(ByteBuffer.wrap(buffer, head, chunk()));
+            int n = end.write(ByteBuffer.wrap(buffer, head, chunk()));
             if (n == 0) {
                 break;
             }
@@ -159,7 +192,7 @@ final class VsockConnection {
         head = 0;
         if ((guestShutdown & VsockLayout.NO_SEND) != 0 && !outputShut) {
             outputShut = true;
-            channel.shutdownOutput();
+            end.shutdownOutput();
         }
         return true;
     }

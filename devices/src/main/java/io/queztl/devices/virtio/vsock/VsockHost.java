@@ -80,22 +80,24 @@ final class VsockHost implements AutoCloseable {
     }
 
     /**
-     * Connects to the socket of a port.
+     * Connects to the socket of a port, and waits for what it has to say.
      *
      * @throws IOException if no process is listening on it
      */
-    SocketChannel connect(int port) throws IOException {
+    VsockPeer connect(int port) throws IOException {
         Path target =
                 path.resolveSibling(path.getFileName() + "_" + Integer.toUnsignedString(port));
         SocketChannel channel = SocketChannel.open(StandardProtocolFamily.UNIX);
         boolean connected = false;
         try {
             channel.configureBlocking(false);
-            connected = channel.connect(UnixDomainSocketAddress.of(target));
-            if (!connected) {
+            if (!channel.connect(UnixDomainSocketAddress.of(target))) {
                 throw new IOException("too many pending connections to " + target);
             }
-            return channel;
+            SelectionKey key = channel.register(selector, SelectionKey.OP_READ);
+            selector.wakeup();
+            connected = true;
+            return new VsockPeer.Socket(this, channel, key);
         } finally {
             if (!connected) {
                 channel.close();
@@ -103,17 +105,10 @@ final class VsockHost implements AutoCloseable {
         }
     }
 
-    /** Waits for what a channel has to say. */
-    SelectionKey register(SocketChannel channel) throws IOException {
-        SelectionKey key = channel.register(selector, SelectionKey.OP_READ);
-        selector.wakeup();
-        return key;
-    }
-
     /** Waits for more of a connection: {@link SelectionKey#OP_READ} or OP_WRITE. */
-    void await(VsockConnection connection, int operation) {
+    void await(SelectionKey key, int operation) {
         try {
-            int ignoredBefore = connection.key.interestOpsOr(operation);
+            int ignoredBefore = key.interestOpsOr(operation);
             selector.wakeup();
         } catch (CancelledKeyException e) {
             // Closed meanwhile.
@@ -218,7 +213,9 @@ final class VsockHost implements AutoCloseable {
             return;
         }
         ungreeted.remove(greeting);
-        if (!device.connectGuest((int) port, greeting.channel, greeting.key)) {
+        greeting.key.interestOpsAnd(0);
+        if (!device.connectGuest(
+                (int) port, new VsockPeer.Socket(this, greeting.channel, greeting.key))) {
             drop(greeting);
         }
     }

@@ -56,7 +56,7 @@ class VirtioVsockTest extends VirtioDeviceContract {
 
     @Override
     protected VirtioDevice create(GuestMemory ram) throws Exception {
-        return new VirtioVsock("vsock", ram, CID, folder.resolve("v"));
+        return new VirtioVsock("vsock", ram, CID, folder.resolve("v"), null);
     }
 
     @Override
