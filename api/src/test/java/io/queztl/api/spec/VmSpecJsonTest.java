@@ -14,6 +14,7 @@ import io.queztl.vmm.config.BalloonConfig;
 import io.queztl.vmm.config.ConsoleConfig;
 import io.queztl.vmm.config.DeviceConfig;
 import io.queztl.vmm.config.DiskConfig;
+import io.queztl.vmm.config.GpuConfig;
 import io.queztl.vmm.config.Limits;
 import io.queztl.vmm.config.NetConfig;
 import io.queztl.vmm.config.PanicConfig;
@@ -119,6 +120,7 @@ class VmSpecJsonTest {
                 new ShareConfig(Path.of("/src"), "src", true, 7, 8),
                 new AgentConfig(),
                 new VsockConfig(0xffff_fffeL, Path.of("/v")),
+                new GpuConfig(GpuConfig.Backend.HOST, 1L << 31, 50),
                 new BalloonConfig(1L << 40),
                 new WatchdogConfig(WatchdogConfig.Action.POWEROFF),
                 new PanicConfig());

@@ -37,6 +37,7 @@ record OwnJars(List<Path> runner, List<Path> daemon, @Nullable Path hotspot) {
                     "io.queztl.images.disk.DiskImage",
                     "io.queztl.emulator.SoftwareAccelerator",
                     "io.queztl.kvm.KvmVcpu",
+                    "io.queztl.gpu.Simulator",
                     "io.queztl.machine.cpu.Accelerator",
                     "io.queztl.linux.LinuxException",
                     "org.jspecify.annotations.Nullable",

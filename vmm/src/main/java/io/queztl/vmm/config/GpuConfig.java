@@ -19,7 +19,7 @@ public record GpuConfig(Backend backend, long memoryBytes, int timePercent)
     public static final GpuConfig DEFAULT = new GpuConfig(Backend.SIMULATOR, 0, 0);
 
     private static final long LEAST_MEMORY = 16L << 20;
-    private static final long MOST_MEMORY = 3L << 30;
+    private static final long MOST_MEMORY = 2L << 30;
 
     /** What runs the kernels. */
     public enum Backend {
@@ -39,7 +39,7 @@ public record GpuConfig(Backend backend, long memoryBytes, int timePercent)
         }
         if (memoryBytes < LEAST_MEMORY || memoryBytes > MOST_MEMORY) {
             throw invalid(
-                    "a GPU must have 16M to 3G of memory, not %s."
+                    "a GPU must have 16M to 2G of memory, not %s."
                             .formatted(MemorySize.format(memoryBytes)));
         }
         if (timePercent < 1 || timePercent > 100) {
