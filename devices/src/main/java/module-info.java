@@ -18,12 +18,16 @@ module io.queztl.devices {
     exports io.queztl.devices.net.user;
     exports io.queztl.devices.pci;
     exports io.queztl.devices.power;
+    exports io.queztl.devices.screen;
+    exports io.queztl.devices.screen.rfb;
     exports io.queztl.devices.share;
     exports io.queztl.devices.virtio;
     exports io.queztl.devices.virtio.balloon;
     exports io.queztl.devices.virtio.block;
     exports io.queztl.devices.virtio.fs;
     exports io.queztl.devices.virtio.fs9p;
+    exports io.queztl.devices.virtio.gpu;
+    exports io.queztl.devices.virtio.input;
     exports io.queztl.devices.virtio.net;
     exports io.queztl.devices.virtio.console;
     exports io.queztl.devices.virtio.rng;

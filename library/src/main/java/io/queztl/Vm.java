@@ -257,6 +257,14 @@ public final class Vm implements AutoCloseable {
         send(new Operation.Pause());
     }
 
+    /**
+     * Returns the screen as a PNG, with the pointer. It is black until the guest's driver switches
+     * it on. The VM needs a {@linkplain VmBuilder#screen screen}.
+     */
+    public byte[] screenshot() {
+        return Failures.call(() -> host.node().screenshot(vm().id()));
+    }
+
     /** Resumes a paused VM. */
     public void resume() {
         send(new Operation.Resume());

@@ -12,6 +12,7 @@ import io.queztl.api.spec.VmSpecBuilder;
 import io.queztl.api.spec.Volume;
 import io.queztl.base.process.ShellText;
 import io.queztl.guests.debian.DebianImage;
+import io.queztl.vmm.config.DisplayConfig;
 import io.queztl.vmm.config.Limits;
 import io.queztl.vmm.config.NetConfig;
 import java.nio.file.Path;
@@ -159,6 +160,15 @@ public final class VmBuilder {
     /** Limits the VM's use of the host, such as {@code cpu=0.5,disk=10M,iops=1000,net=5M}. */
     public VmBuilder limits(String text) {
         return with(spec -> spec.limits(Limits.NONE.parse(text)));
+    }
+
+    /**
+     * Adds a screen of 640 by 480 to 3840 by 2160 pixels, with keyboard and tablet, for {@link
+     * Vm#screenshot} and the web console.
+     */
+    public VmBuilder screen(int width, int height) {
+        return with(spec ->
+                spec.device(new DisplayConfig(DisplayConfig.Viewer.NONE, width, height, null)));
     }
 
     // ---- storage

@@ -3,6 +3,7 @@ package io.queztl.api;
 import io.queztl.api.cluster.ClusterService;
 import io.queztl.api.cluster.MigrationService;
 import io.queztl.api.control.ExecClient;
+import io.queztl.api.control.ExecFrames;
 import io.queztl.api.control.Follower;
 import io.queztl.api.control.Operation;
 import io.queztl.api.control.VmStream;
@@ -10,7 +11,9 @@ import io.queztl.api.resource.ImageService;
 import io.queztl.api.resource.NetworkService;
 import io.queztl.api.resource.VolumeService;
 import io.queztl.base.CommandException;
+import io.queztl.base.ErrorCode;
 import io.queztl.base.process.InputSource;
+import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.time.Instant;
@@ -141,6 +144,21 @@ public interface Node {
         try (VmStream stream = openExec(vm, program)) {
             return new ExecClient(stream).run(in, out, err);
         }
+    }
+
+    /** Returns the screen of a running VM as a PNG. */
+    default byte[] screenshot(String vm) throws IOException {
+        ByteArrayOutputStream png = new ByteArrayOutputStream();
+        try (VmStream stream = open(vm, new StreamRequest.Screenshot())) {
+            for (ExecFrames.Frame frame = stream.read(); frame != null; frame = stream.read()) {
+                if (frame.kind() == ExecFrames.STATUS) {
+                    return png.toByteArray();
+                }
+                png.writeBytes(frame.data());
+            }
+        }
+        throw new CommandException(
+                ErrorCode.NOT_FOUND, "VM '%s' has ended during the screenshot.".formatted(vm));
     }
 
     /**

@@ -17,6 +17,12 @@ public sealed interface StreamRequest {
     /** Writes {@code INPUT} frames to the standard input of a container's command. */
     record Attach() implements StreamRequest {}
 
+    /** Connects a viewer to the screen: {@code OUTPUT} and {@code INPUT} frames carry RFB. */
+    record Screen() implements StreamRequest {}
+
+    /** Reads a picture of the screen. {@link Node#screenshot} uses this. */
+    record Screenshot() implements StreamRequest {}
+
     /**
      * Reads the log of a background VM, running or not, as {@code OUTPUT} frames. If the start of
      * the log has been discarded, an {@code ERROR} frame with a notice comes first.

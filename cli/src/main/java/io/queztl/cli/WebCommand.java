@@ -2,7 +2,7 @@ package io.queztl.cli;
 
 import io.queztl.base.files.Home;
 import io.queztl.base.process.HostIo;
-import io.queztl.node.DaemonClient;
+import io.queztl.cli.common.ScreenAddress;
 import java.io.IOException;
 import java.util.concurrent.Callable;
 import picocli.CommandLine.Command;
@@ -27,9 +27,7 @@ public final class WebCommand implements Callable<Integer> {
 
     @Override
     public Integer call() throws IOException, InterruptedException {
-        DaemonClient daemon = new DaemonClient(home);
-        daemon.ensureRunning();
-        io.lines().println(daemon.request("/v1/web").get("url"));
+        io.lines().println(ScreenAddress.console(home));
         return 0;
     }
 }

@@ -25,7 +25,8 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * {@code /v1/vms/{vm}/console}: a VM's terminal by WebSocket. Binary messages carry output and
- * input; a text message sets the terminal's size as {@code {"rows":24,"columns":80}}.
+ * input; a text message sets the terminal's size as {@code {"rows":24,"columns":80}}. The same for
+ * {@code /v1/vms/{vm}/screen}, whose binary messages carry RFB.
  */
 public final class ConsoleSocket implements Session.Listener.AutoDemanding {
     private static final String PROTOCOL = "queztl";
@@ -57,13 +58,24 @@ public final class ConsoleSocket implements Session.Listener.AutoDemanding {
         container.setIdleTimeout(Duration.ZERO);
         container.setMaxBinaryMessageSize(Limit.WEBSOCKET_MESSAGE_BYTES.value());
         container.setMaxTextMessageSize(Limit.WEBSOCKET_MESSAGE_BYTES.value());
-        router.add("GET", "/v1/vms/{vm}/console", exchange -> upgrade(exchange, node, container));
+        router.add(
+                "GET",
+                "/v1/vms/{vm}/console",
+                exchange -> upgrade(exchange, open(node, exchange.path("vm")), container));
+        router.add(
+                "GET",
+                "/v1/vms/{vm}/screen",
+                exchange ->
+                        upgrade(
+                                exchange,
+                                node.open(exchange.path("vm"), new StreamRequest.Screen()),
+                                container));
     }
 
-    private static void upgrade(Exchange exchange, Node node, ServerWebSocketContainer container)
+    private static void upgrade(
+            Exchange exchange, @Nullable VmStream stream, ServerWebSocketContainer container)
             throws Problem, IOException {
-        String vm = exchange.path("vm");
-        ConsoleSocket socket = new ConsoleSocket(vm, open(node, vm));
+        ConsoleSocket socket = new ConsoleSocket(exchange.path("vm"), stream);
         // Set first, since the request may be complete when upgrade returns.
         exchange.upgraded(true);
         boolean upgraded =

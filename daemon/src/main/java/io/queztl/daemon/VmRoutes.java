@@ -51,6 +51,8 @@ final class VmRoutes {
         router.add("POST", "/v1/vms/{vm}/pause", all.calling(new Operation.Pause()));
         router.add("POST", "/v1/vms/{vm}/resume", all.calling(new Operation.Resume()));
         router.add("GET", "/v1/vms/{vm}/stats", all::statistics);
+        router.add("GET", "/v1/vms/{vm}/display", all::display);
+        router.add("GET", "/v1/vms/{vm}/screenshot", all::screenshot);
         router.add("GET", "/v1/vms/{vm}/logs", all::logs);
         router.add("POST", "/v1/vms/{vm}/exec", all::exec);
     }
@@ -193,6 +195,18 @@ final class VmRoutes {
 
     private void statistics(Exchange exchange) throws IOException {
         exchange.json(200, node.call(exchange.path("vm"), new Operation.Statistics()).sections());
+    }
+
+    private void display(Exchange exchange) throws IOException {
+        exchange.json(
+                200,
+                RecordJson.PLAIN.write(node.call(exchange.path("vm"), new Operation.Display())));
+    }
+
+    private void screenshot(Exchange exchange) throws IOException {
+        byte[] png = node.screenshot(exchange.path("vm"));
+        exchange.header("Cache-Control", "no-store");
+        exchange.respond(200, "image/png", png);
     }
 
     private void logs(Exchange exchange) throws Problem, IOException {

@@ -12,6 +12,7 @@ import io.queztl.api.cluster.MigrationProgress;
 import io.queztl.api.cluster.MigrationResult;
 import io.queztl.api.cluster.NodeInfo;
 import io.queztl.api.cluster.SettingInfo;
+import io.queztl.api.control.Operation;
 import io.queztl.api.spec.PlacementSpec;
 import io.queztl.base.files.Home;
 import io.queztl.base.json.Json;
@@ -56,6 +57,7 @@ class ContractTest {
     static Stream<Arguments> record_hasTheMembersOfItsSchema() {
         return Stream.of(
                 Arguments.of("Vm", VmInfo.class),
+                Arguments.of("Display", Operation.DisplayState.class),
                 Arguments.of("Event", VmEvent.class),
                 Arguments.of("Setting", SettingInfo.class),
                 Arguments.of("Placement", PlacementSpec.class),

@@ -43,9 +43,12 @@ final class VmStreams {
             } else {
                 Operations.ask(
                         client,
-                        request instanceof StreamRequest.ResumeExec resume
-                                ? resume.position()
-                                : new Operation.Attach());
+                        switch (request) {
+                            case StreamRequest.ResumeExec resume -> resume.position();
+                            case StreamRequest.Screen _ -> new Operation.Screen();
+                            case StreamRequest.Screenshot _ -> new Operation.Screenshot();
+                            default -> new Operation.Attach();
+                        });
                 stream = ExecFrames.over(client.connection());
             }
             opened = true;

@@ -31,14 +31,17 @@ import io.queztl.runner.migration.IncomingMigration;
 import io.queztl.runner.migration.MigrationControl;
 import io.queztl.runner.migration.SourceVm;
 import io.queztl.runner.relay.Relays;
+import io.queztl.runner.screen.ScreenService;
 import io.queztl.runner.start.BuiltVm;
 import io.queztl.runner.start.PrebootedGuest;
 import io.queztl.runner.start.StartContext;
 import io.queztl.store.snapshot.RestoredState;
 import io.queztl.store.vm.VmLock;
+import io.queztl.vmm.builder.Display;
 import io.queztl.vmm.builder.Outcome;
 import io.queztl.vmm.builder.VirtualMachine;
 import io.queztl.vmm.config.AgentConfig;
+import io.queztl.vmm.config.DisplayConfig;
 import io.queztl.vmm.gdb.GdbServer;
 import java.io.IOException;
 import java.io.PrintStream;
@@ -70,6 +73,7 @@ final class GuestRun {
     private final @Nullable GuestAgent lastingAgent;
 
     private final GuestStreams streams;
+    private final @Nullable ScreenService screen;
     private @Nullable CommandWatch commandWatch;
 
     /** The migration that brings the guest, if it does not start here. */
@@ -102,6 +106,14 @@ final class GuestRun {
         boolean deferred = prebooted != null && prebooted.awaitsCommand();
         boolean disposable = prebooted != null && deferred && prebooted.isDisposable();
         streams = new GuestStreams(vm, stdio, built.agent(), deferred, disposable);
+        Display display = vm.peripherals().display();
+        screen =
+                display == null
+                        ? null
+                        : new ScreenService(
+                                context.home(),
+                                spec.devices(DisplayConfig.class).getFirst(),
+                                display);
     }
 
     /**
@@ -123,6 +135,7 @@ final class GuestRun {
         OptionalInt pipedStatus;
         try (ShutdownHook _ = ShutdownHook.add("queztl-shutdown", this::shutDown);
                 streams;
+                screen;
                 Relays _ = startRelays();
                 HealthProbes probes =
                         HealthProbes.start(
@@ -178,7 +191,10 @@ final class GuestRun {
     /** Connects the streams and the control socket. */
     private void attach(@Nullable HealthProbes probes) {
         streams.start(spec.guest().commanded(), built.status());
-        if (socket.name() != null) {
+        if (socket.name() instanceof String name) {
+            if (screen != null) {
+                screen.start(name, incoming != null);
+            }
             socket.serve(controlService(probes));
         }
     }
@@ -196,6 +212,9 @@ final class GuestRun {
     private void shutDown() {
         streams.close();
         vm.stop();
+        if (screen != null) {
+            screen.close();
+        }
         socket.unlink();
     }
 
@@ -250,7 +269,8 @@ final class GuestRun {
                         resources,
                         new TerminalControl(running, stdio, streams.command()),
                         snapshots,
-                        probes);
+                        probes,
+                        screen);
         VmLock lock = context.lock();
         if (lock == null || !listener.isDetached()) {
             return service;

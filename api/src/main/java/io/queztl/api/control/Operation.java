@@ -227,6 +227,35 @@ public sealed interface Operation<R extends Record> {
      */
     record Attach() implements Plain {}
 
+    /** Queries the VM's screen. */
+    record Display() implements Operation<DisplayState> {
+        @Override
+        public Class<DisplayState> result() {
+            return DisplayState.class;
+        }
+    }
+
+    /**
+     * A screen.
+     *
+     * @param on whether the guest shows anything; if not, the screen is black
+     * @param vnc the Unix socket or {@code 127.0.0.1:PORT} for VNC viewers, if the VM listens
+     * @param password what they need on a port
+     */
+    record DisplayState(
+            long width, long height, boolean on, @Nullable String vnc, @Nullable String password) {}
+
+    /**
+     * Connects a viewer to the screen. After the answer, the connection carries RFB in {@link
+     * ExecFrames}.
+     */
+    record Screen() implements Plain {}
+
+    /**
+     * Takes a picture of the screen. After the answer come {@link ExecFrames}: a PNG, and a status.
+     */
+    record Screenshot() implements Plain {}
+
     /** Waits, for a limited time, until the guest's command is running. */
     record Begun() implements Plain {
         @Override

@@ -37,6 +37,9 @@ public final class Operations {
         all.put("input", Operation.Input.class);
         all.put("resize", Operation.Resize.class);
         all.put("attach", Operation.Attach.class);
+        all.put("display", Operation.Display.class);
+        all.put("screen", Operation.Screen.class);
+        all.put("screenshot", Operation.Screenshot.class);
         all.put("signal", Operation.Signal.class);
         all.put("begun", Operation.Begun.class);
         all.put("migration describe", Operation.MigrationDescribe.class);

@@ -7,6 +7,7 @@ import io.queztl.base.json.Json;
 import io.queztl.base.json.RecordJson;
 import io.queztl.devices.net.MacAddress;
 import io.queztl.devices.net.user.UserNetworkOptions;
+import io.queztl.vmm.config.DisplayConfig;
 import io.queztl.vmm.config.FileFailure;
 import io.queztl.vmm.config.Limits;
 import io.queztl.vmm.config.VmConfig;
@@ -75,6 +76,9 @@ public final class VmSpecJson {
                     Map.entry("DiskConfig.serial", ""),
                     Map.entry("ShareConfig.user", 0),
                     Map.entry("ShareConfig.group", 0),
+                    Map.entry("DisplayConfig.viewer", DisplayConfig.Viewer.NONE),
+                    Map.entry("DisplayConfig.width", DisplayConfig.DEFAULT_WIDTH),
+                    Map.entry("DisplayConfig.height", DisplayConfig.DEFAULT_HEIGHT),
                     Map.entry("NetConfig.mtu", 0),
                     Map.entry("TapLink.name", ""),
                     Map.entry("TapLink.queues", 1),

@@ -30,7 +30,7 @@ public final class Completer {
             start | NAME | STOPPED
             logs|rm|restart|rename|update|wait|inspect|migrate | NAME | VM
             stop|exec|shell|console|snapshot|fork|pause|resume|shutdown | NAME | RUNNING
-            balloon|stats|disk resize | NAME | RUNNING
+            balloon|screen|screenshot|stats|disk resize | NAME | RUNNING
             cp | FROM|TO | VM_PATH
             .* | VM|--into|--affinity|--anti-affinity | VM
             .* | IMAGE | IMAGE

@@ -18,6 +18,8 @@ public final class CommandList {
               cp        copy files to or from a VM
               logs      show the output of a background VM
               console   attach to the console of a background VM
+              screen    print the address of a VM's screen
+              screenshot save a VM's screen as a PNG
             Persistent VMs (run -d):
               start     start a stopped VM
               restart   stop a VM and start it again

@@ -19,6 +19,7 @@ import io.queztl.runner.RunnerMain;
 import io.queztl.runner.VmRunner;
 import io.queztl.store.cluster.MemberFile;
 import io.queztl.store.pool.Pool;
+import io.queztl.vmm.config.DisplayConfig;
 import java.io.IOException;
 import java.util.OptionalInt;
 
@@ -33,7 +34,11 @@ public final class ForegroundRun {
      */
     public static int run(Home home, VmDefinition vm, HostIo io, boolean quiet)
             throws IOException, InterruptedException {
-        if (Pool.any(home)) {
+        ScreenNotice notice =
+                vm.spec().devices(DisplayConfig.class).isEmpty()
+                        ? null
+                        : ScreenNotice.prepare(home, vm.spec(), io);
+        if (notice == null && Pool.any(home)) {
             OptionalInt status = new PoolClient(home).runInForeground(vm, quiet, io);
             if (status.isPresent()) {
                 return status.getAsInt();
@@ -47,7 +52,8 @@ public final class ForegroundRun {
             AotTraining.load(Nodes.class, MemberFile.class, Table.class);
             AotTraining.load(LocalNode.class, Launcher.class, StartQueue.class, PoolClient.class);
         }
-        return new VmRunner(home, vm.spec(), io, listener)
+        return new VmRunner(
+                        home, vm.spec(), io, notice == null ? listener : notice.listener(listener))
                 .healthCheck(vm.effectiveHealth())
                 .run(ending -> RunEnd.status(ending, io));
     }

@@ -29,7 +29,7 @@ final class OptionTable {
             --trace --gdb --debug-exit --debug-console --check | +++++++
             --stats --profile --system-map --dump-region --dump-dir | +++++++
             --disk --disk-full --network --publish --network-alias --ip --allow | +++++++
-            --console --port --share --vsock --balloon --watchdog --pvpanic | +++++++
+            --console --port --share --vsock --balloon --watchdog --pvpanic --display | +++++++
             --agent | ++-++++
             --volume --mount | ++++---
             --kernel | +++++--

@@ -21,12 +21,16 @@ import io.queztl.guests.kernel.KernelStore;
 import io.queztl.node.Nodes;
 import io.queztl.node.SpecResolver;
 import io.queztl.runner.ExitStatus;
+import io.queztl.vmm.config.DeviceConfig;
+import io.queztl.vmm.config.DisplayConfig;
+import io.queztl.vmm.config.GpuConfig;
 import io.queztl.vmm.config.Limits;
 import io.queztl.vmm.config.MemorySize;
 import io.queztl.vmm.config.VmConfig;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
@@ -301,7 +305,12 @@ public final class RunCommand implements Callable<Integer> {
             return ExitStatus.OK;
         }
         if (guestOptions.detached()) {
-            io.lines().println(Nodes.of(home).run(vm.withNode(node), this::report));
+            ScreenNotice notice = ScreenNotice.prepare(home, vm.spec(), io);
+            String name = Nodes.of(home).run(vm.withNode(node), this::report);
+            io.lines().println(name);
+            if (notice != null) {
+                notice.print(name);
+            }
             return ExitStatus.OK;
         }
         return ForegroundRun.run(home, vm, io, guestOptions.quiet());
@@ -416,7 +425,7 @@ public final class RunCommand implements Callable<Integer> {
                 .memoryBytes(MemorySize.parse(memory))
                 .cpuModel(cpuModel)
                 .accelerator(AcceleratorChoice.parse(accelerator))
-                .devices(devices.configs(resolver))
+                .devices(withScreenOfGpu(devices.configs(resolver)))
                 .mounts(devices.mounts(resolver))
                 .patience(devices.patience())
                 .tty(guestOptions.asksTerminal())
@@ -435,6 +444,20 @@ public final class RunCommand implements Callable<Integer> {
                         new VmSpec.Maximum(
                                 maxCpus, maxMemory == null ? 0 : MemorySize.parse(maxMemory)))
                 .build();
+    }
+
+    /** A GPU has a screen. Its secret address is printed unasked only for a user at a terminal. */
+    private List<DeviceConfig> withScreenOfGpu(List<DeviceConfig> requested) {
+        List<DeviceConfig> all = new ArrayList<>(requested);
+        if (all.stream().anyMatch(GpuConfig.class::isInstance)
+                && all.stream().noneMatch(DisplayConfig.class::isInstance)) {
+            all.add(
+                    DisplayConfig.of(
+                            io.onTerminal()
+                                    ? DisplayConfig.Viewer.WEB
+                                    : DisplayConfig.Viewer.NONE));
+        }
+        return all;
     }
 
     private Limits limits() {

@@ -96,6 +96,7 @@ public final class RunHelp {
                         "--agent",
                         "--console",
                         "--port",
+                        "--display",
                         "--vsock",
                         "--balloon",
                         "--watchdog",

@@ -2,6 +2,7 @@ package io.queztl.cli.run;
 
 import io.queztl.vmm.config.BalloonConfig;
 import io.queztl.vmm.config.DeviceConfig;
+import io.queztl.vmm.config.DisplayConfig;
 import io.queztl.vmm.config.MemorySize;
 import io.queztl.vmm.config.PanicConfig;
 import io.queztl.vmm.config.VsockConfig;
@@ -38,6 +39,14 @@ final class SmallDeviceOptions {
     @Option(names = "--pvpanic", description = "exit with status 13 when the guest's kernel panics")
     private boolean pvpanic;
 
+    @Option(
+            names = "--display",
+            paramLabel = DisplayConfig.SYNTAX,
+            description =
+                    "a screen with keyboard and tablet: print its address in the web console, listen for"
+                            + " VNC viewers on a private socket or a port of 127.0.0.1, or neither")
+    private @Nullable String display;
+
     /** Returns the requested devices. */
     List<DeviceConfig> configs() {
         List<DeviceConfig> configs = new ArrayList<>();
@@ -55,6 +64,10 @@ final class SmallDeviceOptions {
         }
         if (pvpanic) {
             configs.add(new PanicConfig());
+        }
+        String screen = display;
+        if (screen != null) {
+            configs.add(DisplayConfig.parse(screen));
         }
         return configs;
     }

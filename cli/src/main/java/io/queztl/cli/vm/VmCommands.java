@@ -27,6 +27,8 @@ public final class VmCommands {
             case "top" -> new CommandLine(new TopCommand(home, io));
             case "update" -> new CommandLine(new UpdateCommand(home, io));
             case "console" -> new CommandLine(new ConsoleCommand(home, io));
+            case "screen" -> new CommandLine(new ScreenCommand(home, io));
+            case "screenshot" -> new CommandLine(new ScreenshotCommand(home, io));
             case "cp" -> new CommandLine(new CpCommand(home, io));
             case "logs" -> new CommandLine(new LogsCommand(home, io));
             case "restore" -> new CommandLine(new RestoreCommand(home, io));

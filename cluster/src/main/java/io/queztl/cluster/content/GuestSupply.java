@@ -13,6 +13,7 @@ import io.queztl.guests.oci.ImageStore;
 import io.queztl.guests.stock.StockFirmware;
 import io.queztl.guests.stock.StockGuest;
 import io.queztl.store.transfer.ContentStore;
+import io.queztl.vmm.config.DisplayConfig;
 import io.queztl.vmm.config.ShareConfig;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -98,8 +99,9 @@ public final class GuestSupply {
         VmSpec all(VmSpec spec, boolean withImage) throws IOException, InterruptedException {
             if (usesStockFiles(spec.guest()) || spec.guest() instanceof Guest.Debian) {
                 stock(StockGuest.Flavour.CLOUD);
-                if (!spec.devices(ShareConfig.class).isEmpty()) {
-                    stock(StockGuest.Flavour.GENERIC); // it has 9P
+                if (!spec.devices(ShareConfig.class).isEmpty()
+                        || !spec.devices(DisplayConfig.class).isEmpty()) {
+                    stock(StockGuest.Flavour.GENERIC); // it has 9P and DRM
                 }
             }
             return spec.booting(

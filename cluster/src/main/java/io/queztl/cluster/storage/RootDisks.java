@@ -17,6 +17,7 @@ import io.queztl.guests.oci.RbdMetadata;
 import io.queztl.images.disk.RbdName;
 import io.queztl.store.transfer.ContentStore;
 import io.queztl.vmm.config.DiskConfig;
+import io.queztl.vmm.config.DisplayConfig;
 import io.queztl.vmm.config.ShareConfig;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -100,9 +101,11 @@ public final class RootDisks {
         }
         if (spec.guest() instanceof Guest.Debian guest && guest.persist() == null) {
             DebianImage debian =
-                    spec.devices(ShareConfig.class).isEmpty()
-                            ? DebianImage.obtain(cache, steps)
-                            : DebianImage.obtainForShares(cache, steps);
+                    !spec.devices(DisplayConfig.class).isEmpty()
+                            ? DebianImage.obtainForScreen(cache, steps)
+                            : spec.devices(ShareConfig.class).isEmpty()
+                                    ? DebianImage.obtain(cache, steps)
+                                    : DebianImage.obtainForShares(cache, steps);
             return new Source("Debian", debian.disk(), Map.of());
         }
         return null;

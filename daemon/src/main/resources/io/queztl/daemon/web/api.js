@@ -15,10 +15,10 @@ tabs.onmessage = ({data}) => {
 
 /** Takes the token from the address, or else from another tab. */
 export async function findToken() {
-  const given = location.hash.match(/^#([0-9a-f]{64})$/);
+  const given = location.hash.match(/^#([0-9a-f]{64})(\/.*)?$/);
   if (given) {
     sessionStorage.setItem(TOKEN, given[1]);
-    history.replaceState(null, '', '#/');
+    history.replaceState(null, '', `#${given[2] ?? '/'}`);
   } else if (!known()) {
     await new Promise((resolve) => {
       received = resolve;

@@ -10,6 +10,7 @@ import {nodes} from './nodes.js';
 const main = document.getElementById('main');
 const PAGES = [
   [/^#\/vm\/(.+)$/, (name, gone) => machine(decodeURIComponent(name), gone)],
+  [/^#\/screen\/(.+)$/, (name, gone) => machine(decodeURIComponent(name), gone, 'Screen')],
   [/^#\/groups$/, groups],
   [/^#\/nodes$/, nodes],
   [/^#\/images$/, images],

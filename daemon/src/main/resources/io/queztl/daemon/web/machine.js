@@ -1,4 +1,4 @@
-// One VM: its terminal, output and actions.
+// One VM: its terminal, screen, output and actions.
 import {Terminal} from './xterm/xterm.mjs';
 import {FitAddon} from './xterm/addon-fit.mjs';
 import {send, follow, socket, task} from './api.js';
@@ -94,8 +94,8 @@ function protection({taken, ageSeconds, nodes, problem}) {
   return problem ? `${state} Problem: ${problem}.` : state;
 }
 
-/** The page. */
-export async function machine(name, gone) {
+/** The page; it opens with the tab `first` if the VM has that. */
+export async function machine(name, gone, first = 'Terminal') {
   const path = `/v1/vms/${encodeURIComponent(name)}`;
   let vm = await send('GET', path);
   const state = h('span');
@@ -114,14 +114,24 @@ export async function machine(name, gone) {
     Output: (signal) => output(path, signal),
     Details: () => facts,
   };
-  const tabs = h('div', {class: 'tabs', role: 'tablist'}, Object.keys(views).map((title) =>
-    h('button', {type: 'button', role: 'tab', click: () => open(title)}, title)));
+  const tab = (title) => h('button', {type: 'button', role: 'tab', click: () => open(title)}, title);
+  const tabs = h('div', {class: 'tabs', role: 'tablist'}, Object.keys(views).map(tab));
+  const openRunning = async () => {
+    if (!views.Screen && vm.pid && await send('GET', `${path}/display`).catch(() => null)) {
+      const {screen} = await import('./screen.js');
+      views.Screen = (signal) => screen(path, signal);
+      tabs.firstChild.after(tab('Screen'));
+    }
+    if (!gone.aborted) {
+      open(views[first] ? first : 'Terminal');
+    }
+  };
   const open = (title) => {
     shown.abort();
     shown = new AbortController();
     panel.replaceChildren(views[title](shown.signal));
-    for (const tab of tabs.children) {
-      tab.setAttribute('aria-selected', tab.textContent === title);
+    for (const each of tabs.children) {
+      each.setAttribute('aria-selected', each.textContent === title);
     }
   };
   const draw = () => {
@@ -152,7 +162,7 @@ export async function machine(name, gone) {
     draw();
     // A migration changes the process, but the run and its terminal continue.
     if (vm.pid && (vm.started !== before.started || !before.pid && before.state !== 'migrating')) {
-      open('Terminal');
+      await openRunning();
     }
   };
   let last = null;
@@ -173,7 +183,11 @@ export async function machine(name, gone) {
   window.addEventListener('vms', quietly(refresh), {signal: gone});
   gone.addEventListener('abort', () => { timers.forEach(clearInterval); shown.abort(); });
   draw();
-  open(vm.state === 'unknown' ? 'Details' : stopped(vm) ? 'Output' : 'Terminal');
+  if (vm.state === 'unknown' || stopped(vm)) {
+    open(vm.state === 'unknown' ? 'Details' : 'Output');
+  } else {
+    await openRunning();
+  }
   quietly(measure)();
   return [bar, unknown, checkpoint, charts, tabs, panel];
 }

@@ -138,7 +138,8 @@ public final class StockModules {
         all.addAll(kinds);
         Set<String> names = new LinkedHashSet<>();
         for (List<String> kind : all) {
-            if (NONE.equals(index.getProperty(kind.getFirst(), NONE))) {
+            // --gpu adds a screen unasked, so a kernel without graphics still has to boot.
+            if (NONE.equals(index.getProperty(kind.getFirst(), NONE)) && !kind.equals(SCREEN)) {
                 throw new CommandException(
                         ErrorCode.HOST_FAILURE,
                         ("the guest's kernel lacks the driver %s, which a device of this VM needs;"

@@ -7,6 +7,7 @@ import io.queztl.base.ErrorCode;
 import io.queztl.base.files.CacheFolder;
 import io.queztl.base.files.Home;
 import io.queztl.guests.kernel.KernelCommandLine;
+import io.queztl.guests.kernel.OwnKernel;
 import io.queztl.guests.oci.DiskKernel;
 import io.queztl.guests.stock.CloudSeed;
 import io.queztl.guests.stock.StockFirmware;
@@ -75,6 +76,7 @@ public final class BootFiles implements AutoCloseable {
      */
     public VmConfig config() throws IOException {
         VmConfig bare = configWithoutFiles();
+        warnOfDarkScreen();
         return switch (spec.guest()) {
             case Guest.Stock stock -> {
                 devices = devices.withDrivers(home, stock.linux(), progress);
@@ -91,6 +93,19 @@ public final class BootFiles implements AutoCloseable {
                             ? firmware(firmware, null)
                             : bare;
         };
+    }
+
+    private void warnOfDarkScreen() {
+        if (devices.hasScreen()
+                && GuestKernel.linux(spec.guest()) instanceof Guest.Linux linux
+                && GuestKernel.custom(home, linux) instanceof OwnKernel own
+                && !own.has("CONFIG_DRM_VIRTIO_GPU")) {
+            stdio.io()
+                    .err()
+                    .println(
+                            "queztl: warning: the screen stays black: kernel '%s' was built without the fragment 'graphics'; add --kernel stock."
+                                    .formatted(own.name()));
+        }
     }
 
     /** Returns the machine of a guest that already has its kernel in memory. */

@@ -144,9 +144,9 @@ public final class DebianGuest {
         return kernel != null ? kernel : DiskKernel.copy(disk, folder, line -> {});
     }
 
-    /** Whether a kernel has the required drivers: the cloud kernel lacks 9P. */
+    /** Whether a kernel has the required drivers: the cloud kernel lacks 9P and DRM. */
     private boolean fits(String kernel) {
-        return !devices.uses(Protocol.NINEP) || !kernel.contains("-cloud-");
+        return devices.flavour() == StockGuest.Flavour.CLOUD || !kernel.contains("-cloud-");
     }
 
     private DiskConfig disk(CacheFolder cache, TempFiles files, Consumer<String> progress)
@@ -166,6 +166,9 @@ public final class DebianGuest {
     }
 
     private Path image(CacheFolder cache, Consumer<String> progress) {
+        if (devices.hasScreen()) {
+            return DebianImage.obtainForScreen(cache, progress).disk();
+        }
         return (devices.uses(Protocol.NINEP)
                         ? DebianImage.obtainForShares(cache, progress)
                         : DebianImage.obtain(cache, progress))

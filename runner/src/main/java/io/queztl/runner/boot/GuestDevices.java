@@ -4,6 +4,8 @@ import io.queztl.api.spec.DiskVolumes;
 import io.queztl.api.spec.Guest;
 import io.queztl.api.spec.SharedRoot;
 import io.queztl.api.spec.VmSpec;
+import io.queztl.base.CommandException;
+import io.queztl.base.ErrorCode;
 import io.queztl.base.files.CacheFolder;
 import io.queztl.base.files.Home;
 import io.queztl.guests.stock.ShareScript;
@@ -14,6 +16,7 @@ import io.queztl.vmm.config.BalloonConfig;
 import io.queztl.vmm.config.ConsoleConfig;
 import io.queztl.vmm.config.DeviceConfig;
 import io.queztl.vmm.config.DiskConfig;
+import io.queztl.vmm.config.DisplayConfig;
 import io.queztl.vmm.config.GpuConfig;
 import io.queztl.vmm.config.NetConfig;
 import io.queztl.vmm.config.PanicConfig;
@@ -108,11 +111,14 @@ public record GuestDevices(
     }
 
     /**
-     * Fetches the virtio-fs driver of Debian's kernel if a share needs it. If an earlier version
-     * fetched the kernel without that driver and the host is offline now, the shares use 9P, as
-     * they did then.
+     * Fetches the drivers of Debian's kernel for a screen and for virtio-fs as needed. If an
+     * earlier version fetched the kernel without virtio-fs and the host is offline now, the shares
+     * use 9P, as they did then.
      */
     GuestDevices withDrivers(Home home, Guest.Linux linux, Consumer<String> progress) {
+        if (hasScreen() && GuestKernel.custom(home, linux) == null) {
+            fetchScreenDrivers(home, progress);
+        }
         if (!uses(Protocol.VIRTIOFS) || GuestKernel.custom(home, linux) != null) {
             return this;
         }
@@ -120,6 +126,18 @@ public record GuestDevices(
                 StockGuest.obtainWith(
                         CacheFolder.of(home), flavour(), StockModules.VIRTIO_FS, progress);
         return StockModules.has(guest.modules(), StockModules.VIRTIO_FS) ? this : withNineP();
+    }
+
+    /** Earlier versions did not keep these drivers when they fetched the kernel. */
+    private void fetchScreenDrivers(Home home, Consumer<String> progress) {
+        StockGuest guest =
+                StockGuest.obtainWith(
+                        CacheFolder.of(home), flavour(), StockModules.SCREEN, progress);
+        if (!StockModules.has(guest.modules(), StockModules.SCREEN)) {
+            throw new CommandException(
+                    ErrorCode.HOST_FAILURE,
+                    "the cached kernel has no driver for a screen; run the command again when apt can fetch one, or name a kernel with --kernel.");
+        }
     }
 
     private GuestDevices withNineP() {
@@ -147,6 +165,7 @@ public record GuestDevices(
                                                 : StockModules.SHARE);
                         case VsockConfig v -> List.of(StockModules.SOCKETS);
                         case GpuConfig g -> List.of(StockModules.SOCKETS);
+                        case DisplayConfig d -> List.of(StockModules.SCREEN);
                         case BalloonConfig b -> List.of(StockModules.BALLOON);
                         case WatchdogConfig w -> List.of(StockModules.WATCHDOG);
                         case PanicConfig p -> List.of(StockModules.PANIC);
@@ -172,6 +191,15 @@ public record GuestDevices(
                 piped ? "1" : "");
     }
 
+    boolean hasScreen() {
+        for (DeviceConfig device : all) {
+            if (device instanceof DisplayConfig) {
+                return true;
+            }
+        }
+        return false;
+    }
+
     /** Whether the guest's terminal is a VirtIO console. */
     boolean terminal() {
         return all.stream().anyMatch(ConsoleConfig.class::isInstance);
@@ -179,7 +207,9 @@ public record GuestDevices(
 
     /** Returns the flavour of Debian's kernel that has the drivers for these devices. */
     public StockGuest.Flavour flavour() {
-        return uses(Protocol.NINEP) ? StockGuest.Flavour.GENERIC : StockGuest.Flavour.CLOUD;
+        return uses(Protocol.NINEP) || hasScreen()
+                ? StockGuest.Flavour.GENERIC
+                : StockGuest.Flavour.CLOUD;
     }
 
     /** Returns the guest's names of the interfaces that get an address by DHCP. */

@@ -7,6 +7,7 @@ import io.queztl.api.control.ControlServer;
 import io.queztl.api.control.Operation;
 import io.queztl.api.control.Operations;
 import io.queztl.base.json.RecordJson;
+import io.queztl.runner.screen.ScreenService;
 import java.io.IOException;
 import org.jspecify.annotations.Nullable;
 
@@ -21,18 +22,22 @@ public final class ControlService implements ControlServer.Handler {
     private final TerminalControl terminal;
     private final Snapshotter snapshots;
     private final VmReports reports;
+    private final @Nullable ScreenService screen;
 
     /**
      * Creates the service.
      *
      * @param probes null if the VM has no health check
+     * @param screen null if it has no screen
      */
     public ControlService(
             RunningVm vm,
             ResourceControl resources,
             TerminalControl terminal,
             Snapshotter snapshots,
-            @Nullable HealthProbes probes) {
+            @Nullable HealthProbes probes,
+            @Nullable ScreenService screen) {
+        this.screen = screen;
         this.vm = vm;
         this.resources = resources;
         this.terminal = terminal;
@@ -56,9 +61,21 @@ public final class ControlService implements ControlServer.Handler {
             ExecService.resume(vm.agent(), position, connection);
         } else if (operation instanceof Operation.Attach) {
             terminal.attach(connection);
+        } else if (operation instanceof Operation.Screen) {
+            screen().serve(connection);
+        } else if (operation instanceof Operation.Screenshot) {
+            screen().screenshot(connection);
         } else {
             connection.answer(RecordJson.PLAIN.write(perform(operation)));
         }
+    }
+
+    private ScreenService screen() throws ControlException {
+        if (screen == null) {
+            throw new ControlException(
+                    "VM '%s' has no screen; start it with --display.".formatted(vm.name()));
+        }
+        return screen;
     }
 
     private Record perform(Operation<?> operation) throws ControlException, InterruptedException {
@@ -71,6 +88,9 @@ public final class ControlService implements ControlServer.Handler {
             }
             case Operation.Traffic _ -> {
                 return reports.traffic();
+            }
+            case Operation.Display _ -> {
+                return screen().state();
             }
             case Operation.Balloon balloon -> {
                 return resources.balloon(balloon.bytes());
@@ -95,7 +115,12 @@ public final class ControlService implements ControlServer.Handler {
             case Operation.Shutdown _ -> vm.shutdown();
             case Operation.Pause _ -> vm.pause();
             case Operation.Resume _ -> vm.resume();
-            case Operation.Rename rename -> vm.rename(rename.name());
+            case Operation.Rename rename -> {
+                vm.rename(rename.name());
+                if (screen != null) {
+                    screen.renamed(rename.name());
+                }
+            }
             case Operation.Begun _ -> vm.awaitCommand();
             case Operation.Fork fork -> {
                 vm.awaitHandoff();
@@ -118,7 +143,11 @@ public final class ControlService implements ControlServer.Handler {
                     throw new ControlException(
                             "VM '%s' has no checkpoints: only persistent VMs in the background do."
                                     .formatted(vm.name()));
-            case Operation.Exec _, Operation.ResumeExec _, Operation.Attach _ ->
+            case Operation.Exec _,
+                    Operation.ResumeExec _,
+                    Operation.Attach _,
+                    Operation.Screen _,
+                    Operation.Screenshot _ ->
                     throw new IllegalStateException("streaming operations have no single result");
         }
         return new Operation.Done();

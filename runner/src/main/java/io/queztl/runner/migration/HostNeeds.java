@@ -8,6 +8,7 @@ import io.queztl.vmm.config.BalloonConfig;
 import io.queztl.vmm.config.ConsoleConfig;
 import io.queztl.vmm.config.DeviceConfig;
 import io.queztl.vmm.config.DiskConfig;
+import io.queztl.vmm.config.DisplayConfig;
 import io.queztl.vmm.config.GpuConfig;
 import io.queztl.vmm.config.NetConfig;
 import io.queztl.vmm.config.PanicConfig;
@@ -63,6 +64,7 @@ record HostNeeds(
                         ConsoleConfig _,
                         BalloonConfig _,
                         GpuConfig _,
+                        DisplayConfig _,
                         WatchdogConfig _,
                         PanicConfig _ -> {}
             }

@@ -131,6 +131,8 @@ public final class MigrationControl implements ControlServer.Handler {
         return switch (operation) {
             case Operation.Info _, Operation.Statistics _, Operation.Traffic _, Operation.Begun _ ->
                     true;
+            // A viewer stays for as long as it likes, and must not hold up a migration.
+            case Operation.Display _, Operation.Screen _, Operation.Screenshot _ -> true;
             case Operation.Limit limit -> limit.limits() == null;
             case Operation.Balloon balloon -> balloon.bytes() == null;
             case Operation.Size size -> size.cpus() == null && size.memoryBytes() == null;

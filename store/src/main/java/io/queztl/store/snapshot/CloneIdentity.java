@@ -5,6 +5,7 @@ import io.queztl.api.spec.VmSpec;
 import io.queztl.devices.net.MacAddress;
 import io.queztl.vmm.config.AgentConfig;
 import io.queztl.vmm.config.DeviceConfig;
+import io.queztl.vmm.config.DisplayConfig;
 import io.queztl.vmm.config.Membership;
 import io.queztl.vmm.config.NetConfig;
 import io.queztl.vmm.config.PortConfig;
@@ -56,7 +57,9 @@ public final class CloneIdentity {
     static List<DeviceConfig> devices(VmSpec spec) {
         List<DeviceConfig> devices = new ArrayList<>();
         for (DeviceConfig device : spec.devices()) {
-            if (!(device instanceof NetConfig net)) {
+            if (device instanceof DisplayConfig display) {
+                devices.add(display.anyPort());
+            } else if (!(device instanceof NetConfig net)) {
                 devices.add(device);
             } else if (net.link() instanceof NetConfig.UserLink user) {
                 // A user-mode network is private, so the addresses cannot clash. On a named network

@@ -17,6 +17,7 @@ import io.queztl.vmm.config.AgentConfig;
 import io.queztl.vmm.config.BalloonConfig;
 import io.queztl.vmm.config.ConsoleConfig;
 import io.queztl.vmm.config.DiskConfig;
+import io.queztl.vmm.config.DisplayConfig;
 import io.queztl.vmm.config.GpuConfig;
 import io.queztl.vmm.config.Limits;
 import io.queztl.vmm.config.Membership;
@@ -103,6 +104,13 @@ public final class HostAccess {
                 GpuConfig.class,
                 "backend memoryBytes timePercent",
                 gpu -> gpu.backend() == GpuConfig.Backend.HOST ? "the host's GPU" : null);
+        checked(
+                DisplayConfig.class,
+                "viewer width height port",
+                display ->
+                        display.equals(display.anyPort())
+                                ? null
+                                : "the port 127.0.0.1:" + display.port());
         harmless(BalloonConfig.class, "target");
         harmless(WatchdogConfig.class, "action");
         checked(

@@ -9,6 +9,7 @@ import io.queztl.vmm.config.BalloonConfig;
 import io.queztl.vmm.config.ConsoleConfig;
 import io.queztl.vmm.config.DeviceConfig;
 import io.queztl.vmm.config.DiskConfig;
+import io.queztl.vmm.config.DisplayConfig;
 import io.queztl.vmm.config.FileFailure;
 import io.queztl.vmm.config.GpuConfig;
 import io.queztl.vmm.config.NetConfig;
@@ -55,6 +56,7 @@ final class OptionalDevices {
     static void check(VmConfig config) {
         once(config, VsockConfig.class, "socket device (--vsock)");
         once(config, GpuConfig.class, "GPU");
+        once(config, DisplayConfig.class, "screen");
         once(config, BalloonConfig.class, "balloon");
         once(config, WatchdogConfig.class, "watchdog");
         once(config, PanicConfig.class, "panic port");
@@ -85,6 +87,8 @@ final class OptionalDevices {
                 case ShareConfig share -> SharedFolders.add(share, saved, board, slots);
                 case VsockConfig vsock -> addSockets(vsock.cid(), vsock.socket());
                 case GpuConfig gpu -> addGpuSockets();
+                case DisplayConfig display ->
+                        board.peripherals.display(new Display(display, board.memory, slots));
                 case BalloonConfig balloon -> add(balloon);
                 case WatchdogConfig watchdog -> add(watchdog);
                 case PanicConfig panic -> addPanicPort();

@@ -17,6 +17,8 @@ public final class Peripherals {
     private final DiskWatch disks = new DiskWatch();
     private @Nullable ConsolePort agent;
 
+    private @Nullable Display display;
+
     Peripherals() {}
 
     /** What happens when the host fails the VM's disks. */
@@ -68,6 +70,15 @@ public final class Peripherals {
 
     void agent(ConsolePort port) {
         agent = port;
+    }
+
+    void display(Display devices) {
+        display = devices;
+    }
+
+    /** The screen with its input devices, or null if the VM has none. */
+    public @Nullable Display display() {
+        return display;
     }
 
     /** The port of the guest's agent, or null if the VM has none. */

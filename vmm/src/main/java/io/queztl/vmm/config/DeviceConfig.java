@@ -10,6 +10,7 @@ public sealed interface DeviceConfig
                 AgentConfig,
                 VsockConfig,
                 GpuConfig,
+                DisplayConfig,
                 BalloonConfig,
                 WatchdogConfig,
                 PanicConfig {}

@@ -1,0 +1,2 @@
+/** The VirtIO GPU. */
+package io.queztl.devices.virtio.gpu;

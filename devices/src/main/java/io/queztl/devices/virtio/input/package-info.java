@@ -1,0 +1,2 @@
+/** The VirtIO keyboard and tablet. */
+package io.queztl.devices.virtio.input;

@@ -1,0 +1,2 @@
+/** Offers a VM's screen to viewers. */
+package io.queztl.runner.screen;
