@@ -14,6 +14,7 @@ import io.queztl.vmm.config.BalloonConfig;
 import io.queztl.vmm.config.ConsoleConfig;
 import io.queztl.vmm.config.DeviceConfig;
 import io.queztl.vmm.config.DiskConfig;
+import io.queztl.vmm.config.DisplayConfig;
 import io.queztl.vmm.config.GpuConfig;
 import io.queztl.vmm.config.Limits;
 import io.queztl.vmm.config.NetConfig;
@@ -121,6 +122,7 @@ class VmSpecJsonTest {
                 new AgentConfig(),
                 new VsockConfig(0xffff_fffeL, Path.of("/v")),
                 new GpuConfig(GpuConfig.Backend.HOST, 1L << 31, 50),
+                new DisplayConfig(DisplayConfig.Viewer.VNC, 800, 600, 5900),
                 new BalloonConfig(1L << 40),
                 new WatchdogConfig(WatchdogConfig.Action.POWEROFF),
                 new PanicConfig());
