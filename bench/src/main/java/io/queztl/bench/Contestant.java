@@ -1,20 +1,13 @@
 package io.queztl.bench;
 
-import io.queztl.bench.Measurements.Cost;
-import java.io.BufferedReader;
 import java.io.IOException;
-import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
-import java.time.Duration;
-import java.util.ArrayDeque;
 import java.util.ArrayList;
-import java.util.Deque;
 import java.util.List;
-import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
-/** A virtual machine monitor that runs the benchmark's guests: one vCPU, 1 GiB. */
+/** A virtual machine monitor that runs the benchmark's guests. */
 enum Contestant {
     /** Queztl from this checkout. */
     QUEZTL("queztl") {
@@ -22,12 +15,15 @@ enum Contestant {
         List<String> command(Machine machine) {
             List<String> line = new ArrayList<>();
             line.add(Path.of("").toAbsolutePath().resolve("queztl").toString());
-            line.addAll(List.of("run", "--memory", MEMORY));
+            line.addAll(List.of("run", "--memory", machine.gibibytes() + "G"));
+            line.addAll(List.of("--cpus", Integer.toString(machine.cpus())));
             line.addAll(List.of("--kernel", machine.kernel().toString()));
             line.addAll(List.of("--initrd", machine.initrd().toString()));
             line.addAll(List.of("--append", "quiet"));
             for (Machine.Disk disk : machine.disks()) {
-                line.addAll(List.of("--disk", disk.location() + ",format=" + disk.format()));
+                String access = disk.readOnly() ? ",ro" : "";
+                line.addAll(
+                        List.of("--disk", disk.location() + ",format=" + disk.format() + access));
             }
             for (Machine.Network network : machine.networks()) {
                 boolean user = network.tap().isEmpty();
@@ -43,8 +39,10 @@ enum Contestant {
         @Override
         List<String> command(Machine machine) {
             List<String> line = new ArrayList<>();
-            line.addAll(List.of(QEMU, "-accel", "tcg", "-cpu", "max", "-smp", "1"));
-            line.addAll(List.of("-m", MEMORY, "-display", "none", "-serial", "stdio"));
+            line.addAll(List.of(QEMU, "-accel", "tcg", "-cpu", "max"));
+            line.addAll(List.of("-smp", Integer.toString(machine.cpus())));
+            line.addAll(List.of("-m", machine.gibibytes() + "G"));
+            line.addAll(List.of("-display", "none", "-serial", "stdio"));
             line.add("-no-reboot");
             if (machine.networks().isEmpty()) {
                 line.addAll(List.of("-nic", "none"));
@@ -67,17 +65,17 @@ enum Contestant {
                         disk.format().equals("rbd")
                                 ? "file=%s,format=raw,if=virtio,cache=none"
                                         .formatted(disk.location())
-                                : "file=%s,format=%s,if=virtio,cache=writeback"
-                                        .formatted(disk.location(), disk.format()));
+                                : "file=%s,format=%s,if=virtio,cache=writeback%s"
+                                        .formatted(
+                                                disk.location(),
+                                                disk.format(),
+                                                disk.readOnly() ? ",readonly=on" : ""));
             }
             return line;
         }
     };
 
     static final String QEMU = "qemu-system-x86_64";
-
-    private static final String MEMORY = "1G";
-    private static final int LINES_KEPT = 12;
 
     private final String label;
 
@@ -110,60 +108,8 @@ enum Contestant {
             Consumer<Process> started,
             Consumer<String> echo)
             throws IOException, InterruptedException {
-        measurements.start();
-        long start = System.nanoTime();
-        List<String> commandLine = new ArrayList<>(machine.prefix());
-        commandLine.addAll(command(machine));
-        Process p =
-                new ProcessBuilder(commandLine)
-                        .redirectErrorStream(true)
-                        .redirectInput(Path.of("/dev/null").toFile())
-                        .start();
-        // Ctrl-C on the benchmark must not leave a monitor behind.
-        Thread stopper = new Thread(p::destroyForcibly, "bench-stop");
-        Runtime.getRuntime().addShutdownHook(stopper);
-        Thread watchdog = watchdog(p, limitSeconds);
-        Deque<String> last = new ArrayDeque<>();
-        try (BufferedReader in = p.inputReader(StandardCharsets.ISO_8859_1)) {
-            started.accept(p);
-            String line;
-            while ((line = in.readLine()) != null) {
-                double wall = (System.nanoTime() - start) / 1e9;
-                measurements.line(line, new Cost(wall, cpuSeconds(p.toHandle())), boot);
-                last.addLast(line);
-                if (last.size() > LINES_KEPT) {
-                    last.removeFirst();
-                }
-                echo.accept(line);
-            }
-        } finally {
-            watchdog.interrupt();
-            p.destroyForcibly();
-            p.waitFor();
-            Runtime.getRuntime().removeShutdownHook(stopper);
-        }
-        if (!measurements.reachedInit()) {
-            throw new IOException(
-                    label + " did not reach init; it printed last:\n" + String.join("\n", last));
-        }
-    }
-
-    private static Thread watchdog(Process p, long limitSeconds) {
-        return Thread.ofPlatform()
-                .daemon()
-                .start(() -> {
-                    try {
-                        if (!p.waitFor(limitSeconds, TimeUnit.SECONDS)) {
-                            p.destroyForcibly();
-                        }
-                    } catch (InterruptedException e) {
-                        Thread.currentThread().interrupt();
-                    }
-                });
-    }
-
-    /** Of all threads that the process has or had, to 10 ms (proc_pid_stat(5), utime and stime). */
-    private static double cpuSeconds(ProcessHandle p) {
-        return p.info().totalCpuDuration().orElse(Duration.ZERO).toNanos() / 1e9;
+        List<String> line = new ArrayList<>(machine.prefix());
+        line.addAll(command(machine));
+        new MeasuredProcess(label, line, limitSeconds).run(boot, measurements, started, echo);
     }
 }

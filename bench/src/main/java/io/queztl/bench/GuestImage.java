@@ -163,11 +163,34 @@ final class GuestImage {
         }
     }
 
-    /** A file of the benchmark's guest. */
+    /**
+     * An initramfs that mounts the disk of {@link LargeTree}, and runs {@code /bench/command} in
+     * it.
+     *
+     * @param scripts the folder that becomes {@code /bench}
+     */
+    static void writeLarge(Path target, StockGuest stock, Path scripts)
+            throws IOException, InterruptedException {
+        try (CpioWriter cpio = open(target);
+                Stream<Path> files = Files.list(scripts)) {
+            base(cpio, stock.busybox(), resource("large", "init"));
+            addModules(cpio, stock, List.of(StockModules.DISK));
+            for (Path file : files.sorted().toList()) {
+                copy(cpio, file, "bench/" + file.getFileName(), 0755);
+            }
+        }
+    }
+
+    /** A file of the small programs' guest. */
     static byte[] resource(String name) throws IOException {
-        try (InputStream in = GuestImage.class.getResourceAsStream("guest/" + name)) {
+        return resource("guest", name);
+    }
+
+    /** A file from one of the benchmark's folders of resources. */
+    static byte[] resource(String folder, String name) throws IOException {
+        try (InputStream in = GuestImage.class.getResourceAsStream(folder + "/" + name)) {
             if (in == null) {
-                throw new IOException("the resource guest/" + name + " is missing");
+                throw new IOException("the resource %s/%s is missing".formatted(folder, name));
             }
             return in.readAllBytes();
         }

@@ -38,10 +38,10 @@ final class GuestProgram {
         return compile(folder, "bench32", I386);
     }
 
-    /** Compiles the guest's program for {@link Migrations}. */
-    static Path compileEcho(Path folder) throws IOException, InterruptedException {
-        Path source = Files.write(folder.resolve("echo.c"), GuestImage.resource("echo.c"));
-        Path target = folder.resolve("echo");
+    /** Compiles a program of one source file, {@code NAME.c}. */
+    static Path compileSingle(Path folder, String name) throws IOException, InterruptedException {
+        Path source = Files.write(folder.resolve(name + ".c"), GuestImage.resource(name + ".c"));
+        Path target = folder.resolve(name);
         Tool.run(
                 List.of(
                         "gcc",

@@ -39,9 +39,12 @@ record JvmSample(long heap, OptionalLong live, long metaspace, long codeCache, l
             jcmd(pid, "GC.run");
             live = OptionalLong.of(sum(HEAP, 2, jcmd(pid, "GC.heap_info")));
         }
-        String status = Files.readString(Path.of("/proc", Long.toString(pid), "status"));
-        return new JvmSample(
-                heap, live, metaspace(metaspace), codeCache(code), sum(RESIDENT, 1, status));
+        return new JvmSample(heap, live, metaspace(metaspace), codeCache(code), resident(pid));
+    }
+
+    /** Resident KiB of a process. */
+    static long resident(long pid) throws IOException {
+        return sum(RESIDENT, 1, Files.readString(Path.of("/proc", Long.toString(pid), "status")));
     }
 
     /** Used KiB in the output of {@code GC.heap_info}, of all generations. */

@@ -11,16 +11,30 @@ import java.util.List;
  * @param disks VirtIO disks, the first of them the guest's {@code /dev/vda}
  * @param networks VirtIO network interfaces, the first of them the guest's {@code eth0}
  * @param prefix the arguments that precede the monitor's command line
+ * @param cpus the number of vCPUs
+ * @param gibibytes its memory
  */
 record Machine(
-        Path kernel, Path initrd, List<Disk> disks, List<Network> networks, List<String> prefix) {
+        Path kernel,
+        Path initrd,
+        List<Disk> disks,
+        List<Network> networks,
+        List<String> prefix,
+        int cpus,
+        int gibibytes) {
     /**
      * A disk: a file with the host's page cache behind it, or an image in Ceph.
      *
      * @param location the image
      * @param format {@code raw}, {@code qcow2} or {@code rbd}
+     * @param readOnly whether the guest's writes are refused
      */
-    record Disk(String location, String format) {}
+    record Disk(String location, String format, boolean readOnly) {
+        /** A disk that the guest may write to. */
+        Disk(String location, String format) {
+            this(location, format, false);
+        }
+    }
 
     /**
      * A network interface.
@@ -29,6 +43,16 @@ record Machine(
      *     host's services can be reached
      */
     record Network(String tap) {}
+
+    /** A machine with one vCPU and 1 GiB. */
+    Machine(
+            Path kernel,
+            Path initrd,
+            List<Disk> disks,
+            List<Network> networks,
+            List<String> prefix) {
+        this(kernel, initrd, disks, networks, prefix, 1, 1);
+    }
 
     /** A machine with disks only. */
     Machine(Path kernel, Path initrd, List<Disk> disks) {

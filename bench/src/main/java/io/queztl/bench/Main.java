@@ -3,6 +3,7 @@ package io.queztl.bench;
 import io.queztl.base.CommandException;
 import io.queztl.base.files.CacheFolder;
 import io.queztl.base.files.Home;
+import io.queztl.base.json.Json;
 import io.queztl.guests.kernel.KernelStore;
 import io.queztl.guests.kernel.OwnKernel;
 import io.queztl.guests.stock.StockGuest;
@@ -13,6 +14,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.EnumMap;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
@@ -23,8 +25,8 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * {@code ./dev bench}: runs one kernel and set of programs alternately under Queztl and QEMU's TCG,
- * and reports Queztl's speedup. Exits with status 1 if an item fails or its result differs from the
- * peer's, and 2 for invalid arguments.
+ * and large programs also on the host and under gVisor, and reports Queztl's speedup. Exits with
+ * status 1 if an item fails or its result differs from the peer's, and 2 for invalid arguments.
  */
 public final class Main {
     private static final String NO_QEMU =
@@ -39,10 +41,17 @@ public final class Main {
 
     private final Options options;
     private final Path folder;
+    private final CacheFolder cache = CacheFolder.of(new Home(System.getenv()));
+    private final Path bootInitrd;
+
+    /** The uncompressed kernel, or the compressed one if {@link Vmlinux} cannot unpack it. */
+    private Path kernel;
 
     private Main(Options options, Path folder) {
         this.options = options;
         this.folder = folder;
+        kernel = folder.resolve("vmlinux");
+        bootInitrd = folder.resolve("boot.cpio");
     }
 
     /** Runs the benchmarks; the working directory is the root of the checkout. */
@@ -53,8 +62,7 @@ public final class Main {
             return;
         }
         if (words.contains("--list")) {
-            Suite.all(words.contains("--io"), words.contains("--rbd"))
-                    .forEach(i -> System.out.printf("%-22s %s%n", i.name(), i.command(false)));
+            list(words);
             return;
         }
         Options options;
@@ -66,6 +74,18 @@ public final class Main {
             return;
         }
         System.exit(run(options));
+    }
+
+    private static void list(List<String> words) {
+        boolean io = words.contains("--io");
+        boolean rbd = words.contains("--rbd");
+        if (!words.contains("--large")) {
+            Suite.all(io, rbd)
+                    .forEach(i -> System.out.printf("%-22s %s%n", i.name(), i.command(false)));
+        }
+        if (!io && !rbd && !words.contains("--small")) {
+            LargeItem.ALL.forEach(i -> System.out.printf("%-22s %s%n", i.name(), i.summary()));
+        }
     }
 
     private static int run(Options options) throws InterruptedException {
@@ -94,15 +114,66 @@ public final class Main {
         if (own == null && boots.remove(Suite.BOOT_OWN)) {
             System.out.println("boot-own is left out; 'queztl kernel build' makes its kernel.");
         }
-        if (items.isEmpty() && boots.isEmpty()) {
+        List<LargeItem> large = LargeItem.selected(options);
+        if (items.isEmpty() && boots.isEmpty() && large.isEmpty()) {
             System.err.println("bench: --only matches no item; --list lists them.");
             return 2;
         }
-        CacheFolder cache = CacheFolder.of(new Home(System.getenv()));
+        StockGuest stock = prepare();
+        Map<String, Object> figures = new LinkedHashMap<>();
+        List<String> problems = new ArrayList<>();
+        if (!items.isEmpty() || !boots.isEmpty()) {
+            problems.addAll(runSmall(items, boots, stock, own, figures));
+        }
+        if (!large.isEmpty()) {
+            LargeBench bench = new LargeBench(options, cache, stock, kernel, folder);
+            if (options.soakMinutes() > 0) {
+                problems.addAll(printed(bench.soak(large)));
+            } else {
+                LargeReport report = bench.compare(large);
+                System.out.print(report.text());
+                figures.put("large", report.figures());
+                problems.addAll(report.problems());
+            }
+        }
+        Path json = options.json();
+        if (json != null && !figures.isEmpty()) {
+            Files.writeString(json, Json.write(figures) + "\n");
+        }
+        return problems.isEmpty() ? 0 : 1;
+    }
+
+    /** Writes the kernel and the initramfs of a boot, and makes the AOT cache. */
+    private StockGuest prepare() throws IOException, InterruptedException {
         StockGuest stock = StockGuest.obtain(cache, Main::progress);
-        Path kernel = Vmlinux.unpack(stock.kernel(), folder.resolve("vmlinux"));
-        Path bootInitrd = folder.resolve("boot.cpio");
+        kernel = Vmlinux.unpack(stock.kernel(), kernel);
         GuestImage.writeBoot(bootInitrd, stock.busybox());
+        System.out.printf("kernel %s%n", stock.release());
+        warnIfBusy();
+        if (options.queztl()) {
+            prepareAotCache();
+        }
+        return stock;
+    }
+
+    private static List<String> printed(List<String> problems) {
+        problems.forEach(p -> System.out.println("PROBLEM: " + p));
+        return problems;
+    }
+
+    /**
+     * Runs boots and items that are warmed up, prints their report, and returns what is wrong.
+     *
+     * @param figures receives the report's figures
+     */
+    private List<String> runSmall(
+            List<Item> selected,
+            List<String> boots,
+            StockGuest stock,
+            @Nullable OwnKernel own,
+            Map<String, Object> figures)
+            throws IOException, InterruptedException {
+        List<Item> items = selected;
         Path tree = null;
         List<Path> programs = new ArrayList<>();
         List<Machine.Disk> disks = List.of();
@@ -114,18 +185,12 @@ public final class Main {
             programs.add(GuestProgram.compile(folder));
             items = add32BitProgram(items, programs);
         }
-        System.out.printf("kernel %s, one vCPU, 1 GiB%n", stock.release());
-        warnIfBusy();
-
-        if (options.queztl()) {
-            prepareAotCache(kernel, bootInitrd);
-        }
         if (options.soakMinutes() > 0 && tree != null) {
             Path initrd = folder.resolve("soak.cpio");
             GuestImage.writeSuite(initrd, stock.busybox(), tree, programs, items, options);
-            List<String> problems = Soak.run(kernel, initrd, items, options);
-            problems.forEach(p -> System.out.println("PROBLEM: " + p));
-            return problems.isEmpty() ? 0 : 1;
+            List<String> names = items.stream().map(Item::name).toList();
+            return printed(
+                    Soak.run(new Machine(kernel, initrd), names, options, new Measurements()));
         }
 
         Map<Contestant, Measurements> results = new EnumMap<>(Contestant.class);
@@ -154,6 +219,7 @@ public final class Main {
                 }
             }
         }
+        Measurements host = new Measurements();
         for (Item.Group group : Item.Group.values()) {
             List<Item> some = items.stream().filter(i -> i.group() == group).toList();
             if (some.isEmpty() || tree == null) {
@@ -162,25 +228,32 @@ public final class Main {
             Path initrd = folder.resolve("suite.cpio");
             if (!options.io()) {
                 GuestImage.writeSuite(initrd, stock.busybox(), tree, programs, some, options);
+                runOnHost(initrd, host);
             } else {
                 GuestImage.writeIo(initrd, stock, tree, some, options);
             }
             if (group == Item.Group.NETWORK) {
-                runNetwork(results, kernel, initrd);
+                runNetwork(results, initrd);
             } else {
                 runAll(results, new Machine(kernel, initrd, disks), null, GROUP_LIMIT_SECONDS);
             }
         }
-        Report report = new Report(boots, items, results);
+        Report report = new Report(boots, items, results, host);
         System.out.print(report.text());
         if (options.rbd()) {
             System.out.print(RbdSuite.rates(items, results, options.quick()));
         }
-        Path json = options.json();
-        if (json != null) {
-            Files.writeString(json, report.json());
+        figures.putAll(report.figures());
+        return report.problems();
+    }
+
+    private void runOnHost(Path initrd, Measurements host) throws InterruptedException {
+        try {
+            HostRoot.runSuite(
+                    initrd, GROUP_LIMIT_SECONDS, host, line -> echo(Platform.HOST.label(), line));
+        } catch (IOException e) {
+            System.out.println("The host's column is left out: " + e.getMessage());
         }
-        return report.problems().isEmpty() ? 0 : 1;
     }
 
     private int migrations() throws IOException, InterruptedException {
@@ -189,17 +262,9 @@ public final class Main {
                     "bench: --only matches no item; they are idle-512m, busy-512m, idle-4096m and busy-4096m.");
             return 2;
         }
-        StockGuest stock =
-                StockGuest.obtain(CacheFolder.of(new Home(System.getenv())), Main::progress);
-        Path kernel = Vmlinux.unpack(stock.kernel(), folder.resolve("vmlinux"));
-        Path initrd = folder.resolve("boot.cpio");
-        GuestImage.writeBoot(initrd, stock.busybox());
-        warnIfBusy();
-        if (options.queztl()) {
-            prepareAotCache(kernel, initrd);
-        }
+        StockGuest stock = prepare();
         Path echo = folder.resolve("echo.cpio");
-        GuestImage.writeEcho(echo, stock, GuestProgram.compileEcho(folder));
+        GuestImage.writeEcho(echo, stock, GuestProgram.compileSingle(folder, "echo"));
         if (options.peer() && !Tool.exists(Contestant.QEMU)) {
             System.out.println(NO_QEMU.formatted(Contestant.QEMU));
         }
@@ -222,7 +287,7 @@ public final class Main {
         }
     }
 
-    private void runNetwork(Map<Contestant, Measurements> results, Path kernel, Path initrd)
+    private void runNetwork(Map<Contestant, Measurements> results, Path initrd)
             throws IOException, InterruptedException {
         try (HostNetwork host = HostNetwork.open()) {
             Machine machine =
@@ -250,18 +315,18 @@ public final class Main {
                         limitSeconds,
                         e.getValue(),
                         p -> {},
-                        line -> echo(contestant, line));
+                        line -> echo(contestant.label(), line));
             } catch (IOException x) {
                 System.out.println(x.getMessage());
             }
         }
     }
 
-    private void echo(Contestant contestant, String line) {
+    private void echo(String label, String line) {
         if (options.verbose()) {
-            System.out.println(contestant.label() + ": " + line);
+            System.out.println(label + ": " + line);
         } else if (line.contains("BENCH warm ")) {
-            System.err.println(contestant.label() + line.replaceFirst(".*BENCH warm", ""));
+            System.err.println(label + line.replaceFirst(".*BENCH warm", ""));
         }
     }
 
@@ -279,7 +344,8 @@ public final class Main {
         }
     }
 
-    private static void progress(String line) {
+    /** Announces a slow step. */
+    static void progress(String line) {
         System.err.println(line + " ...");
     }
 
@@ -287,22 +353,21 @@ public final class Main {
      * The first run after a build records what the AOT cache is made of, and a process in the
      * background makes it once that run ends. Neither must be measured.
      */
-    private void prepareAotCache(Path kernel, Path initrd)
-            throws IOException, InterruptedException {
+    private void prepareAotCache() throws IOException, InterruptedException {
         if (System.getenv().getOrDefault("QUEZTL_AOT", "on").equals("off")) {
             return;
         }
         progress("one run for the AOT cache");
         long start = System.currentTimeMillis();
         Contestant.QUEZTL.run(
-                new Machine(kernel, initrd),
+                new Machine(kernel, bootInitrd),
                 null,
                 BOOT_LIMIT_SECONDS,
                 new Measurements(),
                 p -> {},
                 line -> {});
-        Path cache = CacheFolder.of(new Home(System.getenv())).folder("aot");
-        for (int i = 0; isAtWork(cache, start); i++) {
+        Path aot = cache.folder("aot");
+        for (int i = 0; isAtWork(aot, start); i++) {
             if (i == AOT_LIMIT_SECONDS) {
                 System.out.println("The AOT cache is not ready; Queztl starts without.");
                 return;

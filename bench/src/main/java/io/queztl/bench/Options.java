@@ -2,7 +2,9 @@ package io.queztl.bench;
 
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.EnumSet;
 import java.util.List;
+import java.util.Set;
 import java.util.regex.Pattern;
 import java.util.regex.PatternSyntaxException;
 import java.util.stream.Stream;
@@ -16,6 +18,9 @@ import org.jspecify.annotations.Nullable;
  * @param quick a quarter of the work and short warm-ups: an estimate, not a result
  * @param queztl measure Queztl
  * @param peer measure QEMU
+ * @param gvisor measure gVisor, with the large programs
+ * @param small run the small programs, or what replaces them, such as {@code io}
+ * @param large run the large programs
  * @param json where to write all figures; null for nowhere
  * @param io measure disks and networks instead of programs
  * @param rbd measure a disk in Ceph, as the only part of {@code io}
@@ -31,6 +36,9 @@ record Options(
         boolean quick,
         boolean queztl,
         boolean peer,
+        boolean gvisor,
+        boolean small,
+        boolean large,
         @Nullable Path json,
         boolean io,
         boolean rbd,
@@ -44,8 +52,11 @@ record Options(
             usage: ./dev bench [OPTIONS]
 
             Runs the same kernel and programs under Queztl and under QEMU's TCG in turn and prints how
-            many times faster Queztl is.
+            many times faster Queztl is. Large programs also run on the host and under gVisor.
 
+              --large           only the large programs: compilers, runtimes and servers, each once
+                                from a cold start
+              --small           only the small programs, which are warmed up, and the boots
               --io              disks (fio on raw and qcow2 images) and networks (iperf3 through the
                                 monitor's own network and TAP)
               --rbd             fio on an image in a Ceph of its own, beside QEMU's rbd driver
@@ -53,13 +64,16 @@ record Options(
               --exits           what it costs that a guest under KVM reaches a device, beside a C program
               --migrate         live migrations of idle and busy guests of 512 MiB and 4 GiB
               --only REGEX      only the items whose names it matches somewhere
-              --quick           one repeat, a quarter of the work, short warm-ups
+              --quick           one repeat, a quarter of the work, short warm-ups; large programs
+                                only with --large
               --repeats N       measured runs of each item (default 3)
-              --queztl-only     without QEMU
-              --tcg-only        without Queztl
+              --on LIST         only on these of queztl, tcg and gvisor, such as queztl,gvisor; the
+                                host always runs the programs
+              --queztl-only     the same as --on queztl
+              --tcg-only        the same as --on tcg
               --json FILE       write every figure to FILE, too
-              --soak MINUTES    repeat the items under Queztl alone in a guest of 1 GiB, and fail
-                                unless heap, metaspace and code cache level off
+              --soak MINUTES    repeat the small programs, or with --large the large ones, in one
+                                guest of Queztl, and fail unless its memory levels off
               --list            print the items
               --verbose         show what the guests print
             """;
@@ -78,8 +92,9 @@ record Options(
         Pattern only = Pattern.compile("");
         int repeats = 0;
         boolean quick = false;
-        boolean queztl = true;
-        boolean peer = true;
+        Set<Platform> platforms = EnumSet.allOf(Platform.class);
+        boolean small = false;
+        boolean large = false;
         Path json = null;
         boolean io = false;
         boolean rbd = false;
@@ -100,8 +115,11 @@ record Options(
                 case "--migrate" -> migrate = true;
                 case "--quick" -> quick = true;
                 case "--repeats" -> repeats = number(option, value(option, left));
-                case "--queztl-only" -> peer = false;
-                case "--tcg-only" -> queztl = false;
+                case "--small" -> small = true;
+                case "--large" -> large = true;
+                case "--on" -> platforms.retainAll(platforms(value(option, left)));
+                case "--queztl-only" -> platforms.retainAll(Set.of(Platform.QUEZTL));
+                case "--tcg-only" -> platforms.retainAll(Set.of(Platform.TCG));
                 case "--json" -> json = Path.of(value(option, left));
                 case "--soak" -> soak = number(option, value(option, left));
                 case "--verbose" -> verbose = true;
@@ -110,7 +128,17 @@ record Options(
         }
         boolean kinds =
                 Stream.of(io, rbd, restore, migrate, soak > 0).filter(chosen -> chosen).count() > 1;
-        if (!queztl && (!peer || soak > 0) || kinds) {
+        boolean programs = !(io || rbd || restore || migrate || exits);
+        if (!small && !large) {
+            large = programs && !quick && soak == 0;
+            small = true;
+        } else if (!programs || small && large && soak > 0) {
+            kinds = true;
+        }
+        boolean queztl = platforms.contains(Platform.QUEZTL);
+        boolean peer = platforms.contains(Platform.TCG);
+        small &= queztl || peer;
+        if (platforms.isEmpty() || !small && !large || !queztl && soak > 0 || kinds) {
             throw new IllegalArgumentException("these options leave nothing to run");
         }
         return new Options(
@@ -119,6 +147,9 @@ record Options(
                 quick,
                 queztl,
                 peer && soak == 0,
+                platforms.contains(Platform.GVISOR),
+                small,
+                large,
                 json,
                 io || rbd,
                 rbd,
@@ -134,6 +165,21 @@ record Options(
             throw new IllegalArgumentException(option + " needs a value");
         }
         return left.removeFirst();
+    }
+
+    private static List<Platform> platforms(String list) {
+        List<Platform> platforms = new ArrayList<>();
+        for (String name : list.split(",", -1)) {
+            platforms.add(
+                    Stream.of(Platform.values())
+                            .filter(p -> p.label().equals(name))
+                            .findFirst()
+                            .orElseThrow(() ->
+                                    new IllegalArgumentException(
+                                            "--on: unknown name '%s'; expected queztl, tcg, gvisor or host"
+                                                    .formatted(name))));
+        }
+        return platforms;
     }
 
     private static int number(String option, String text) {

@@ -1,7 +1,10 @@
 package io.queztl.bench;
 
 import java.util.Collection;
+import java.util.Collections;
 import java.util.List;
+import java.util.Locale;
+import java.util.Map;
 
 /**
  * The peer's time divided by ours: above 1 we are faster.
@@ -34,6 +37,29 @@ record Ratio(double value, double low, double high) {
     /** The geometric mean of positive numbers; not a number for none. */
     static double geometricMean(Collection<Double> values) {
         return Math.exp(values.stream().mapToDouble(Math::log).average().orElse(Double.NaN));
+    }
+
+    /**
+     * Returns a line with the mean and the extremes of items' ratios; nothing if there are none.
+     */
+    static String summary(String label, Map<String, Double> ratios) {
+        if (ratios.isEmpty()) {
+            return "";
+        }
+        Map.Entry<String, Double> low =
+                Collections.min(ratios.entrySet(), Map.Entry.comparingByValue());
+        Map.Entry<String, Double> high =
+                Collections.max(ratios.entrySet(), Map.Entry.comparingByValue());
+        return String.format(
+                Locale.ROOT,
+                "%-12s geometric mean %.2f over %d items, from %.2f (%s) to %.2f (%s)%n",
+                label,
+                geometricMean(ratios.values()),
+                ratios.size(),
+                low.getValue(),
+                low.getKey(),
+                high.getValue(),
+                high.getKey());
     }
 
     private static double quotient(double a, double b) {

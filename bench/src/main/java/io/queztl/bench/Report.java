@@ -1,8 +1,8 @@
 package io.queztl.bench;
 
-import io.queztl.base.json.Json;
 import io.queztl.bench.Measurements.Cost;
 import java.util.ArrayList;
+import java.util.EnumSet;
 import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
@@ -24,13 +24,20 @@ final class Report {
     private final List<String> boots;
     private final List<Item> items;
     private final Map<Contestant, Measurements> results;
+    private final Measurements host;
     private final List<String> problems = new ArrayList<>();
     private final List<String> remarks = new ArrayList<>();
 
     /**
      * @param results of one contestant, or of both
+     * @param host the times of the items that have run on the host
      */
-    Report(List<String> boots, List<Item> items, Map<Contestant, Measurements> results) {
+    Report(
+            List<String> boots,
+            List<Item> items,
+            Map<Contestant, Measurements> results,
+            Measurements host) {
+        this.host = host;
         this.boots = boots;
         this.items = items;
         this.results = results;
@@ -103,6 +110,29 @@ final class Report {
         return a.isEmpty() || b.isEmpty() ? null : Ratio.of(a, b);
     }
 
+    /** Queztl's wall time divided by the host's. */
+    private @Nullable Ratio slowdown(String name) {
+        Measurements ours = results.get(Contestant.QUEZTL);
+        if (ours == null
+                || ours.costs(name).isEmpty()
+                || host.costs(name).isEmpty()
+                || !host.failure(name).isEmpty()) {
+            return null;
+        }
+        return Ratio.of(values(ours, name, Cost::wall), values(host, name, Cost::wall));
+    }
+
+    private Map<String, Double> slowdowns(Set<Item.Group> groups) {
+        Map<String, Double> ratios = new LinkedHashMap<>();
+        for (Item item : items) {
+            Ratio r = slowdown(item.name());
+            if (r != null && groups.contains(item.group())) {
+                ratios.put(item.name(), r.value());
+            }
+        }
+        return ratios;
+    }
+
     private static List<Double> values(Measurements m, String name, ToDoubleFunction<Cost> what) {
         return m.costs(name).stream().map(what::applyAsDouble).toList();
     }
@@ -134,18 +164,30 @@ final class Report {
         StringBuilder out = new StringBuilder();
         out.append(
                 format(
-                        "%-22s %8s %8s %7s %15s   %8s %8s %7s%n",
-                        "", "wall s", "wall s", "wall", "", "CPU s", "CPU s", "CPU"));
+                        "%-22s %8s %8s %7s %15s   %8s %8s %7s   %8s %7s%n",
+                        "", "wall s", "wall s", "wall", "", "CPU s", "CPU s", "CPU", "wall s",
+                        "queztl"));
         out.append(
                 format(
-                        "%-22s %8s %8s %7s %15s   %8s %8s %7s%n",
-                        "item", "tcg", "queztl", "ratio", "low-high", "tcg", "queztl", "ratio"));
+                        "%-22s %8s %8s %7s %15s   %8s %8s %7s   %8s %7s%n",
+                        "item",
+                        "tcg",
+                        "queztl",
+                        "ratio",
+                        "low-high",
+                        "tcg",
+                        "queztl",
+                        "ratio",
+                        "host",
+                        "/host"));
         for (String name : names()) {
             Ratio wall = ratio(name, Cost::wall);
             Ratio cpu = ratio(name, Cost::cpu);
+            List<Double> onHost = values(host, name, Cost::wall);
+            Ratio slowdown = slowdown(name);
             out.append(
                     format(
-                            "%-22s %8s %8s %7s %15s   %8s %8s %7s%n",
+                            "%-22s %8s %8s %7s %15s   %8s %8s %7s   %8s %7s%n",
                             name,
                             median(Contestant.TCG, name, Cost::wall),
                             median(Contestant.QUEZTL, name, Cost::wall),
@@ -153,7 +195,9 @@ final class Report {
                             wall == null ? "" : format("%.2f-%.2f", wall.low(), wall.high()),
                             median(Contestant.TCG, name, Cost::cpu),
                             median(Contestant.QUEZTL, name, Cost::cpu),
-                            cpu == null ? "-" : format("%.2f", cpu.value())));
+                            cpu == null ? "-" : format("%.2f", cpu.value()),
+                            onHost.isEmpty() ? "-" : format("%.3f", Ratio.median(onHost)),
+                            slowdown == null ? "-" : format("%.2f", slowdown.value())));
         }
         if (results.size() > 1) {
             out.append(format("%nTime of TCG / time of Queztl, above 1 Queztl is faster:%n"));
@@ -162,6 +206,15 @@ final class Report {
             summary(out, "32-bit code, wall", ratios(Cost::wall, true));
             summary(out, "32-bit code, CPU", ratios(Cost::cpu, true));
         }
+        out.append(
+                Ratio.summary(
+                        "queztl/host, CPU-bound:",
+                        slowdowns(
+                                EnumSet.of(
+                                        Item.Group.INTEGER,
+                                        Item.Group.FLOATING_POINT,
+                                        Item.Group.TOOLS))));
+        out.append(Ratio.summary("queztl/host, system:", slowdowns(EnumSet.of(Item.Group.SYSTEM))));
         List<Item> printing =
                 items.stream()
                         .filter(i ->
@@ -218,8 +271,8 @@ final class Report {
         return format("%.2f", Ratio.median(values(m, name, what)));
     }
 
-    /** Every figure, in JSON (RFC 8259): seconds of each run, and ratios of the medians. */
-    String json() {
+    /** Every figure, for JSON: seconds of each run, and ratios of the medians. */
+    Map<String, Object> figures() {
         List<Map<String, Object>> rows = new ArrayList<>();
         for (String name : names()) {
             Map<String, Object> row = new LinkedHashMap<>();
@@ -232,6 +285,9 @@ final class Report {
                 figures.put("sums", m.sums(name));
                 row.put(c.label(), figures);
             });
+            if (!host.costs(name).isEmpty()) {
+                row.put(Platform.HOST.label(), Map.of("wall", values(host, name, Cost::wall)));
+            }
             Ratio wall = ratio(name, Cost::wall);
             Ratio cpu = ratio(name, Cost::cpu);
             if (wall != null && cpu != null) {
@@ -243,7 +299,7 @@ final class Report {
         Map<String, Object> all = new LinkedHashMap<>();
         all.put("problems", problems);
         all.put("items", rows);
-        return Json.write(all) + "\n";
+        return all;
     }
 
     /** With a decimal point wherever the user lives. */

@@ -1,18 +1,21 @@
 package io.queztl.bench;
 
+import io.queztl.bench.Measurements.Cost;
 import java.io.IOException;
-import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.Collections;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Locale;
+import java.util.Set;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.ToLongFunction;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Repeats the suite in one guest of 1 GiB while the JVM is watched: heap, metaspace and code cache
- * must level off, and every result must be the same every time.
+ * Repeats the suite in one guest while the JVM is watched: heap, metaspace and code cache must
+ * level off, and every result must be the same every time.
  */
 final class Soak {
     private static final long SECONDS_BETWEEN = 30;
@@ -30,9 +33,10 @@ final class Soak {
     /**
      * Runs it.
      *
+     * @param host the right results, of the items that have run on the host
      * @return what is wrong; empty if nothing is
      */
-    static List<String> run(Path kernel, Path initrd, List<Item> items, Options options)
+    static List<String> run(Machine machine, List<String> items, Options options, Measurements host)
             throws IOException, InterruptedException {
         long seconds = TimeUnit.MINUTES.toSeconds(options.soakMinutes());
         Measurements measurements = new Measurements();
@@ -40,9 +44,10 @@ final class Soak {
         List<JvmSample> samples = new ArrayList<>();
         Thread watcher =
                 Thread.ofPlatform().daemon().start(() -> watch(process, measurements, samples));
+        long start = System.nanoTime();
         try {
             Contestant.QUEZTL.run(
-                    new Machine(kernel, initrd),
+                    machine,
                     null,
                     seconds,
                     measurements,
@@ -51,21 +56,25 @@ final class Soak {
                         if (options.verbose()) {
                             System.out.println(line);
                         }
+                        Process p = process.get();
+                        if (p != null && line.contains("BENCH round")) {
+                            printRound(items, measurements, p);
+                        }
                     });
         } finally {
             watcher.interrupt();
             watcher.join();
         }
         List<String> problems = new ArrayList<>();
-        if (measurements.done()) {
+        if (measurements.done() || System.nanoTime() - start < TimeUnit.SECONDS.toNanos(seconds)) {
             problems.add("the guest ended before its time");
         }
         measurements.failures().forEach((i, why) -> problems.add(i + " failed: " + why));
-        for (Item item : items) {
-            if (measurements.sums(item.name()).size() > 1) {
-                problems.add(
-                        "%s: results differ: %s"
-                                .formatted(item.name(), measurements.sums(item.name())));
+        for (String item : items) {
+            Set<String> sums = new LinkedHashSet<>(host.sums(item));
+            sums.addAll(measurements.sums(item));
+            if (sums.size() > 1) {
+                problems.add("%s: results differ: %s".formatted(item, sums));
             }
         }
         System.out.printf(
@@ -74,8 +83,55 @@ final class Soak {
         if (measurements.rounds() == 0) {
             problems.add("not one round of the suite came to its end");
         }
+        System.out.print(speeds(items, measurements));
         problems.addAll(growth(samples));
+        if (options.large() && samples.size() >= 3) {
+            // Machine code and its tables are outside the JVM's accounts.
+            level(problems, "resident", samples, JvmSample::resident);
+        }
         return problems;
+    }
+
+    private static void printRound(List<String> items, Measurements measurements, Process runner) {
+        List<Cost> last =
+                items.stream()
+                        .map(measurements::costs)
+                        .filter(c -> !c.isEmpty())
+                        .map(List::getLast)
+                        .toList();
+        try {
+            System.out.printf(
+                    Locale.ROOT,
+                    "round %3d took %6.1f s, CPU %6.1f s; resident %7.1f MiB%n",
+                    measurements.rounds(),
+                    last.stream().mapToDouble(Cost::wall).sum(),
+                    last.stream().mapToDouble(Cost::cpu).sum(),
+                    JvmSample.resident(runner.pid()) / 1024.0);
+        } catch (IOException | IllegalArgumentException e) {
+            // The time is up, and the process has ended.
+        }
+    }
+
+    /** Returns a table of each item's wall time in the first round and in the later ones. */
+    static String speeds(List<String> items, Measurements measurements) {
+        StringBuilder table = new StringBuilder();
+        for (String item : items) {
+            List<Double> times = measurements.costs(item).stream().map(Cost::wall).toList();
+            int n = times.size();
+            int third = n / 3;
+            if (third > 0) {
+                table.append(
+                        String.format(
+                                Locale.ROOT,
+                                "%-16s first round %6.2f s, second third %6.2f s, last third %6.2f s, slowest %6.2f s%n",
+                                item,
+                                times.getFirst(),
+                                Ratio.median(times.subList(n - 2 * third, n - third)),
+                                Ratio.median(times.subList(n - third, n)),
+                                Collections.max(times)));
+            }
+        }
+        return table.toString();
     }
 
     private static void watch(

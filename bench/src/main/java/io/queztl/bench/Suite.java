@@ -104,7 +104,8 @@ final class Suite {
     /** The items that the options ask for. */
     static List<Item> selected(Options options) {
         return all(options.io(), options.rbd()).stream()
-                .filter(i -> !options.restore() && options.only().matcher(i.name()).find())
+                .filter(i -> options.small() && !options.restore())
+                .filter(i -> options.only().matcher(i.name()).find())
                 .toList();
     }
 
@@ -113,7 +114,7 @@ final class Suite {
         List<String> all =
                 options.restore() ? Restores.names() : List.of(BOOT, BOOT_COMPRESSED, BOOT_OWN);
         return all.stream()
-                .filter(b -> options.soakMinutes() == 0 && !options.io())
+                .filter(b -> options.small() && options.soakMinutes() == 0 && !options.io())
                 .filter(b -> options.only().matcher(b).find())
                 .toList();
     }

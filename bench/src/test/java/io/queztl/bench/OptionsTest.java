@@ -51,6 +51,46 @@ final class OptionsTest {
         assertThat(Suite.settings(o)).isEqualTo("WARM=0\nREPEATS=1\nSOAK=1\nIO=\n");
     }
 
+    private static Options parse(String line) {
+        return Options.parse(List.of(line.split(" ")));
+    }
+
+    @Test
+    void parse_group_selectsItAlone() {
+        assertThat(LargeItem.selected(Options.parse(List.of()))).isEqualTo(LargeItem.ALL);
+        Options large = parse("--large --only ^(java|python|boot)");
+        assertThat(LargeItem.selected(large))
+                .extracting(LargeItem::name)
+                .containsExactly("javac", "java", "python");
+        assertThat(Suite.selected(large)).isEmpty();
+        assertThat(Suite.selectedBoots(large)).isEmpty();
+        for (String line : List.of("--small", "--quick", "--io", "--restore", "--soak 9")) {
+            assertThat(LargeItem.selected(parse(line))).as(line).isEmpty();
+        }
+        assertThat(LargeItem.selected(parse("--large --soak 9")))
+                .isNotEmpty()
+                .allMatch(LargeItem::isProgram);
+    }
+
+    @Test
+    void parse_on_selectsPlatforms() {
+        assertThat(parse("--on queztl,gvisor"))
+                .extracting(Options::queztl, Options::peer, Options::gvisor)
+                .containsExactly(true, false, true);
+        assertThat(parse("--queztl-only").gvisor()).isFalse();
+        assertThat(Suite.selected(parse("--on gvisor"))).isEmpty();
+        assertThatThrownBy(() -> parse("--on kvm"))
+                .hasMessageStartingWith("--on: unknown name 'kvm'");
+        for (String line :
+                List.of(
+                        "--large --io",
+                        "--small --on gvisor",
+                        "--large --soak 9 --on tcg",
+                        "--small --large --soak 9")) {
+            assertThatThrownBy(() -> parse(line)).as(line).hasMessageContaining("nothing to run");
+        }
+    }
+
     @Test
     void parse_wrongArguments_saysWhichAndWhy() {
         assertThatThrownBy(() -> Options.parse(List.of("--fast"))).hasMessage("no option '--fast'");

@@ -2,6 +2,7 @@ package io.queztl.bench;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.queztl.base.json.Json;
 import io.queztl.bench.Item.Group;
 import io.queztl.bench.Measurements.Cost;
 import java.util.EnumMap;
@@ -30,7 +31,7 @@ final class ReportTest {
         Map<Contestant, Measurements> results = new EnumMap<>(Contestant.class);
         results.put(Contestant.QUEZTL, ours);
         results.put(Contestant.TCG, peer);
-        return new Report(List.of(), ITEMS, results);
+        return new Report(List.of(), ITEMS, results, run(0.5, "aa"));
     }
 
     @Test
@@ -41,7 +42,9 @@ final class ReportTest {
                 .contains("wall  geometric mean 3.00 over 2 items")
                 .contains("floating point 3.00")
                 .contains("32-bit code, wall geometric mean 3.00 over 1 items")
-                .containsPattern("nbody +3.00 +1.00 +3.00 +3.00-3.00 +6.00 +2.00 +3.00");
+                .containsPattern(
+                        "nbody +3.00 +1.00 +3.00 +3.00-3.00 +6.00 +2.00 +3.00 +0.500 +2.00")
+                .contains("queztl/host, CPU-bound: geometric mean 2.00 over 2 items");
     }
 
     @Test
@@ -71,7 +74,7 @@ final class ReportTest {
     void json_quotesAndNumbers_areInPlace() {
         Measurements ours = run(1, "aa");
         ours.line("BENCH fail nbody status 1: a \"quote\"", new Cost(9, 9), null);
-        assertThat(report(ours, run(2, "aa")).json())
+        assertThat(Json.write(report(ours, run(2, "aa")).figures()))
                 .contains("\"wall\":[2.0]")
                 .contains("\"wallRatio\":2.0")
                 .contains("a \\\"quote\\\"");

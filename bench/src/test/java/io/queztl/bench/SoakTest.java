@@ -44,6 +44,17 @@ final class SoakTest {
     }
 
     @Test
+    void speeds_slowerRounds_showInTheLastThird() {
+        Measurements rounds = new Measurements();
+        for (double seconds : new double[] {9, 2, 2, 4, 10, 20}) {
+            rounds.add("gcc", new Measurements.Cost(seconds, seconds));
+        }
+        assertThat(Soak.speeds(List.of("gcc", "go"), rounds))
+                .matches(
+                        "gcc +first round +9.00 s, second third +3.00 s, last third +15.00 s, slowest +20.00 s\n");
+    }
+
+    @Test
     void jvmSample_textOfJcmd_isRead() {
         assertThat(
                         JvmSample.heap(

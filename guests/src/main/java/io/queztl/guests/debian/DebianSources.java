@@ -18,9 +18,9 @@ import java.util.concurrent.TimeUnit;
  * @param lines lines of a {@code sources.list}
  * @param proxies the proxies of the host's apt, as lines of an {@code apt.conf}
  */
-record DebianSources(List<String> lines, List<String> proxies) {
+public record DebianSources(List<String> lines, List<String> proxies) {
     /** The name of Debian 12. */
-    static final String RELEASE = "bookworm";
+    public static final String RELEASE = "bookworm";
 
     private static final List<String> SUITES =
             List.of(RELEASE, RELEASE + "-updates", RELEASE + "-security");
@@ -32,7 +32,7 @@ record DebianSources(List<String> lines, List<String> proxies) {
     private static final int SECONDS = 60;
 
     /** Queries the host's apt. */
-    static DebianSources ofHost(Home home) throws IOException {
+    public static DebianSources ofHost(Home home) throws IOException {
         String targets =
                 output(
                         home,

@@ -147,8 +147,18 @@ public final class Apt {
      * @throws AptException if a package is unavailable
      */
     public List<Path> downloadAll(List<String> packageNames) throws IOException {
+        return downloadAll(packageNames, "");
+    }
+
+    /**
+     * Like {@link #downloadAll(List)}, but prefers the versions of a suite, unless that is empty.
+     */
+    public List<Path> downloadAll(List<String> packageNames, String suite) throws IOException {
         List<String> line = new ArrayList<>();
         line.addAll(List.of("apt-get", "-q", "-y", "--no-install-recommends", "--download-only"));
+        if (!suite.isEmpty()) {
+            line.add("--target-release=" + suite);
+        }
         line.add("install");
         line.addAll(packageNames);
         Result result = run(line);
