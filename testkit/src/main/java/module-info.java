@@ -12,6 +12,7 @@ module io.queztl.testkit {
     exports io.queztl.testkit.cpu;
     exports io.queztl.testkit.oracle;
     exports io.queztl.testkit.random;
+    exports io.queztl.testkit.screen;
     exports io.queztl.testkit.state;
     exports io.queztl.testkit.time;
     exports io.queztl.testkit.vector;

@@ -16,9 +16,13 @@ public final class Display implements ScreenInput {
     private final VirtioInput tablet;
 
     /** Plugs in the three devices. */
-    Display(DisplayConfig config, GuestMemory memory, PciSlots slots) {
+    Display(DisplayConfig config, Board board, PciSlots slots) {
+        GuestMemory memory = board.memory;
         screen = new Screen(config.width(), config.height());
-        gpu = slots.add(new VirtioGpu("screen", memory, screen), VirtioGpu.PCI_CLASS);
+        gpu =
+                slots.add(
+                        new VirtioGpu("screen", memory, screen, board.compute),
+                        VirtioGpu.PCI_CLASS);
         keyboard =
                 slots.add(
                         new VirtioInput("screen-keyboard", memory, InputKind.KEYBOARD),

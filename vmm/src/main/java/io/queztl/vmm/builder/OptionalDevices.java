@@ -88,7 +88,7 @@ final class OptionalDevices {
                 case VsockConfig vsock -> addSockets(vsock.cid(), vsock.socket());
                 case GpuConfig gpu -> addGpuSockets();
                 case DisplayConfig display ->
-                        board.peripherals.display(new Display(display, board.memory, slots));
+                        board.peripherals.display(new Display(display, board, slots));
                 case BalloonConfig balloon -> add(balloon);
                 case WatchdogConfig watchdog -> add(watchdog);
                 case PanicConfig panic -> addPanicPort();

@@ -17,8 +17,8 @@ enum FrameType {
     DISK_DATA(20, FrameType.MAX_DATA + 12),
     DISK_ZEROES(21, 20),
     DISK_FLUSH(22, 0),
-    /** The largest part is a flash of 16 MiB, whose state is hexadecimal text. */
-    PART(23, 40 << 20),
+    /** The largest part is a screen, with up to 128 MiB of pixels and 4 MiB of page lists. */
+    PART(23, 136 << 20),
     POWER_ON_PAGES(24, FrameType.MAX_DATA + 4),
     POWER_ON(25, 8),
     REHEARSAL(26, 8),

@@ -5,6 +5,7 @@ import io.queztl.machine.state.Bytes;
 import java.lang.foreign.MemorySegment;
 import java.nio.ByteBuffer;
 import java.util.Arrays;
+import java.util.function.ToLongFunction;
 
 /** The pieces of guest RAM behind a resource, as one range of bytes. Immutable. */
 final class Backing {
@@ -50,13 +51,61 @@ final class Backing {
 
     /** Fills a segment from an offset at which it {@link #has} that many bytes. */
     void read(long offset, MemorySegment target) {
-        int found = Arrays.binarySearch(starts, offset);
         long done = 0;
-        for (int i = found >= 0 ? found : -found - 2; done < target.byteSize(); i++) {
+        for (int i = pieceAt(offset); done < target.byteSize(); i++) {
             long bytes = Math.min(target.byteSize() - done, starts[i + 1] - offset - done);
-            long address = addresses[i] + offset + done - starts[i];
-            MemorySegment.copy(memory.ram(), memory.offset(address, bytes), target, done, bytes);
+            MemorySegment.copy(
+                    memory.ram(),
+                    memory.offset(address(i, offset + done), bytes),
+                    target,
+                    done,
+                    bytes);
             done += bytes;
         }
+    }
+
+    /** Copies a segment to an offset at which it {@link #has} that many bytes. */
+    void write(long offset, MemorySegment source) {
+        long done = 0;
+        for (int i = pieceAt(offset); done < source.byteSize(); i++) {
+            long bytes = Math.min(source.byteSize() - done, starts[i + 1] - offset - done);
+            memory.write(address(i, offset + done), source.asSlice(done, bytes));
+            done += bytes;
+        }
+    }
+
+    /**
+     * Passes a range that it {@link #has} to a stream, piece by piece, until that takes no more.
+     *
+     * @param fills whether the stream writes to the pieces
+     * @param stream returns how many bytes it has used, or a negative number if it has ended
+     * @return the bytes used; negative if the stream has ended, unless it has filled in some first
+     */
+    long stream(long offset, long length, boolean fills, ToLongFunction<MemorySegment> stream) {
+        long done = 0;
+        while (done < length) {
+            int piece = pieceAt(offset + done);
+            long bytes = Math.min(length - done, starts[piece + 1] - offset - done);
+            long address = address(piece, offset + done);
+            long used =
+                    stream.applyAsLong(memory.ram().asSlice(memory.offset(address, bytes), bytes));
+            if (used <= 0) {
+                return fills && done > 0 || used == 0 ? done : used;
+            }
+            if (fills) {
+                memory.written(address, used);
+            }
+            done += used;
+        }
+        return done;
+    }
+
+    private int pieceAt(long offset) {
+        int found = Arrays.binarySearch(starts, offset);
+        return found >= 0 ? found : -found - 2;
+    }
+
+    private long address(int piece, long offset) {
+        return addresses[piece] + offset - starts[piece];
     }
 }

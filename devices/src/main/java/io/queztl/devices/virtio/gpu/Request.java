@@ -2,6 +2,7 @@ package io.queztl.devices.virtio.gpu;
 
 import io.queztl.devices.screen.Area;
 import io.queztl.devices.virtio.DescriptorChain;
+import io.queztl.devices.virtio.HeldChain;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 
@@ -9,28 +10,31 @@ import java.nio.ByteOrder;
 final class Request {
     private final DescriptorChain chain;
     private final int type;
-    private final int flags;
-    private final long fence;
-    private final int context;
-    private final int ring;
+    private final VirtioGpuState.Fence fence;
 
     /** Reads the header; a chain that is too short for one has the unknown type 0. */
     Request(DescriptorChain chain) {
         this.chain = chain;
         type = chain.readable() < GpuLayout.HEADER_BYTES ? 0 : chain.read32();
-        flags = chain.read32();
-        fence = chain.read64();
-        context = chain.read32();
-        ring = chain.read32() & 255;
+        fence =
+                new VirtioGpuState.Fence(
+                        chain.read32(), chain.read64(), chain.read32(), chain.read32() & 255);
     }
 
     int type() {
         return type;
     }
 
-    /** The bytes that have not been read. */
-    long remaining() {
-        return chain.readable();
+    VirtioGpuState.Fence fence() {
+        return fence;
+    }
+
+    /** Returns the chain of a request that is answered later. */
+    HeldChain hold() throws GpuException {
+        if (chain.writable() < GpuLayout.HEADER_BYTES) {
+            throw new GpuException(GpuLayout.UNSPECIFIED, "no room for the response");
+        }
+        return HeldChain.of(chain);
     }
 
     int int32() throws GpuException {
@@ -68,12 +72,17 @@ final class Request {
 
     /** Writes a response without data. The work is done by then, so it also signals the fence. */
     void respond(int response) {
-        boolean fenced = (flags & GpuLayout.FLAG_FENCE) != 0;
+        respond(chain, fence, response);
+    }
+
+    /** The same for a request that was held. */
+    static void respond(DescriptorChain chain, VirtioGpuState.Fence fence, int response) {
+        boolean fenced = (fence.flags() & GpuLayout.FLAG_FENCE) != 0;
         chain.write32(response);
-        chain.write32(fenced ? flags & (GpuLayout.FLAG_FENCE | GpuLayout.FLAG_RING) : 0);
-        chain.write64(fenced ? fence : 0);
-        chain.write32(fenced ? context : 0);
-        chain.write32(fenced ? ring : 0);
+        chain.write32(fenced ? fence.flags() & (GpuLayout.FLAG_FENCE | GpuLayout.FLAG_RING) : 0);
+        chain.write64(fenced ? fence.id() : 0);
+        chain.write32(fenced ? fence.context() : 0);
+        chain.write32(fenced ? fence.ring() : 0);
     }
 
     /** Writes a response with all of a buffer. */

@@ -7,7 +7,9 @@ import java.util.List;
 import java.util.SortedMap;
 import java.util.TreeMap;
 
-/** A guest's resources by their ids, within limits on what they take of the host's memory. */
+/**
+ * A guest's pictures and blobs by their ids, within limits on what they take of the host's memory.
+ */
 final class Resources {
     /** 128 MiB: four screens of 3840 by 2160 pixels. */
     static final int MAX_PIXELS = 32 << 20;
@@ -21,6 +23,7 @@ final class Resources {
 
     private final GuestMemory memory;
     private final SortedMap<Integer, Resource> all = new TreeMap<>();
+    private final SortedMap<Integer, Backing> blobs = new TreeMap<>();
     private int pixels;
     private int pieces;
 
@@ -37,16 +40,13 @@ final class Resources {
     }
 
     Resource create(int id, int format, int width, int height) throws GpuException {
-        if (id == 0 || all.containsKey(id)) {
-            throw new GpuException(
-                    GpuLayout.INVALID_RESOURCE, "resource id %d is not free".formatted(id));
-        }
+        checkFree(id);
         Area size = Area.of(width, height);
         if (size.isEmpty() || !size.isWithin(MAX_SIDE, MAX_SIDE)) {
             throw GpuException.invalid("a resource of %d by %d pixels".formatted(width, height));
         }
-        if (all.size() == MAX_RESOURCES || width * height > MAX_PIXELS - pixels) {
-            throw new GpuException(GpuLayout.OUT_OF_MEMORY, "too many or too large resources");
+        if (width * height > MAX_PIXELS - pixels) {
+            throw new GpuException(GpuLayout.OUT_OF_MEMORY, "the resources are too large");
         }
         Resource resource = new Resource(format, width, height);
         all.put(id, resource);
@@ -54,28 +54,60 @@ final class Resources {
         return resource;
     }
 
+    private void checkFree(int id) throws GpuException {
+        if (id == 0 || all.containsKey(id) || blobs.containsKey(id)) {
+            throw new GpuException(
+                    GpuLayout.INVALID_RESOURCE, "resource id %d is not free".formatted(id));
+        }
+        if (all.size() + blobs.size() == MAX_RESOURCES) {
+            throw new GpuException(GpuLayout.OUT_OF_MEMORY, "too many resources");
+        }
+    }
+
+    Backing blob(int id) throws GpuException {
+        Backing blob = blobs.get(id);
+        if (blob == null) {
+            throw new GpuException(GpuLayout.INVALID_RESOURCE, "no blob " + id);
+        }
+        return blob;
+    }
+
+    /** Creates a resource that is nothing but guest memory. */
+    void createBlob(int id, Bytes entries) throws GpuException {
+        checkFree(id);
+        blobs.put(id, backing(entries));
+    }
+
     void remove(int id) throws GpuException {
+        if (blobs.remove(id) instanceof Backing blob) {
+            pieces -= blob.pieces();
+            return;
+        }
         detach(id);
         pixels -= get(id).picture().pixels().length;
         all.remove(id);
     }
 
-    /** Gives a resource the backing that the rest of a request lists. */
-    void attach(int id, int count, Request request) throws GpuException {
+    /** Reads the entries at the end of a request. */
+    Bytes entries(int count, Request request) throws GpuException {
         checkRoom(count);
-        attach(id, Bytes.of(request.bytes(count * GpuLayout.ENTRY_BYTES).array()));
+        return Bytes.of(request.bytes(count * GpuLayout.ENTRY_BYTES).array());
     }
 
-    private void attach(int id, Bytes entries) throws GpuException {
+    void attach(int id, Bytes entries) throws GpuException {
         Resource resource = get(id);
         if (resource.backing() != null) {
             throw new GpuException(
                     GpuLayout.UNSPECIFIED, "resource %d has a backing".formatted(id));
         }
+        resource.backing(backing(entries));
+    }
+
+    private Backing backing(Bytes entries) throws GpuException {
         checkRoom(entries.size() / GpuLayout.ENTRY_BYTES);
         Backing backing = new Backing(memory, entries);
-        resource.backing(backing);
         pieces += backing.pieces();
+        return backing;
     }
 
     private void checkRoom(int count) throws GpuException {
@@ -94,6 +126,7 @@ final class Resources {
 
     void clear() {
         all.clear();
+        blobs.clear();
         pixels = 0;
         pieces = 0;
     }
@@ -102,9 +135,19 @@ final class Resources {
         return all.entrySet().stream().map(each -> each.getValue().state(each.getKey())).toList();
     }
 
+    List<VirtioGpuState.Blob> blobState() {
+        return blobs.entrySet().stream()
+                .map(each -> new VirtioGpuState.Blob(each.getKey(), each.getValue().entries()))
+                .toList();
+    }
+
     /** Replaces all with those of a state, which has to pass the same checks as a guest. */
-    void restore(List<VirtioGpuState.Resource2d> saved) throws GpuException {
+    void restore(List<VirtioGpuState.Resource2d> saved, List<VirtioGpuState.Blob> savedBlobs)
+            throws GpuException {
         clear();
+        for (VirtioGpuState.Blob blob : savedBlobs) {
+            createBlob(blob.id(), blob.backing());
+        }
         for (VirtioGpuState.Resource2d each : saved) {
             create(each.id(), each.format(), each.width(), each.height()).restore(each.pixels());
             if (each.backing() instanceof Bytes entries) {

@@ -5,16 +5,19 @@ import io.queztl.devices.screen.Screen;
 import io.queztl.devices.virtio.DescriptorChain;
 import io.queztl.devices.virtio.VirtioDevice;
 import io.queztl.devices.virtio.Virtqueue;
+import io.queztl.machine.compute.ComputeService;
 import io.queztl.machine.memory.GuestMemory;
 import io.queztl.machine.state.Snapshottable;
 import java.nio.ByteBuffer;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A GPU with one scanout and the 2D commands (VirtIO 1.2, 5.7). The guest draws in its own memory,
- * transfers areas into a resource, and flushes them to the {@link Screen}.
+ * transfers areas into a resource, and flushes them to the {@link Screen}. With a compute service
+ * it also has a capability set of Queztl's own; see {@link ComputeContexts}.
  *
- * <p>One worker serves the control and the cursor queue, and completes each request at once. Only
- * it uses the resources and the scanout, unless the device is at rest.
+ * <p>One worker serves the control and the cursor queue, and completes all requests but exchanges
+ * at once. Only it uses the resources and the scanout, unless the device is at rest.
  */
 public final class VirtioGpu extends VirtioDevice implements Snapshottable<VirtioGpuState> {
     /** PCI class: a display controller that is not VGA, as OVMF's driver expects. */
@@ -33,6 +36,7 @@ public final class VirtioGpu extends VirtioDevice implements Snapshottable<Virti
     private final DescriptorChain chain;
     private final Resources resources;
     private final Scanout scanout;
+    private final @Nullable ComputeContexts contexts;
 
     /** Guards changes of the events. */
     private final Object events = new Object();
@@ -43,8 +47,10 @@ public final class VirtioGpu extends VirtioDevice implements Snapshottable<Virti
      * Creates one that prefers the present size of its screen.
      *
      * @param name for threads and messages
+     * @param compute null for a screen only
      */
-    public VirtioGpu(String name, GuestMemory memory, Screen screen) {
+    public VirtioGpu(
+            String name, GuestMemory memory, Screen screen, @Nullable ComputeService compute) {
         super(
                 name,
                 DEVICE_ID,
@@ -58,11 +64,17 @@ public final class VirtioGpu extends VirtioDevice implements Snapshottable<Virti
         scanout = new Scanout(screen, resources);
         preferred = bounded(screen.area());
         setConfig(GpuLayout.SCANOUTS, 4, 1);
+        setConfig(GpuLayout.CAPSETS, 4, compute == null ? 0 : 1);
+        contexts =
+                compute == null
+                        ? null
+                        : new ComputeContexts(
+                                compute, resources, () -> kick(GpuLayout.CONTROL_QUEUE));
     }
 
     @Override
     protected long deviceFeatures() {
-        return GpuLayout.F_EDID;
+        return GpuLayout.F_EDID | (contexts == null ? 0 : GpuLayout.F_CONTEXTS);
     }
 
     /** Asks the guest for the nearest size that the device has. Any thread may call. */
@@ -99,22 +111,49 @@ public final class VirtioGpu extends VirtioDevice implements Snapshottable<Virti
             ring.disableNotifications();
             while (ring.pop(chain)) {
                 Request request = new Request(chain);
-                try {
-                    if (queue == GpuLayout.CONTROL_QUEUE) {
-                        control(request);
-                    } else {
-                        cursor(request);
-                    }
-                } catch (GpuException e) {
-                    guestError("request 0x%x: %s".formatted(request.type(), e.getMessage()));
-                    request.respond(e.response());
+                if (serve(queue, request)) {
+                    ring.push(chain, chain.written());
+                    ring.publish();
                 }
-                ring.push(chain, chain.written());
-                ring.publish();
+                if (request.type() == GpuLayout.DESTROY_CONTEXT) {
+                    advance(queue, ring); // before its id is used again
+                }
             }
+            advance(queue, ring);
             // A frame is several requests; one interrupt does for all.
             complete(queue, ring);
         } while (ring.enableNotifications());
+    }
+
+    private void advance(int queue, Virtqueue ring) {
+        if (contexts != null && queue == GpuLayout.CONTROL_QUEUE) {
+            contexts.advance(ring, chain);
+        }
+    }
+
+    /** Returns false if the request is held, and true if it has its response. */
+    private boolean serve(int queue, Request request) {
+        try {
+            if (queue != GpuLayout.CONTROL_QUEUE) {
+                cursor(request);
+            } else if (request.type() == GpuLayout.SUBMIT) {
+                contexts().submit(request);
+                return false;
+            } else {
+                control(request);
+            }
+        } catch (GpuException e) {
+            guestError("request 0x%x: %s".formatted(request.type(), e.getMessage()));
+            request.respond(e.response());
+        }
+        return true;
+    }
+
+    private ComputeContexts contexts() throws GpuException {
+        if (contexts == null) {
+            throw new GpuException(GpuLayout.UNSPECIFIED, "the device has no contexts");
+        }
+        return contexts;
     }
 
     private void control(Request request) throws GpuException {
@@ -132,15 +171,29 @@ public final class VirtioGpu extends VirtioDevice implements Snapshottable<Virti
                 edid.putLong(Edid.BYTES).put(Edid.of(size.width(), size.height()));
                 request.respond(GpuLayout.OK_EDID, edid);
             }
+            case GpuLayout.GET_CAPSET_INFO -> {
+                checkCapset(request.int32() == 0);
+                ByteBuffer info = Request.fields(GpuLayout.CAPSET_INFO_BYTES);
+                info.putInt(ComputeContexts.CAPSET)
+                        .putInt(ComputeContexts.VERSION)
+                        .putInt(Integer.BYTES);
+                request.respond(GpuLayout.OK_CAPSET_INFO, info);
+            }
+            case GpuLayout.GET_CAPSET -> {
+                checkCapset(request.int32() == ComputeContexts.CAPSET);
+                request.respond(
+                        GpuLayout.OK_CAPSET,
+                        Request.fields(Integer.BYTES).putInt(ComputeContexts.VERSION));
+            }
             default -> {
-                draw(request);
+                change(request);
                 request.respond(GpuLayout.OK);
             }
         }
     }
 
     /** The requests whose response has no data. */
-    private void draw(Request request) throws GpuException {
+    private void change(Request request) throws GpuException {
         switch (request.type()) {
             case GpuLayout.CREATE_2D ->
                     resources.create(
@@ -151,7 +204,7 @@ public final class VirtioGpu extends VirtioDevice implements Snapshottable<Virti
                 scanout.removed(id);
             }
             case GpuLayout.ATTACH_BACKING ->
-                    resources.attach(request.int32(), request.int32(), request);
+                    resources.attach(request.int32(), resources.entries(request.int32(), request));
             case GpuLayout.DETACH_BACKING -> resources.detach(request.int32());
             case GpuLayout.TRANSFER_TO_HOST_2D -> {
                 Area area = request.area();
@@ -167,7 +220,35 @@ public final class VirtioGpu extends VirtioDevice implements Snapshottable<Virti
                 Area area = request.area();
                 scanout.flush(request.int32(), area);
             }
+            case GpuLayout.CREATE_BLOB -> createBlob(request);
+            case GpuLayout.CREATE_CONTEXT -> {
+                int _ = request.int32(); // the length of its name
+                contexts().create(request.fence().context(), request.int32() & 255);
+            }
+            case GpuLayout.DESTROY_CONTEXT -> contexts().destroy(request.fence().context());
+            case GpuLayout.CONTEXT_ATTACH ->
+                    contexts().attach(request.fence().context(), request.int32());
+            case GpuLayout.CONTEXT_DETACH ->
+                    contexts().detach(request.fence().context(), request.int32());
             default -> throw new GpuException(GpuLayout.UNSPECIFIED, "unknown request");
+        }
+    }
+
+    private void createBlob(Request request) throws GpuException {
+        int id = request.int32();
+        if (request.int32() != GpuLayout.BLOB_IN_GUEST) {
+            throw GpuException.invalid("a blob in the host's memory");
+        }
+        int _ = request.int32(); // flags
+        int count = request.int32();
+        long _ = request.int64(); // an id for blobs of the host
+        long _ = request.int64(); // the size, which the entries have too
+        resources.createBlob(id, resources.entries(count, request));
+    }
+
+    private void checkCapset(boolean known) throws GpuException {
+        if (contexts == null || !known) {
+            throw GpuException.invalid("an unknown capability set");
         }
     }
 
@@ -193,7 +274,15 @@ public final class VirtioGpu extends VirtioDevice implements Snapshottable<Virti
     }
 
     @Override
+    protected void queueReset(int queue) {
+        if (contexts != null && queue == GpuLayout.CONTROL_QUEUE) {
+            contexts.reset();
+        }
+    }
+
+    @Override
     protected void deviceReset() {
+        queueReset(GpuLayout.CONTROL_QUEUE);
         scanout.reset();
         resources.clear();
         setConfig(GpuLayout.EVENTS_READ, 4, 0);
@@ -207,7 +296,9 @@ public final class VirtioGpu extends VirtioDevice implements Snapshottable<Virti
                         preferred,
                         (int) getConfig(GpuLayout.EVENTS_READ, 4),
                         resources.state(),
-                        scanout.state()));
+                        resources.blobState(),
+                        scanout.state(),
+                        contexts == null ? null : contexts.state()));
     }
 
     @Override
@@ -217,7 +308,10 @@ public final class VirtioGpu extends VirtioDevice implements Snapshottable<Virti
             preferred = bounded(state.preferred());
             setConfig(GpuLayout.EVENTS_READ, 4, state.events());
             try {
-                resources.restore(state.resources());
+                resources.restore(state.resources(), state.blobs());
+                if (state.compute() instanceof VirtioGpuState.Compute compute) {
+                    contexts().restore(compute);
+                }
                 scanout.restore(state.output());
             } catch (GpuException e) {
                 throw new IllegalArgumentException(e.getMessage(), e);
