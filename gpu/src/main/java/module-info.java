@@ -8,4 +8,7 @@ module io.queztl.gpu {
     requires static transitive org.jspecify;
     requires transitive io.queztl.machine;
     requires io.queztl.linux;
+
+    exports io.queztl.gpu.clang;
+    exports io.queztl.gpu.opencl;
 }

@@ -20,7 +20,6 @@ final class DockerAliases {
     private static final String TABLE =
             """
             run | --platform | value | linux|(linux/)?(amd64|x86_64)(/v[1-3])? | this CPU runs linux/amd64 only.
-            run | --gpus | value | none | a guest has no GPU, only CPUs: -c N.
             run | --device | value | none | host devices cannot be passed through; --disk FILE adds a disk, --net a network card, --share a folder.
             run | --mac-address | value | none | use '--net user,mac=ADDRESS'.
             run | --ip6 | value | none | networks between VMs have IPv4 only; use --ip ADDRESS.

@@ -16,9 +16,11 @@ import java.util.Set;
  * and changes of a file's attributes. They can neither create nor remove a file anywhere.
  */
 public final class Confinement {
-    private static final LibcFunction CREATE = LibcFunction.systemCall("landlock_create_ruleset", 444, 444);
+    private static final LibcFunction CREATE =
+            LibcFunction.systemCall("landlock_create_ruleset", 444, 444);
     private static final LibcFunction ADD = LibcFunction.systemCall("landlock_add_rule", 445, 445);
-    private static final LibcFunction RESTRICT = LibcFunction.systemCall("landlock_restrict_self", 446, 446);
+    private static final LibcFunction RESTRICT =
+            LibcFunction.systemCall("landlock_restrict_self", 446, 446);
 
     private static final int VERSION = 1, PATH_BENEATH = 1;
     private static final long EXECUTE = 1, WRITE = 2, READ = 4, LIST = 8, TRUNCATE = 1 << 14;
@@ -49,7 +51,11 @@ public final class Confinement {
             int rules = (int) CREATE.call(local.allocateFrom(JAVA_LONG, known).address(), 8, 0);
             try {
                 for (Path path : readable) {
-                    allow(rules, path, EXECUTE | READ | (Files.isDirectory(path) ? LIST : 0), local);
+                    allow(
+                            rules,
+                            path,
+                            EXECUTE | READ | (Files.isDirectory(path) ? LIST : 0),
+                            local);
                 }
                 for (Path path : writable) {
                     allow(rules, path, (WRITE | TRUNCATE) & known, local);

@@ -10,6 +10,7 @@ import java.lang.foreign.MemorySegment;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
+import java.util.Set;
 import java.util.TreeSet;
 
 /**
@@ -103,12 +104,26 @@ public final class SystemCallFilter {
      * @throws LinuxException if the kernel does not even do that
      */
     public static boolean begin() {
+        return install(Set.of(), "", ALL_THREADS);
+    }
+
+    /**
+     * Like {@link #begin}, for the calling thread and what it starts.
+     *
+     * @param added numbers of further calls to allow
+     * @param removed a pattern for the names of calls to refuse after all
+     */
+    static boolean beginForThread(Set<Integer> added, String removed) {
+        return install(added, removed, 0);
+    }
+
+    private static boolean install(Set<Integer> added, String removed, int flags) {
         LibcFunction.variadic("prctl").call(SET_NO_NEW_PRIVILEGES, 1);
         String processor = System.getProperty("os.arch", "").toLowerCase(Locale.ROOT);
         if (!processor.equals("amd64") && !processor.equals("x86_64")) {
             return false;
         }
-        List<Instruction> program = program();
+        List<Instruction> program = program(added, removed);
         try (Arena local = Arena.ofConfined()) {
             MemorySegment code = local.allocate(8L * program.size(), 8);
             long at = 0;
@@ -123,11 +138,11 @@ public final class SystemCallFilter {
             all.set(JAVA_SHORT, 0, (short) program.size());
             all.set(JAVA_LONG, 8, code.address());
             LibcFunction call = LibcFunction.variadic("syscall");
-            return call.once(SECCOMP, SET_MODE_FILTER, ALL_THREADS, all.address()) == 0;
+            return call.once(SECCOMP, SET_MODE_FILTER, flags, all.address()) == 0;
         }
     }
 
-    private static List<Instruction> program() {
+    private static List<Instruction> program(Set<Integer> added, String removed) {
         List<Instruction> p = new ArrayList<>();
         p.add(new Instruction(LOAD, 0, 0, ARCHITECTURE));
         p.add(new Instruction(EQUAL, 1, 0, X86_64));
@@ -138,9 +153,12 @@ public final class SystemCallFilter {
         p.add(new Instruction(ANY_BIT, 0, 1, CLONE_NEW));
         p.add(new Instruction(RETURN, 0, 0, REFUSE | EPERM));
         p.add(new Instruction(RETURN, 0, 0, ALLOW));
-        TreeSet<Integer> numbers = new TreeSet<>();
+        TreeSet<Integer> numbers = new TreeSet<>(added);
         for (String word : ALLOWED.split("\\s+")) {
-            numbers.add(Integer.parseInt(word, word.indexOf('=') + 1, word.length(), 10));
+            int equals = word.indexOf('=');
+            if (removed.isEmpty() || !word.substring(0, equals).matches(removed)) {
+                numbers.add(Integer.parseInt(word, equals + 1, word.length(), 10));
+            }
         }
         // Runs of numbers, in order: the first that does not end below the call's decides.
         while (!numbers.isEmpty()) {

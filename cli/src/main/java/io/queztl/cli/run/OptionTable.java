@@ -30,6 +30,7 @@ final class OptionTable {
             --stats --profile --system-map --dump-region --dump-dir | +++++++
             --disk --disk-full --network --publish --network-alias --ip --allow | +++++++
             --console --port --share --vsock --balloon --watchdog --pvpanic --display | +++++++
+            --gpu --gpus | -+++---
             --agent | ++-++++
             --volume --mount | ++++---
             --kernel | +++++--

@@ -98,6 +98,8 @@ public final class RunHelp {
                         "--port",
                         "--display",
                         "--vsock",
+                        "--gpu",
+                        "--gpus",
                         "--balloon",
                         "--watchdog",
                         "--pvpanic"));

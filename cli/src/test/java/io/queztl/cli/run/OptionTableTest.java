@@ -44,7 +44,7 @@ class OptionTableTest {
             --disk=b,format=raw; --disk-full=error; --network=user,mtu=1400; --publish=80
             --network-alias=a|--net=NETWORK; --ip=10.1.1.9|--net=NETWORK; --allow=example.org
             --console=virtio; --port=p=DIR/p; --share=DIR:tag; --vsock=cid=3,uds=DIR/v; --balloon=0
-            --watchdog=reset; --pvpanic; --agent; --volume=DIR:/v; --mount=type=bind,src=DIR,dst=/v
+            --gpu; --gpus=all; --watchdog=reset; --pvpanic; --agent; --volume=DIR:/v; --mount=type=bind,src=DIR,dst=/v
             --display=none
             --append=a=b; --unpack-initrd; --cold; --verbose; --exec=true; --persist=p; --pull=never
             --publish-all; --env=A=b; --env-file=DIR/env; --workdir=/w; --entrypoint=e; --read-only

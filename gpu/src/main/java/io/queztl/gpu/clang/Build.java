@@ -1,5 +1,8 @@
 package io.queztl.gpu.clang;
 
+import java.util.Collection;
+import java.util.List;
+
 /**
  * The outcome of compiling or linking.
  *

@@ -1,9 +1,26 @@
 package io.queztl.gpu.clang;
 
 import java.io.ByteArrayInputStream;
+import java.io.ByteArrayOutputStream;
 import java.io.DataInputStream;
 import java.io.DataOutputStream;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
+import java.nio.file.attribute.FileTime;
+import java.security.MessageDigest;
+import java.security.NoSuchAlgorithmException;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.HexFormat;
+import java.util.List;
+import java.util.stream.Stream;
 import java.util.zip.CRC32C;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The results of builds, in files named by the SHA-256 of everything that went into them
@@ -65,7 +82,8 @@ final class BuildCache {
         try {
             ByteArrayOutputStream bytes = new ByteArrayOutputStream();
             DataOutputStream out = new DataOutputStream(bytes);
-            for (byte[] part : List.of(build.log().getBytes(StandardCharsets.UTF_8), build.code())) {
+            for (byte[] part :
+                    List.of(build.log().getBytes(StandardCharsets.UTF_8), build.code())) {
                 out.writeInt(part.length);
                 out.write(part);
             }
@@ -90,8 +108,14 @@ final class BuildCache {
         record Entry(Path file, long used, long bytes) {}
         List<Entry> entries;
         try (Stream<Path> files = Files.list(folder)) {
-            entries = files.map(file -> new Entry(file, file.toFile().lastModified(), file.toFile().length()))
-                    .sorted(Comparator.comparingLong(Entry::used).reversed()).toList();
+            entries =
+                    files.map(file ->
+                                    new Entry(
+                                            file,
+                                            file.toFile().lastModified(),
+                                            file.toFile().length()))
+                            .sorted(Comparator.comparingLong(Entry::used).reversed())
+                            .toList();
         }
         long total = 0;
         for (Entry entry : entries) {

@@ -1,5 +1,10 @@
 package io.queztl.gpu.clang;
 
+import java.util.ArrayList;
+import java.util.Iterator;
+import java.util.List;
+import java.util.regex.Pattern;
+
 /**
  * The options of a build (OpenCL 1.2, 5.6.4). Only those that OpenCL defines reach clang.
  *
@@ -8,11 +13,13 @@ package io.queztl.gpu.clang;
  */
 public record BuildOptions(List<String> flags, List<String> folders) {
     private static final Pattern PASSED =
-            Pattern.compile("-w|-Werror|-cl-std=CL1\\.[012]|-cl-(single-precision-constant|mad-enable|no-signed-zeros|unsafe-math-optimizations|finite-math-only|fast-relaxed-math|fp32-correctly-rounded-divide-sqrt)");
+            Pattern.compile(
+                    "-w|-Werror|-cl-std=CL1\\.[012]|-cl-(single-precision-constant|mad-enable|no-signed-zeros|unsafe-math-optimizations|finite-math-only|fast-relaxed-math|fp32-correctly-rounded-divide-sqrt)");
 
     /** These allow something, or ask for what is always done. */
     private static final Pattern WITHOUT_EFFECT =
-            Pattern.compile("-g|-cl-(opt-disable|denorms-are-zero|strict-aliasing|kernel-arg-info)");
+            Pattern.compile(
+                    "-g|-cl-(opt-disable|denorms-are-zero|strict-aliasing|kernel-arg-info)");
 
     private static final int MAX_LENGTH = 1 << 16;
     private static final int MAX_FOLDERS = 64;
@@ -50,7 +57,9 @@ public record BuildOptions(List<String> flags, List<String> folders) {
     public static boolean createsLibrary(String text) {
         List<String> words = words(text);
         for (String word : words) {
-            if (!word.matches("-create-library|-enable-link-options") && !PASSED.matcher(word).matches() && !WITHOUT_EFFECT.matcher(word).matches()) {
+            if (!word.matches("-create-library|-enable-link-options")
+                    && !PASSED.matcher(word).matches()
+                    && !WITHOUT_EFFECT.matcher(word).matches()) {
                 throw new IllegalArgumentException("invalid option '%s'".formatted(word));
             }
         }

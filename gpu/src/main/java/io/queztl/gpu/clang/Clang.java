@@ -4,7 +4,21 @@ import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import java.io.BufferedReader;
+import java.io.IOException;
 import java.io.Writer;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
+import java.nio.file.StandardOpenOption;
+import java.util.ArrayList;
+import java.util.Iterator;
+import java.util.List;
+import java.util.Map;
+import java.util.SortedSet;
+import java.util.StringJoiner;
+import java.util.TreeMap;
+import java.util.regex.Pattern;
+import java.util.stream.Stream;
 
 /**
  * Turns OpenCL C into SPIR-V, one build at a time. Thread-safe.
@@ -19,8 +33,15 @@ import java.io.Writer;
 public final class Clang implements AutoCloseable {
     /** The extensions of OpenCL C that programs may use. */
     public static final List<String> EXTENSIONS =
-            List.of("cl_khr_byte_addressable_store", "cl_khr_fp64", "cl_khr_global_int32_base_atomics", "cl_khr_global_int32_extended_atomics",
-                    "cl_khr_local_int32_base_atomics", "cl_khr_local_int32_extended_atomics", "cl_khr_int64_base_atomics", "cl_khr_int64_extended_atomics");
+            List.of(
+                    "cl_khr_byte_addressable_store",
+                    "cl_khr_fp64",
+                    "cl_khr_global_int32_base_atomics",
+                    "cl_khr_global_int32_extended_atomics",
+                    "cl_khr_local_int32_base_atomics",
+                    "cl_khr_local_int32_extended_atomics",
+                    "cl_khr_int64_base_atomics",
+                    "cl_khr_int64_extended_atomics");
 
     /** Part of every key in the cache; it changes with the steps of a build. */
     private static final int RECIPE = 1;
@@ -29,7 +50,8 @@ public final class Clang implements AutoCloseable {
     private static final String SYSTEM = "/.queztl-system";
 
     /** The second is for programs of which the first makes what SPIR-V cannot express. */
-    private static final List<String> PASSES = List.of("default<O2>", "globaldce,function(sroa,early-cse)");
+    private static final List<String> PASSES =
+            List.of("default<O2>", "globaldce,function(sroa,early-cse)");
 
     private static final Pattern FUNCTION = Pattern.compile("^define (?:\\w+ )*?spir_func ");
 
@@ -60,7 +82,9 @@ public final class Clang implements AutoCloseable {
 
     /** Compiles a source to an object. */
     public Build compile(Source source) {
-        return frontEnd(source, "-finclude-default-header -fdeclare-opencl-builtins -cl-kernel-arg-info -O2 -disable-llvm-passes -emit-llvm-bc");
+        return frontEnd(
+                source,
+                "-finclude-default-header -fdeclare-opencl-builtins -cl-kernel-arg-info -O2 -disable-llvm-passes -emit-llvm-bc");
     }
 
     /** Expands a source's macros and headers, for another compiler. */
@@ -80,18 +104,22 @@ public final class Clang implements AutoCloseable {
             inputs.add(String.join("\0", source.searchPath()).getBytes(UTF_8));
             inputs.add(String.join("\0", source.absent()).getBytes(UTF_8));
         }
-        source.files().forEach((path, content) -> inputs.addAll(List.of(path.getBytes(UTF_8), content)));
-        return cached(action, inputs, () -> {
-            writeOverlay(source);
-            ConfinedShell.Result result = clang(source, action + " -o -");
-            if (!result.succeeded() && result.log().contains("file not found")) {
-                SortedSet<String> more = source.candidates(headers(source));
-                if (!more.isEmpty()) {
-                    return Build.needing(more);
-                }
-            }
-            return outcome(result);
-        });
+        source.files()
+                .forEach((path, content) -> inputs.addAll(List.of(path.getBytes(UTF_8), content)));
+        return cached(
+                action,
+                inputs,
+                () -> {
+                    writeOverlay(source);
+                    ConfinedShell.Result result = clang(source, action + " -o -");
+                    if (!result.succeeded() && result.log().contains("file not found")) {
+                        SortedSet<String> more = source.candidates(headers(source));
+                        if (!more.isEmpty()) {
+                            return Build.needing(more);
+                        }
+                    }
+                    return outcome(result);
+                });
     }
 
     /** Writes the files, and a map from the guest's paths to them that hides the host's. */
@@ -103,8 +131,17 @@ public final class Clang implements AutoCloseable {
         Path main = Files.writeString(input(places.size()), "#line 1 \"program.cl\"\n");
         places.put(source.path(), Files.write(main, source.text(), StandardOpenOption.APPEND));
         places.put(SYSTEM + "/opencl-c-base.h", tools.header());
-        StringJoiner map = new StringJoiner(",\n", "{version: 0, fallthrough: false, use-external-names: false, roots: [\n", "]}\n");
-        places.forEach((path, file) -> map.add("{type: file, name: %s, external-contents: %s}".formatted(ConfinedShell.quoted(path), ConfinedShell.quoted(file.toString()))));
+        StringJoiner map =
+                new StringJoiner(
+                        ",\n",
+                        "{version: 0, fallthrough: false, use-external-names: false, roots: [\n",
+                        "]}\n");
+        places.forEach((path, file) ->
+                map.add(
+                        "{type: file, name: %s, external-contents: %s}"
+                                .formatted(
+                                        ConfinedShell.quoted(path),
+                                        ConfinedShell.quoted(file.toString()))));
         Files.writeString(folder.resolve("overlay"), map.toString());
     }
 
@@ -113,9 +150,11 @@ public final class Clang implements AutoCloseable {
     }
 
     private ConfinedShell.Result clang(Source source, String action) throws IOException {
-        List<String> line = words("-cc1 -triple spir64-unknown-unknown -cl-std=CL1.2 -ferror-limit 20 -fno-builtin -nostdsysteminc -nobuiltininc -ivfsoverlay overlay"
-                + " -D__OPENCL_VERSION__=120 -U__IMAGE_SUPPORT__ -internal-isystem %s -cl-ext=-all,+%s %s"
-                .formatted(SYSTEM, String.join(",+", EXTENSIONS), action));
+        List<String> line =
+                words(
+                        "-cc1 -triple spir64-unknown-unknown -cl-std=CL1.2 -ferror-limit 20 -fno-builtin -nostdsysteminc -nobuiltininc -ivfsoverlay overlay"
+                                + " -D__OPENCL_VERSION__=120 -U__IMAGE_SUPPORT__ -internal-isystem %s -cl-ext=-all,+%s %s"
+                                        .formatted(SYSTEM, String.join(",+", EXTENSIONS), action));
         if (tools.version() == 15 || tools.version() == 16) {
             // Their translators need pointers with types.
             line.add("-no-opaque-pointers");
@@ -130,30 +169,45 @@ public final class Clang implements AutoCloseable {
     private List<String> headers(Source source) throws IOException {
         clang(source, "-Eonly -MG -MT program -dependency-file -");
         String rule = new String(outcome(new ConfinedShell.Result(true, "")).code(), UTF_8);
-        return Stream.of(rule.replace("\\\n", " ").strip().split("(?<!\\\\)\\s+")).skip(1)
-                .map(name -> name.replaceAll("\\\\([ #])", "$1").replace("$$", "$")).toList();
+        return Stream.of(rule.replace("\\\n", " ").strip().split("(?<!\\\\)\\s+"))
+                .skip(1)
+                .map(name -> name.replaceAll("\\\\([ #])", "$1").replace("$$", "$"))
+                .toList();
     }
 
     /** Links objects and libraries to a library, or to SPIR-V. */
     public Build link(List<byte[]> objects, boolean library) {
-        return cached(library ? "library" : "SPIR-V", objects, () -> {
-            List<String> line = words(library ? "-f -o -" : "-S -o -");
-            for (int i = 0; i < objects.size(); i++) {
-                line.add(Files.write(input(i), objects.get(i)).toString());
-            }
-            ConfinedShell.Result linked = shell.run(tools.program("llvm-link"), line);
-            return library || !linked.succeeded() ? outcome(linked) : translate();
-        });
+        return cached(
+                library ? "library" : "SPIR-V",
+                objects,
+                () -> {
+                    List<String> line = words(library ? "-f -o -" : "-S -o -");
+                    for (int i = 0; i < objects.size(); i++) {
+                        line.add(Files.write(input(i), objects.get(i)).toString());
+                    }
+                    ConfinedShell.Result linked = shell.run(tools.program("llvm-link"), line);
+                    return library || !linked.succeeded() ? outcome(linked) : translate();
+                });
     }
 
     private Build translate() throws IOException {
         prepareForOptimiser(input(0));
         ConfinedShell.Result result = new ConfinedShell.Result(false, "");
-        for (Iterator<String> passes = PASSES.iterator(); passes.hasNext() && !result.succeeded(); ) {
-            result = shell.run(tools.program("opt"), words("-passes=%s -vectorize-loops=false -vectorize-slp=false -f -o - input0".formatted(passes.next())));
+        for (Iterator<String> passes = PASSES.iterator();
+                passes.hasNext() && !result.succeeded(); ) {
+            result =
+                    shell.run(
+                            tools.program("opt"),
+                            words(
+                                    "-passes=%s -vectorize-loops=false -vectorize-slp=false -f -o - input0"
+                                            .formatted(passes.next())));
             if (result.succeeded()) {
                 Files.copy(shell.output(), input(1), StandardCopyOption.REPLACE_EXISTING);
-                result = shell.run(tools.translator(), words("--preserve-ocl-kernel-arg-type-metadata-through-string -o - input1"));
+                result =
+                        shell.run(
+                                tools.translator(),
+                                words(
+                                        "--preserve-ocl-kernel-arg-type-metadata-through-string -o - input1"));
             }
         }
         return outcome(result);
@@ -182,7 +236,8 @@ public final class Clang implements AutoCloseable {
             return Build.failed(result.log());
         }
         return Files.size(shell.output()) > MAX_RESULT
-                ? Build.failed("error: the program is larger than %d MiB\n".formatted(MAX_RESULT >> 20))
+                ? Build.failed(
+                        "error: the program is larger than %d MiB\n".formatted(MAX_RESULT >> 20))
                 : Build.of(result.log(), Files.readAllBytes(shell.output()));
     }
 

@@ -6,6 +6,11 @@ import java.io.BufferedReader;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.Writer;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.FutureTask;
 
@@ -29,7 +34,14 @@ final class ConfinedShell implements AutoCloseable {
             """;
 
     private static final List<String> SYSTEM =
-            List.of("/bin/sh", "/lib", "/lib64", "/usr/lib", "/usr/lib64", "/etc/ld.so.cache", "/dev/null");
+            List.of(
+                    "/bin/sh",
+                    "/lib",
+                    "/lib64",
+                    "/usr/lib",
+                    "/usr/lib64",
+                    "/etc/ld.so.cache",
+                    "/dev/null");
 
     private static final int MAX_LOG = 256 << 10;
     private static final int SIGNALLED = 128;
@@ -50,25 +62,34 @@ final class ConfinedShell implements AutoCloseable {
     ConfinedShell(Toolchain tools, Path folder) throws IOException {
         this.folder = folder;
         List<Path> readable = new ArrayList<>(SYSTEM.stream().map(Path::of).toList());
-        readable.addAll(List.of(tools.usr().resolve("lib"), tools.translator(), tools.header(), folder));
+        readable.addAll(
+                List.of(tools.usr().resolve("lib"), tools.translator(), tools.header(), folder));
         // The JDK starts programs by a helper of its own.
         readable.add(Path.of(System.getProperty("java.home"), "lib"));
-        List<Path> writable = List.of(Files.createFile(output()), Files.createFile(folder.resolve("log")), Path.of("/dev/null"));
-        ProcessBuilder builder = new ProcessBuilder("/bin/sh", "-c", SCRIPT).directory(folder.toFile());
+        List<Path> writable =
+                List.of(
+                        Files.createFile(output()),
+                        Files.createFile(folder.resolve("log")),
+                        Path.of("/dev/null"));
+        ProcessBuilder builder =
+                new ProcessBuilder("/bin/sh", "-c", SCRIPT).directory(folder.toFile());
         builder.redirectError(ProcessBuilder.Redirect.DISCARD).environment().clear();
         builder.environment().put("LD_LIBRARY_PATH", tools.libraries().toString());
-        FutureTask<Process> start = new FutureTask<>(() -> {
-            Confinement.ofThread(readable, writable);
-            return builder.start();
-        });
+        FutureTask<Process> start =
+                new FutureTask<>(() -> {
+                    Confinement.ofThread(readable, writable);
+                    return builder.start();
+                });
         Thread.ofPlatform().daemon().name("queztl-gpu-confine").start(start);
         try {
             process = start.get();
         } catch (ExecutionException e) {
             throw new IOException(
                     e.getCause() instanceof LinuxException cause
-                            ? "the compiler cannot be confined (%s); use a Linux with Landlock, 5.13 or later".formatted(cause.getMessage())
-                            : "the compiler cannot be started: " + e.getCause(), e);
+                            ? "the compiler cannot be confined (%s); use a Linux with Landlock, 5.13 or later"
+                                    .formatted(cause.getMessage())
+                            : "the compiler cannot be started: " + e.getCause(),
+                    e);
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
             throw new IOException("interrupted", e);
@@ -84,7 +105,9 @@ final class ConfinedShell implements AutoCloseable {
 
     /** Runs a program of LLVM, which takes its arguments from a file. */
     Result run(Path program, List<String> arguments) throws IOException {
-        Files.write(folder.resolve("arguments"), arguments.stream().map(ConfinedShell::quoted).toList());
+        Files.write(
+                folder.resolve("arguments"),
+                arguments.stream().map(ConfinedShell::quoted).toList());
         commands.write(program + "\n");
         commands.flush();
         String status = statuses.readLine();
@@ -95,7 +118,9 @@ final class ConfinedShell implements AutoCloseable {
             String log = new String(in.readNBytes(MAX_LOG), StandardCharsets.UTF_8);
             int signal = Integer.parseInt(status) - SIGNALLED;
             if (signal > 0) {
-                log += "error: %s was ended by signal %d; it may have reached its limit of time or memory\n".formatted(program.getFileName(), signal);
+                log +=
+                        "error: %s was ended by signal %d; it may have reached its limit of time or memory\n"
+                                .formatted(program.getFileName(), signal);
             }
             return new Result(status.equals("0"), log);
         }
@@ -109,11 +134,13 @@ final class ConfinedShell implements AutoCloseable {
     @Override
     public void close() {
         // The confined thread could not read the start time that identifies the shell.
-        ProcessHandle.of(process.pid()).filter(_ -> process.isAlive()).ifPresent(shell -> {
-            List<ProcessHandle> programs = shell.children().toList();
-            shell.destroyForcibly();
-            programs.forEach(ProcessHandle::destroyForcibly);
-        });
+        ProcessHandle.of(process.pid())
+                .filter(_ -> process.isAlive())
+                .ifPresent(shell -> {
+                    List<ProcessHandle> programs = shell.children().toList();
+                    shell.destroyForcibly();
+                    programs.forEach(ProcessHandle::destroyForcibly);
+                });
         process.destroy();
     }
 }

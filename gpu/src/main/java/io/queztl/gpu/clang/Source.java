@@ -1,5 +1,19 @@
 package io.queztl.gpu.clang;
 
+import java.nio.charset.StandardCharsets;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.Deque;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Set;
+import java.util.SortedMap;
+import java.util.SortedSet;
+import java.util.TreeSet;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+
 /**
  * A program's text and the part of the guest's file system that it includes. The host's files play
  * no part: clang sees only these.
@@ -8,7 +22,12 @@ package io.queztl.gpu.clang;
  * @param files contents by absolute path
  * @param absent paths at which the guest has no file
  */
-public record Source(BuildOptions options, String folder, byte[] text, SortedMap<String, byte[]> files, SortedSet<String> absent) {
+public record Source(
+        BuildOptions options,
+        String folder,
+        byte[] text,
+        SortedMap<String, byte[]> files,
+        SortedSet<String> absent) {
     /** The most paths that a build may ask the guest for. */
     public static final int MAX_PATHS = 8192;
 
@@ -78,7 +97,9 @@ public record Source(BuildOptions options, String folder, byte[] text, SortedMap
     private void addUnknown(Collection<String> folders, String name, SortedSet<String> needed) {
         for (String each : folders) {
             String path = resolve(each, name);
-            if (needed.size() + files.size() + absent.size() < MAX_PATHS && !files.containsKey(path) && !absent.contains(path)) {
+            if (needed.size() + files.size() + absent.size() < MAX_PATHS
+                    && !files.containsKey(path)
+                    && !absent.contains(path)) {
                 needed.add(path);
             }
         }

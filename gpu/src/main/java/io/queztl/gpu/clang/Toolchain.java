@@ -25,7 +25,8 @@ public record Toolchain(Path usr, int version, Path header) {
             Path headers = usr.resolve("lib/llvm-%d/lib/clang".formatted(version));
             try (DirectoryStream<Path> releases = Files.newDirectoryStream(headers)) {
                 for (Path release : releases) {
-                    Toolchain tools = new Toolchain(usr, version, release.resolve("include/opencl-c-base.h"));
+                    Toolchain tools =
+                            new Toolchain(usr, version, release.resolve("include/opencl-c-base.h"));
                     if (tools.isComplete()) {
                         return tools;
                     }
@@ -39,7 +40,8 @@ public record Toolchain(Path usr, int version, Path header) {
 
     private boolean isComplete() {
         return Files.isReadable(header)
-                && List.of(program("clang"), program("llvm-link"), program("opt"), translator()).stream()
+                && List.of(program("clang"), program("llvm-link"), program("opt"), translator())
+                        .stream()
                         .allMatch(Files::isExecutable);
     }
 

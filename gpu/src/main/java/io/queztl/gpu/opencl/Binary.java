@@ -1,5 +1,8 @@
 package io.queztl.gpu.opencl;
 
+import java.nio.ByteBuffer;
+import java.nio.ByteOrder;
+import java.util.Arrays;
 import java.util.zip.CRC32C;
 
 /**
@@ -26,7 +29,9 @@ record Binary(int format, int type, byte[] code) {
         if (in.getInt() != MAGIC || in.getInt() != VERSION || in.getInt() != format) {
             throw new Refusal(Status.INVALID_BINARY, "error: the binary is for another device\n");
         }
-        Binary binary = new Binary(format, in.getInt(), Arrays.copyOfRange(bytes, HEADER_BYTES, bytes.length));
+        Binary binary =
+                new Binary(
+                        format, in.getInt(), Arrays.copyOfRange(bytes, HEADER_BYTES, bytes.length));
         if ((binary.type & types) == 0 || in.getInt() != binary.checksum()) {
             throw new Refusal(Status.INVALID_BINARY, "error: the binary is damaged\n");
         }
@@ -34,7 +39,14 @@ record Binary(int format, int type, byte[] code) {
     }
 
     byte[] bytes() {
-        return Message.buffer(HEADER_BYTES + code.length).putInt(MAGIC).putInt(VERSION).putInt(format).putInt(type).putInt(checksum()).put(code).array();
+        return Message.buffer(HEADER_BYTES + code.length)
+                .putInt(MAGIC)
+                .putInt(VERSION)
+                .putInt(format)
+                .putInt(type)
+                .putInt(checksum())
+                .put(code)
+                .array();
     }
 
     private int checksum() {

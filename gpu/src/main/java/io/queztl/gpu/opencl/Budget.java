@@ -6,7 +6,9 @@ final class Budget {
     private final int status;
     private long used;
 
-    /** @param status of a request that would exceed the limit */
+    /**
+     * @param status of a request that would exceed the limit
+     */
     Budget(long limit, int status) {
         this.limit = limit;
         this.status = status;

@@ -1,6 +1,12 @@
 package io.queztl.gpu.opencl;
 
 import io.queztl.gpu.Launch;
+import io.queztl.gpu.clang.Build;
+import io.queztl.gpu.clang.Clang;
+import io.queztl.gpu.clang.Source;
+import java.lang.foreign.MemorySegment;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
 
 /**
  * What holds buffers and runs kernels. Its callers have checked handles and ranges. Thread-safe;
@@ -70,7 +76,13 @@ interface Device extends AutoCloseable {
      *
      * @param required its three required local sizes, or zeros
      */
-    record Function(String name, List<Integer> required, int mostItems, long localBytes, long privateBytes, List<Parameter> parameters) {}
+    record Function(
+            String name,
+            List<Integer> required,
+            int mostItems,
+            long localBytes,
+            long privateBytes,
+            List<Parameter> parameters) {}
 
     /**
      * A parameter of a kernel, in the terms of {@code clGetKernelArgInfo}.

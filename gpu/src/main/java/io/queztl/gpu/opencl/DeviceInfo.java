@@ -1,8 +1,19 @@
 package io.queztl.gpu.opencl;
 
 import io.queztl.gpu.device.Limits;
+import java.nio.ByteBuffer;
+import java.nio.charset.StandardCharsets;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.SortedMap;
+import java.util.TreeMap;
+import java.util.function.IntFunction;
+import java.util.regex.Pattern;
 
-/** The answers to {@code clGetDeviceInfo} (OpenCL 1.2, table 4.3), which start as the simulator's. */
+/**
+ * The answers to {@code clGetDeviceInfo} (OpenCL 1.2, table 4.3), which start as the simulator's.
+ */
 final class DeviceInfo {
     /**
      * A line for each property: its number, its name without {@code CL_DEVICE_}, and its value as
@@ -89,9 +100,28 @@ final class DeviceInfo {
     private final List<Integer> ofHardware = new ArrayList<>();
 
     DeviceInfo(long memoryBytes, List<String> extensions) {
-        Map<String, Object> known = Map.of("units", Limits.COMPUTE_UNITS, "items", Limits.GROUP_ITEMS, "arguments", Limits.ARGUMENT_BYTES,
-                "local", Limits.LOCAL_BYTES, "printed", Limits.PRINTF_BYTES, "memory", memoryBytes, "largest", memoryBytes / 2, "extensions", String.join(" ", extensions));
-        String table = Pattern.compile("\\{(\\w+)}").matcher(TABLE).replaceAll(name -> String.valueOf(known.get(name.group(1))));
+        Map<String, Object> known =
+                Map.of(
+                        "units",
+                        Limits.COMPUTE_UNITS,
+                        "items",
+                        Limits.GROUP_ITEMS,
+                        "arguments",
+                        Limits.ARGUMENT_BYTES,
+                        "local",
+                        Limits.LOCAL_BYTES,
+                        "printed",
+                        Limits.PRINTF_BYTES,
+                        "memory",
+                        memoryBytes,
+                        "largest",
+                        memoryBytes / 2,
+                        "extensions",
+                        String.join(" ", extensions));
+        String table =
+                Pattern.compile("\\{(\\w+)}")
+                        .matcher(TABLE)
+                        .replaceAll(name -> String.valueOf(known.get(name.group(1))));
         for (String line : table.lines().toList()) {
             List<String> words = List.of(line.split(" "));
             int number = Integer.parseInt(words.getFirst(), 16);
@@ -108,7 +138,8 @@ final class DeviceInfo {
         }
         int width = Integer.parseInt(type);
         ByteBuffer bytes = Message.buffer(width * words.size());
-        words.forEach(word -> bytes.put(Message.buffer(Long.BYTES).putLong(Long.decode(word)).array(), 0, width));
+        words.forEach(word ->
+                bytes.put(Message.buffer(Long.BYTES).putLong(Long.decode(word)).array(), 0, width));
         return bytes.array();
     }
 

@@ -1,13 +1,23 @@
 package io.queztl.gpu.opencl;
 
-/** Reads the fields of an untrusted {@link Message}; reading past their end is a {@link Refusal}. */
+import java.nio.ByteBuffer;
+import java.nio.ByteOrder;
+import java.nio.charset.StandardCharsets;
+
+/**
+ * Reads the fields of an untrusted {@link Message}; reading past their end is a {@link Refusal}.
+ */
 final class Fields {
     private static final int MAX_TEXT = 1 << 20;
 
     private final ByteBuffer bytes;
 
     Fields(ByteBuffer message) {
-        bytes = message.duplicate().clear().position(Message.HEADER_BYTES).order(ByteOrder.LITTLE_ENDIAN);
+        bytes =
+                message.duplicate()
+                        .clear()
+                        .position(Message.HEADER_BYTES)
+                        .order(ByteOrder.LITTLE_ENDIAN);
     }
 
     int int32() {

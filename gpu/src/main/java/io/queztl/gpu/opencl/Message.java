@@ -1,5 +1,9 @@
 package io.queztl.gpu.opencl;
 
+import java.nio.ByteBuffer;
+import java.nio.ByteOrder;
+import java.nio.charset.StandardCharsets;
+
 /**
  * Writes a request or a reply. Numbers are little-endian.
  *

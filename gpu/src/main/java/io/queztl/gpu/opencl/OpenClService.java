@@ -1,8 +1,26 @@
 package io.queztl.gpu.opencl;
 
 import io.queztl.gpu.Launch;
+import io.queztl.gpu.clang.Clang;
+import io.queztl.gpu.device.GpuException;
 import io.queztl.gpu.device.Limits;
+import io.queztl.machine.compute.ComputeService;
+import java.io.IOException;
+import java.io.InputStream;
+import java.io.OutputStream;
+import java.lang.foreign.MemorySegment;
+import java.util.Arrays;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Set;
+import java.util.SortedMap;
+import java.util.TreeMap;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
+import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The OpenCL device of one VM.
@@ -21,7 +39,8 @@ public final class OpenClService implements ComputeService {
 
     private static final long SLICE_MILLIS = 50;
     private static final long CLOSE_NANOS = TimeUnit.SECONDS.toNanos(5);
-    private static final Executor AFTER_SLICE = CompletableFuture.delayedExecutor(SLICE_MILLIS, TimeUnit.MILLISECONDS, Runnable::run);
+    private static final Executor AFTER_SLICE =
+            CompletableFuture.delayedExecutor(SLICE_MILLIS, TimeUnit.MILLISECONDS, Runnable::run);
 
     private final Device device;
     private final Clang clang;
@@ -30,7 +49,9 @@ public final class OpenClService implements ComputeService {
     private final Budget heap = new Budget(HEAP_BYTES, Status.OUT_OF_HOST_MEMORY);
     private final int timePercent;
     private final Runnable whenClosed;
-    private final ExecutorService workers = Executors.newCachedThreadPool(Thread.ofPlatform().daemon().name("queztl-opencl").factory());
+    private final ExecutorService workers =
+            Executors.newCachedThreadPool(
+                    Thread.ofPlatform().daemon().name("queztl-opencl").factory());
 
     // guarded by this
     private final SortedMap<Integer, Session> sessions = new TreeMap<>();
@@ -71,8 +92,30 @@ public final class OpenClService implements ComputeService {
      * @param threads how many of the host's threads run a kernel
      * @param whenClosed runs last when the service is closed
      */
-    public static OpenClService ofSimulator(Clang clang, Allowance allowance, int threads, Runnable whenClosed) {
-        return new OpenClService(new SimulatedDevice(allowance.memoryBytes, threads), clang, allowance, whenClosed);
+    public static OpenClService ofSimulator(
+            Clang clang, Allowance allowance, int threads, Runnable whenClosed) {
+        return new OpenClService(
+                new SimulatedDevice(allowance.memoryBytes, threads), clang, allowance, whenClosed);
+    }
+
+    /**
+     * Serves the first GPU of the host's OpenCL drivers.
+     *
+     * @param clang is closed with the service, or if there is none
+     * @param allowCpu whether a CPU device will do, whose kernels can reach all of this process;
+     *     for tests only
+     * @throws IOException if the host has no such device
+     */
+    public static OpenClService ofHost(
+            Clang clang, Allowance allowance, boolean allowCpu, Runnable whenClosed)
+            throws IOException {
+        try {
+            return new OpenClService(
+                    HostDevice.open(allowance.memoryBytes, allowCpu), clang, allowance, whenClosed);
+        } catch (IOException e) {
+            clang.close();
+            throw e;
+        }
     }
 
     // ---- for devices
@@ -170,7 +213,8 @@ public final class OpenClService implements ComputeService {
     private void begin(Session session) {
         try {
             Operation operation = Operation.of(session.message.getInt(0));
-            Refusal.require(session.left == 0 || operation == Operation.WRITE, Status.INVALID_VALUE);
+            Refusal.require(
+                    session.left == 0 || operation == Operation.WRITE, Status.INVALID_VALUE);
             if (operation.place == Operation.Place.CALLER) {
                 session.reply(requests.serve(operation, new Fields(session.message), session));
             } else {
@@ -184,15 +228,24 @@ public final class OpenClService implements ComputeService {
 
     private void work(Session session, Operation operation) {
         Message reply = null;
-        while (reply == null && (operation.place == Operation.Place.COMPILER || enter(session, operation))) {
+        while (reply == null
+                && (operation.place == Operation.Place.COMPILER || enter(session, operation))) {
             try {
-                reply = operation == Operation.RUN ? slice(session) : requests.serve(operation, new Fields(session.message), session);
+                reply =
+                        operation == Operation.RUN
+                                ? slice(session)
+                                : requests.serve(operation, new Fields(session.message), session);
             } catch (Refusal e) {
                 reply = Message.of(e);
             } catch (GpuException e) {
-                reply = Message.of(new Refusal(Status.OUT_OF_RESOURCES, String.valueOf(e.getMessage())));
+                reply =
+                        Message.of(
+                                new Refusal(
+                                        Status.OUT_OF_RESOURCES, String.valueOf(e.getMessage())));
             } catch (RuntimeException | StackOverflowError | OutOfMemoryError e) {
-                reply = Message.of(new Refusal(Status.OUT_OF_RESOURCES, "the GPU has failed: " + e));
+                reply =
+                        Message.of(
+                                new Refusal(Status.OUT_OF_RESOURCES, "the GPU has failed: " + e));
             }
             if (reply == null) {
                 leave(session);
@@ -244,7 +297,8 @@ public final class OpenClService implements ComputeService {
 
     /** Runs a kernel until it is complete or suspended; returns null in the second case. */
     private @Nullable Message slice(Session session) {
-        Device.Execution execution = Requests.launch(new Fields(session.message), session.resources);
+        Device.Execution execution =
+                Requests.launch(new Fields(session.message), session.resources);
         Launch launch = execution.launch();
         synchronized (this) {
             if (session.ended || !holders.isEmpty()) {
@@ -261,9 +315,13 @@ public final class OpenClService implements ComputeService {
         byte[] more = launch.takeOutput();
         synchronized (this) {
             busyNanos += end - start;
-            nextSlice = (nextSlice - end > 0 ? nextSlice : end) + (end - start) * (100 - timePercent) / timePercent;
+            nextSlice =
+                    (nextSlice - end > 0 ? nextSlice : end)
+                            + (end - start) * (100 - timePercent) / timePercent;
             int before = session.printed.length;
-            session.printed = Arrays.copyOf(session.printed, Math.min(before + more.length, Limits.PRINTF_BYTES));
+            session.printed =
+                    Arrays.copyOf(
+                            session.printed, Math.min(before + more.length, Limits.PRINTF_BYTES));
             System.arraycopy(more, 0, session.printed, before, session.printed.length - before);
             session.nanos += end - start;
             session.group = next;

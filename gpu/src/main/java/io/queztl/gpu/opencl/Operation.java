@@ -2,8 +2,18 @@ package io.queztl.gpu.opencl;
 
 /** The requests, in the order of their numbers from 1 on (docs/formats/compute.md). */
 enum Operation {
-    HELLO(Place.CALLER), ALLOCATE(Place.CALLER), FREE(Place.CALLER), WRITE(Place.CALLER), READ(Place.CALLER),
-    COPY(Place.DEVICE), FILL(Place.DEVICE), COMPILE(Place.COMPILER), LINK(Place.COMPILER), LOAD(Place.DEVICE), UNLOAD(Place.CALLER), RUN(Place.DEVICE);
+    HELLO(Place.CALLER),
+    ALLOCATE(Place.CALLER),
+    FREE(Place.CALLER),
+    WRITE(Place.CALLER),
+    READ(Place.CALLER),
+    COPY(Place.DEVICE),
+    FILL(Place.DEVICE),
+    COMPILE(Place.COMPILER),
+    LINK(Place.COMPILER),
+    LOAD(Place.DEVICE),
+    UNLOAD(Place.CALLER),
+    RUN(Place.DEVICE);
 
     /** Where a request is served. */
     enum Place {

@@ -1,6 +1,16 @@
 package io.queztl.gpu.opencl;
 
+import io.queztl.gpu.clang.Build;
+import io.queztl.gpu.clang.BuildOptions;
+import io.queztl.gpu.clang.Clang;
+import io.queztl.gpu.clang.Source;
 import io.queztl.gpu.opencl.Device.Argument;
+import java.lang.foreign.MemorySegment;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.TreeMap;
+import java.util.TreeSet;
+import java.util.function.Function;
 
 /** Decodes requests, checks them, and carries them out on a device. */
 final class Requests {
@@ -36,9 +46,11 @@ final class Requests {
             case FREE -> resources.free(in.int32());
             case WRITE -> beginTransfer(session, in.int32(), in.int64(), session.left);
             case READ -> {
-                return Message.success().data(beginTransfer(session, in.int32(), in.int64(), in.int64()));
+                return Message.success()
+                        .data(beginTransfer(session, in.int32(), in.int64(), in.int64()));
             }
-            case COPY -> copy(resources, in.int32(), in.int64(), in.int32(), in.int64(), in.int64());
+            case COPY ->
+                    copy(resources, in.int32(), in.int64(), in.int32(), in.int64(), in.int64());
             case FILL -> fill(resources, in.int32(), in.int64(), in.int64(), in.block());
             case COMPILE -> {
                 return reply(device.compile(clang, source(in)), Binary.OBJECT);
@@ -62,7 +74,8 @@ final class Requests {
         return size;
     }
 
-    private static void copy(Resources resources, int source, long from, int target, long to, long size) {
+    private static void copy(
+            Resources resources, int source, long from, int target, long to, long size) {
         Device.Buffer reader = resources.buffer(source, from, size);
         Device.Buffer writer = resources.buffer(target, to, size);
         MemorySegment piece = MemorySegment.ofArray(new byte[(int) Math.min(size, PIECE)]);
@@ -73,15 +86,20 @@ final class Requests {
         }
     }
 
-    private static void fill(Resources resources, int handle, long offset, long size, byte[] pattern) {
+    private static void fill(
+            Resources resources, int handle, long offset, long size, byte[] pattern) {
         Device.Buffer buffer = resources.buffer(handle, offset, size);
-        Refusal.require(Integer.bitCount(pattern.length) == 1 && pattern.length <= MAX_PATTERN, Status.INVALID_VALUE);
+        Refusal.require(
+                Integer.bitCount(pattern.length) == 1 && pattern.length <= MAX_PATTERN,
+                Status.INVALID_VALUE);
         byte[] piece = new byte[(int) Math.min(size, PIECE)];
         for (int i = 0; i < piece.length; i++) {
             piece[i] = pattern[i & pattern.length - 1];
         }
         for (long done = 0; done < size; done += PIECE) {
-            buffer.write(offset + done, MemorySegment.ofArray(piece).asSlice(0, Math.min(PIECE, size - done)));
+            buffer.write(
+                    offset + done,
+                    MemorySegment.ofArray(piece).asSlice(0, Math.min(PIECE, size - done)));
         }
     }
 
@@ -119,10 +137,13 @@ final class Requests {
         boolean library = options(in, BuildOptions::createsLibrary);
         List<byte[]> objects = new ArrayList<>();
         for (int left = in.count(MAX_OBJECTS); left > 0; left--) {
-            objects.add(Binary.read(in.block(), device.format(), Binary.OBJECT | Binary.LIBRARY).code());
+            objects.add(
+                    Binary.read(in.block(), device.format(), Binary.OBJECT | Binary.LIBRARY)
+                            .code());
         }
         Refusal.require(!objects.isEmpty(), Status.INVALID_VALUE);
-        return reply(device.link(clang, objects, library), library ? Binary.LIBRARY : Binary.EXECUTABLE);
+        return reply(
+                device.link(clang, objects, library), library ? Binary.LIBRARY : Binary.EXECUTABLE);
     }
 
     private Message reply(Build build, int type) {
@@ -130,7 +151,9 @@ final class Requests {
             throw new Refusal(Status.BUILD_FAILURE, build.log());
         }
         if (build.needed().isEmpty()) {
-            return Message.success().text(build.log()).block(new Binary(device.format(), type, build.code()).bytes());
+            return Message.success()
+                    .text(build.log())
+                    .block(new Binary(device.format(), type, build.code()).bytes());
         }
         Message reply = new Message(Status.FILES_NEEDED).int32(build.needed().size());
         build.needed().forEach(reply::text);
@@ -139,7 +162,8 @@ final class Requests {
 
     private Message load(Resources resources, byte[] binary) {
         int handle = resources.nextHandle();
-        resources.addProgram(handle, Binary.read(binary, device.format(), Binary.EXECUTABLE).code());
+        resources.addProgram(
+                handle, Binary.read(binary, device.format(), Binary.EXECUTABLE).code());
         try {
             List<Device.Function> functions = resources.module(handle).functions();
             Message reply = Message.success().text("").int32(handle).int32(functions.size());
@@ -154,9 +178,16 @@ final class Requests {
     private static void describe(Device.Function function, Message out) {
         out.text(function.name());
         function.required().forEach(out::int32);
-        out.int32(function.mostItems()).int64(function.localBytes()).int64(function.privateBytes()).int32(function.parameters().size());
+        out.int32(function.mostItems())
+                .int64(function.localBytes())
+                .int64(function.privateBytes())
+                .int32(function.parameters().size());
         for (Device.Parameter each : function.parameters()) {
-            out.int32(each.space()).int32(each.size()).text(each.name()).text(each.type()).int32(each.qualifiers());
+            out.int32(each.space())
+                    .int32(each.size())
+                    .text(each.name())
+                    .text(each.type())
+                    .int32(each.qualifiers());
         }
     }
 
@@ -167,7 +198,8 @@ final class Requests {
         Refusal.require(kernel >= 0 && kernel < module.functions().size(), Status.INVALID_KERNEL);
         int dimensions = in.int32();
         Refusal.require(dimensions >= 1 && dimensions <= 3, Status.INVALID_DIMENSION);
-        Device.Range range = new Device.Range(new long[dimensions], new long[dimensions], new long[dimensions]);
+        Device.Range range =
+                new Device.Range(new long[dimensions], new long[dimensions], new long[dimensions]);
         for (int i = 0; i < dimensions; i++) {
             range.offset()[i] = in.int64();
             range.global()[i] = in.int64();
@@ -182,17 +214,19 @@ final class Requests {
     }
 
     private static Argument argument(Fields in, Device.Parameter parameter, Resources resources) {
-        int kind = switch (parameter.space()) {
-            case Device.Parameter.PRIVATE -> VALUE;
-            case Device.Parameter.LOCAL -> LOCAL;
-            default -> POINTER;
-        };
+        int kind =
+                switch (parameter.space()) {
+                    case Device.Parameter.PRIVATE -> VALUE;
+                    case Device.Parameter.LOCAL -> LOCAL;
+                    default -> POINTER;
+                };
         Refusal.require(in.int32() == kind, Status.INVALID_ARGUMENTS);
         if (kind != POINTER) {
             return kind == VALUE ? new Argument.Value(in.block()) : new Argument.Local(in.int64());
         }
         int handle = in.int32();
         long offset = in.int64();
-        return new Argument.Pointer(handle == 0 ? null : resources.buffer(handle, offset, 1), offset);
+        return new Argument.Pointer(
+                handle == 0 ? null : resources.buffer(handle, offset, 1), offset);
     }
 }

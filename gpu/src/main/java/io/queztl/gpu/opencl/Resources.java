@@ -1,5 +1,11 @@
 package io.queztl.gpu.opencl;
 
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.SortedMap;
+import java.util.TreeMap;
+
 /**
  * The buffers and programs of a session, by their handles. One thread uses it at a time, because a
  * session has one request at a time.
@@ -58,7 +64,8 @@ final class Resources {
         if (buffer == null) {
             throw new Refusal(Status.INVALID_BUFFER, "");
         }
-        Refusal.require(offset >= 0 && size >= 0 && size <= buffer.size() - offset, Status.INVALID_VALUE);
+        Refusal.require(
+                offset >= 0 && size >= 0 && size <= buffer.size() - offset, Status.INVALID_VALUE);
         return buffer;
     }
 

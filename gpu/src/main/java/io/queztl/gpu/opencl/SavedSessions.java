@@ -1,9 +1,19 @@
 package io.queztl.gpu.opencl;
 
 import io.queztl.gpu.device.Limits;
+import java.io.BufferedInputStream;
+import java.io.BufferedOutputStream;
 import java.io.DataInputStream;
 import java.io.DataOutputStream;
 import java.io.EOFException;
+import java.io.IOException;
+import java.io.InputStream;
+import java.io.OutputStream;
+import java.lang.foreign.MemorySegment;
+import java.util.Arrays;
+import java.util.Collection;
+import java.util.Map;
+import java.util.function.IntFunction;
 import java.util.zip.CRC32C;
 import java.util.zip.CheckedInputStream;
 import java.util.zip.CheckedOutputStream;
@@ -20,9 +30,13 @@ final class SavedSessions {
 
     private SavedSessions() {}
 
-    static void write(Collection<Session> sessions, int format, OutputStream target) throws IOException {
+    static void write(Collection<Session> sessions, int format, OutputStream target)
+            throws IOException {
         CRC32C checksum = new CRC32C();
-        DataOutputStream out = new DataOutputStream(new BufferedOutputStream(new CheckedOutputStream(target, checksum), 2 * PIECE));
+        DataOutputStream out =
+                new DataOutputStream(
+                        new BufferedOutputStream(
+                                new CheckedOutputStream(target, checksum), 2 * PIECE));
         out.writeLong(MAGIC);
         out.writeInt(VERSION);
         out.writeInt(format);
@@ -34,14 +48,16 @@ final class SavedSessions {
                 writeStream(session, out);
             }
         } catch (Refusal e) {
-            throw new IOException("the GPU's memory cannot be read (OpenCL error %d)".formatted(e.status), e);
+            throw new IOException(
+                    "the GPU's memory cannot be read (OpenCL error %d)".formatted(e.status), e);
         }
         out.flush();
         out.writeInt((int) checksum.getValue());
         out.flush();
     }
 
-    private static void writeResources(Resources resources, DataOutputStream out) throws IOException {
+    private static void writeResources(Resources resources, DataOutputStream out)
+            throws IOException {
         byte[] piece = new byte[PIECE];
         byte[] zeros = new byte[PIECE];
         out.writeInt(resources.buffers().size());
@@ -89,7 +105,9 @@ final class SavedSessions {
      */
     static void read(InputStream source, int format, IntFunction<Session> add) throws IOException {
         CRC32C checksum = new CRC32C();
-        DataInputStream in = new DataInputStream(new CheckedInputStream(new BufferedInputStream(source), checksum));
+        DataInputStream in =
+                new DataInputStream(
+                        new CheckedInputStream(new BufferedInputStream(source), checksum));
         try {
             check(in.readLong() == MAGIC);
             if (in.readInt() != VERSION) {
@@ -139,7 +157,8 @@ final class SavedSessions {
         session.group = in.readLong();
         session.nanos = in.readLong();
         session.printed = readBlock(Limits.PRINTF_BYTES, in);
-        boolean header = session.phase == Session.Phase.HEADER || session.phase == Session.Phase.OUTGOING;
+        boolean header =
+                session.phase == Session.Phase.HEADER || session.phase == Session.Phase.OUTGOING;
         check(session.left >= 0 && session.group >= 0 && (!header || size == Message.HEADER_BYTES));
     }
 

@@ -1,6 +1,9 @@
 package io.queztl.gpu.opencl;
 
 import io.queztl.gpu.Launch;
+import java.lang.foreign.MemorySegment;
+import java.nio.ByteBuffer;
+import org.jspecify.annotations.Nullable;
 
 /**
  * One program's stream of requests and replies. The data of a write or a read goes straight between
@@ -95,7 +98,9 @@ final class Session {
     private void beginFields() {
         int size = message.getInt(Message.FIELD_BYTES_AT);
         left = message.getLong(Message.DATA_BYTES_AT);
-        Refusal.require(size >= 0 && size <= Message.MAX_FIELD_BYTES && left >= 0 && left <= 1L << 40, Status.INVALID_VALUE);
+        Refusal.require(
+                size >= 0 && size <= Message.MAX_FIELD_BYTES && left >= 0 && left <= 1L << 40,
+                Status.INVALID_VALUE);
         handle = 0;
         ByteBuffer header = message.flip();
         try {

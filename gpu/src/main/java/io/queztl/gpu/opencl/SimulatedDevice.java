@@ -3,7 +3,19 @@ package io.queztl.gpu.opencl;
 import io.queztl.gpu.Kernel;
 import io.queztl.gpu.Program;
 import io.queztl.gpu.Simulator;
+import io.queztl.gpu.clang.Build;
+import io.queztl.gpu.clang.Clang;
+import io.queztl.gpu.clang.Source;
+import io.queztl.gpu.device.DeviceMemory;
+import io.queztl.gpu.device.GpuException;
 import io.queztl.gpu.device.Limits;
+import io.queztl.gpu.device.NdRange;
+import java.lang.foreign.MemorySegment;
+import java.util.ArrayList;
+import java.util.Iterator;
+import java.util.List;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
 
 /** The simulator as an OpenCL device; its executables are SPIR-V. */
 final class SimulatedDevice implements Device {
@@ -41,7 +53,10 @@ final class SimulatedDevice implements Device {
 
     @Override
     public Buffer allocate(long size, long address) {
-        long place = address == 0 ? memory.allocate(size).orElse(0) : memory.allocateAt(address, size) ? address : 0;
+        long place =
+                address == 0
+                        ? memory.allocate(size).orElse(0)
+                        : memory.allocateAt(address, size) ? address : 0;
         Refusal.require(place != 0, Status.ALLOCATION_FAILURE);
         return new Slice(memory, place, size);
     }
@@ -69,7 +84,9 @@ final class SimulatedDevice implements Device {
         try {
             program = simulator.load(code, memory);
             List<String> strings = program.strings();
-            return new Loaded(program, program.kernels().stream().map(kernel -> describe(kernel, strings)).toList());
+            return new Loaded(
+                    program,
+                    program.kernels().stream().map(kernel -> describe(kernel, strings)).toList());
         } catch (GpuException e) {
             if (program != null) {
                 program.close();
@@ -80,35 +97,59 @@ final class SimulatedDevice implements Device {
 
     private static Function describe(Kernel kernel, List<String> strings) {
         Iterator<String> types = recorded(strings, "kernel_arg_type." + kernel.name() + ".");
-        Iterator<String> qualifiers = recorded(strings, "kernel_arg_type_qual." + kernel.name() + ".");
+        Iterator<String> qualifiers =
+                recorded(strings, "kernel_arg_type_qual." + kernel.name() + ".");
         List<Parameter> parameters = new ArrayList<>();
         for (var parameter : kernel.parameters()) {
-            int space = switch (parameter.kind()) {
-                case GLOBAL -> Parameter.GLOBAL;
-                case CONSTANT -> Parameter.CONSTANT;
-                case LOCAL -> Parameter.LOCAL;
-                case VALUE -> Parameter.PRIVATE;
-            };
+            int space =
+                    switch (parameter.kind()) {
+                        case GLOBAL -> Parameter.GLOBAL;
+                        case CONSTANT -> Parameter.CONSTANT;
+                        case LOCAL -> Parameter.LOCAL;
+                        case VALUE -> Parameter.PRIVATE;
+                    };
             String words = qualifiers.next();
-            int bits = IntStream.range(0, QUALIFIERS.size()).map(i -> words.contains(QUALIFIERS.get(i)) ? 1 << i : 0).sum();
-            parameters.add(new Parameter(space, parameter.bytes(), parameter.name(), types.next(), bits));
+            int bits =
+                    IntStream.range(0, QUALIFIERS.size())
+                            .map(i -> words.contains(QUALIFIERS.get(i)) ? 1 << i : 0)
+                            .sum();
+            parameters.add(
+                    new Parameter(space, parameter.bytes(), parameter.name(), types.next(), bits));
         }
-        List<Integer> required = kernel.requiredLocalSize().isEmpty() ? List.of(0, 0, 0) : kernel.requiredLocalSize();
-        return new Function(kernel.name(), required, Limits.GROUP_ITEMS, kernel.localBytes(), kernel.privateBytes(), parameters);
+        List<Integer> required =
+                kernel.requiredLocalSize().isEmpty()
+                        ? List.of(0, 0, 0)
+                        : kernel.requiredLocalSize();
+        return new Function(
+                kernel.name(),
+                required,
+                Limits.GROUP_ITEMS,
+                kernel.localBytes(),
+                kernel.privateBytes(),
+                parameters);
     }
 
     /** What the translator has recorded for each parameter, followed by empty strings. */
     private static Iterator<String> recorded(List<String> strings, String prefix) {
-        String list = strings.stream().filter(each -> each.startsWith(prefix)).findFirst().orElse(prefix);
-        return Stream.concat(Stream.of(list.substring(prefix.length()).split(",")), Stream.generate(() -> "")).iterator();
+        String list =
+                strings.stream().filter(each -> each.startsWith(prefix)).findFirst().orElse(prefix);
+        return Stream.concat(
+                        Stream.of(list.substring(prefix.length()).split(",")),
+                        Stream.generate(() -> ""))
+                .iterator();
     }
 
     private record Loaded(Program program, List<Function> functions) implements Module {
         @Override
         public Execution launch(int kernel, Range range, List<Argument> arguments) {
-            long[] local = range.local()[0] == 0 ? NdRange.chooseLocal(range.global()) : range.local();
+            long[] local =
+                    range.local()[0] == 0 ? NdRange.chooseLocal(range.global()) : range.local();
             NdRange items = new NdRange(range.offset(), range.global(), local);
-            return new Execution(program.kernels().get(kernel).launch(items, arguments.stream().map(SimulatedDevice::pass).toList()), items.groups());
+            return new Execution(
+                    program.kernels()
+                            .get(kernel)
+                            .launch(items, arguments.stream().map(SimulatedDevice::pass).toList()),
+                    items.groups());
         }
 
         @Override
@@ -119,7 +160,9 @@ final class SimulatedDevice implements Device {
 
     private static io.queztl.gpu.device.Argument pass(Argument argument) {
         return switch (argument) {
-            case Argument.Pointer(Buffer buffer, long offset) -> new io.queztl.gpu.device.Argument.Buffer(buffer == null ? 0 : buffer.address() + offset);
+            case Argument.Pointer(Buffer buffer, long offset) ->
+                    new io.queztl.gpu.device.Argument.Buffer(
+                            buffer == null ? 0 : buffer.address() + offset);
             case Argument.Local(long bytes) -> new io.queztl.gpu.device.Argument.Local(bytes);
             case Argument.Value(byte[] bytes) -> new io.queztl.gpu.device.Argument.Value(bytes);
         };

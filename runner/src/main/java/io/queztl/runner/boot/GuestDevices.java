@@ -8,6 +8,7 @@ import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
 import io.queztl.base.files.CacheFolder;
 import io.queztl.base.files.Home;
+import io.queztl.guests.stock.OpenClDriver;
 import io.queztl.guests.stock.ShareScript;
 import io.queztl.guests.stock.StockGuest;
 import io.queztl.guests.stock.StockModules;
@@ -25,6 +26,8 @@ import io.queztl.vmm.config.ShareConfig;
 import io.queztl.vmm.config.ShareConfig.Protocol;
 import io.queztl.vmm.config.VsockConfig;
 import io.queztl.vmm.config.WatchdogConfig;
+import java.io.IOException;
+import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -198,6 +201,15 @@ public record GuestDevices(
             }
         }
         return false;
+    }
+
+    /** Adds the OpenCL driver to an uncompressed initramfs if the VM has a GPU. */
+    void addGpuDriver(Path initramfs) throws IOException {
+        for (DeviceConfig device : all) {
+            if (device instanceof GpuConfig) {
+                OpenClDriver.appendTo(initramfs);
+            }
+        }
     }
 
     /** Whether the guest's terminal is a VirtIO console. */

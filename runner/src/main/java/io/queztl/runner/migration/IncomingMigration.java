@@ -11,9 +11,11 @@ import io.queztl.base.files.Home;
 import io.queztl.base.files.RuntimeFolder;
 import io.queztl.base.process.Checkpoints;
 import io.queztl.linux.DescriptorSocket;
+import io.queztl.machine.compute.ComputeService;
 import io.queztl.runner.agent.GuestAgent;
 import io.queztl.runner.anchor.NetworkReceiver;
 import io.queztl.runner.control.ControlSocket;
+import io.queztl.runner.gpu.GpuMigration;
 import io.queztl.runner.start.BuiltVm;
 import io.queztl.runner.start.StartContext;
 import io.queztl.runner.start.VmSource;
@@ -184,6 +186,9 @@ public final class IncomingMigration implements VmSource, AutoCloseable {
         PrintStream err = context.stdio().io().err();
         accepted.extension(
                 new NetworkReceiver(built.vm(), line -> err.println("queztl: " + line + ".")));
+        if (built.vm().gpu() instanceof ComputeService gpu) {
+            accepted.extension(new GpuMigration.Receiver(gpu, home));
+        }
         Objects.requireNonNull(disks).deleteTemporary();
         agent = built.agent();
         if (agent != null) {

@@ -7,8 +7,10 @@ import io.queztl.base.CommandException;
 import io.queztl.base.DebugLog;
 import io.queztl.base.ErrorCode;
 import io.queztl.base.process.Checkpoints;
+import io.queztl.machine.compute.ComputeService;
 import io.queztl.runner.anchor.AnchorProcess;
 import io.queztl.runner.anchor.NetworkSender;
+import io.queztl.runner.gpu.GpuMigration;
 import io.queztl.store.vm.Place;
 import io.queztl.vmm.config.VmException;
 import io.queztl.vmm.migration.MigrationConnection;
@@ -229,6 +231,9 @@ final class OutgoingMigration {
             configured.extension(new RunFiles.Sender(vm.lock().vm()));
         }
         configured.extension(new NetworkSender(vm.machine(), request, anchor));
+        if (vm.machine().gpu() instanceof ComputeService gpu) {
+            configured.extension(new GpuMigration.Sender(gpu));
+        }
         if (!request.copiedVolumes().isEmpty()) {
             configured.extension(new VolumeCopy.Sender(vm.home(), request.copiedVolumes()));
         }

@@ -14,8 +14,10 @@ import io.queztl.runner.console.StatusPort;
 import io.queztl.runner.console.StdioMode;
 import io.queztl.runner.console.TrackedOutput;
 import io.queztl.runner.cpu.SelectedAccelerator;
+import io.queztl.runner.gpu.GpuServices;
 import io.queztl.vmm.builder.MachineBuilder;
 import io.queztl.vmm.builder.VirtualMachine;
+import io.queztl.vmm.config.GpuConfig;
 import io.queztl.vmm.config.VmConfig;
 import io.queztl.vmm.config.VmException;
 import io.queztl.vmm.snapshot.SavedMachine;
@@ -127,6 +129,9 @@ public final class VmFactory implements AutoCloseable {
                         .networks(networks)
                         .console(console)
                         .second(status);
+        if (!config.devices(GpuConfig.class).isEmpty()) {
+            builder.gpus(gpu -> GpuServices.open(gpu, home, progress));
+        }
         if (spec.inspection().trace()) {
             builder.trace(io.err()::println);
         }

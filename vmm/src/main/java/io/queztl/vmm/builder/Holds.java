@@ -1,5 +1,6 @@
 package io.queztl.vmm.builder;
 
+import io.queztl.machine.compute.ComputeService;
 import io.queztl.machine.time.TimerThread;
 import io.queztl.machine.time.VmClock;
 import io.queztl.vmm.vcpu.VcpuThread;
@@ -13,14 +14,15 @@ import java.util.concurrent.Future;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Controls whether a VM runs: its vCPUs and its clock run while it has no holder. Each holder
- * counts once, however often it asks. Any thread may call any method, except that a vCPU thread may
- * call only {@link #release}.
+ * Controls whether a VM runs: its vCPUs, its clock and its GPU run while it has no holder. Each
+ * holder counts once, however often it asks. Any thread may call any method, except that a vCPU
+ * thread may call only {@link #release}.
  */
 final class Holds {
     private final List<VcpuThread> all;
     private final VmClock clock;
     private final TimerThread timers;
+    private final @Nullable ComputeService gpu;
 
     // guarded by this
     private final Set<Object> holders = new HashSet<>();
@@ -31,12 +33,25 @@ final class Holds {
     /**
      * @param first holds it from the beginning
      */
-    Holds(List<VcpuThread> vcpus, VmClock clock, TimerThread timers, Object first) {
+    Holds(
+            List<VcpuThread> vcpus,
+            VmClock clock,
+            TimerThread timers,
+            @Nullable ComputeService gpu,
+            Object first) {
         all = vcpus;
         chosen = vcpus;
         this.clock = clock;
         this.timers = timers;
+        this.gpu = gpu;
         holders.add(first);
+        holdGpu();
+    }
+
+    private void holdGpu() {
+        if (gpu != null) {
+            gpu.hold(this);
+        }
     }
 
     /** Adds a holder to a VM that is already paused. */
@@ -55,6 +70,7 @@ final class Holds {
         List<Future<Long>> stood = new ArrayList<>();
         synchronized (this) {
             holders.add(holder);
+            holdGpu();
             // Under the lock, so that a resume happens entirely before or after these requests.
             all.forEach(vcpu -> stood.add(vcpu.pause().thenApply(state -> System.nanoTime())));
         }
@@ -96,6 +112,9 @@ final class Holds {
         Arrays.asList(some).forEach(holders::remove);
         if (holders.isEmpty()) {
             clock.resume();
+            if (gpu != null) {
+                gpu.release(this);
+            }
             chosen.forEach(VcpuThread::resume);
         }
     }

@@ -1,6 +1,7 @@
 package io.queztl.vmm.builder;
 
 import io.queztl.devices.virtio.VirtioDevice;
+import io.queztl.machine.compute.ComputeService;
 import io.queztl.vmm.config.VmException;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
@@ -15,11 +16,14 @@ final class Quiesce implements AutoCloseable {
 
     private final VirtualMachine machine;
     private final List<VirtioDevice> devices;
+    private final @Nullable ComputeService gpu;
 
     /** Before the machine starts, its devices are paused and must not be resumed. */
     private final BooleanSupplier started;
 
     private final LongConsumer stood;
+
+    @SuppressWarnings("NullAway.Init") // by pause
     private VirtualMachine.Hold hold;
 
     /**
@@ -27,6 +31,7 @@ final class Quiesce implements AutoCloseable {
      * runs; if one takes too long, all resume and the attempt is repeated with a longer timeout.
      *
      * @param action the verb for the error message, such as "save"
+     * @param gpu null if the machine has none
      * @param started whether the machine has started
      * @param stood receives how many nanoseconds the guest was paused
      * @param nanos roughly how long to try
@@ -36,6 +41,7 @@ final class Quiesce implements AutoCloseable {
             String action,
             VirtualMachine machine,
             List<VirtioDevice> devices,
+            @Nullable ComputeService gpu,
             BooleanSupplier started,
             LongConsumer stood,
             long nanos)
@@ -44,6 +50,45 @@ final class Quiesce implements AutoCloseable {
         this.devices = devices;
         this.started = started;
         this.stood = stood;
+        this.gpu = gpu;
+        suspendKernels(action, nanos);
+        try {
+            pause(action, nanos);
+        } catch (InterruptedException | RuntimeException e) {
+            resumeKernels();
+            throw e;
+        }
+    }
+
+    /** The guest runs on while the work-groups that have begun come to their end. */
+    private void suspendKernels(String action, long nanos) throws InterruptedException {
+        if (gpu == null) {
+            return;
+        }
+        gpu.hold(this);
+        boolean suspended = false;
+        try {
+            suspended = gpu.awaitRest(nanos);
+        } finally {
+            if (!suspended) {
+                resumeKernels();
+            }
+        }
+        if (!suspended) {
+            throw new VmException(
+                    VmException.Code.HOST,
+                    "cannot %s the VM while a work-group on its GPU runs so long; try again."
+                            .formatted(action));
+        }
+    }
+
+    private void resumeKernels() {
+        if (gpu != null) {
+            gpu.release(this);
+        }
+    }
+
+    private void pause(String action, long nanos) throws InterruptedException {
         long start = System.nanoTime();
         for (long patience = FIRST_NANOS; ; patience *= 2) {
             VirtioDevice busy = drainDevices(patience);
@@ -54,7 +99,7 @@ final class Quiesce implements AutoCloseable {
                 if (busy == null) {
                     return;
                 }
-                close();
+                resume();
             } else {
                 resumeDevices();
             }
@@ -113,6 +158,11 @@ final class Quiesce implements AutoCloseable {
 
     @Override
     public void close() {
+        resume();
+        resumeKernels();
+    }
+
+    private void resume() {
         resumeDevices();
         // Measure first: once the vCPUs resume, this thread may have to wait for a CPU.
         long nanos = hold.nanos();

@@ -164,6 +164,9 @@ final class Saver {
             try (Quiesce _ = stand(DEVICE_NANOS)) {
                 checkNotEnded();
                 state = board.state();
+                if (board.compute != null) {
+                    draft.gpu(board.compute);
+                }
                 memory = ram.freeze();
                 disks.begin();
             }
@@ -204,6 +207,7 @@ final class Saver {
                 migrating ? "migrate" : "save",
                 machine,
                 board.devices,
+                board.compute,
                 started,
                 stood -> stoodNanos = Math.max(stoodNanos, stood),
                 nanos);

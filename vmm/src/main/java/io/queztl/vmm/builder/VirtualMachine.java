@@ -5,6 +5,7 @@ import io.queztl.devices.legacy.Serial;
 import io.queztl.devices.virtio.VirtioDevice;
 import io.queztl.devices.virtio.block.VirtioBlock;
 import io.queztl.images.disk.NoRoomException;
+import io.queztl.machine.compute.ComputeService;
 import io.queztl.machine.cpu.Accelerator;
 import io.queztl.machine.cpu.VmCpus;
 import io.queztl.machine.memory.RamFile;
@@ -101,7 +102,7 @@ public final class VirtualMachine implements AutoCloseable {
                 vcpu.trace(v -> trace.accept(InstructionTrace.line(v)));
             }
         }
-        holds = new Holds(vcpus, board.clock, board.timers, Holder.BUILDER);
+        holds = new Holds(vcpus, board.clock, board.timers, board.compute, Holder.BUILDER);
         saver = new Saver(this, board, this::started);
         migration = new MigrationAccess(this, board, saver, accelerator);
         board.peripherals.onPause(() -> hold(Holder.USER));
@@ -187,9 +188,23 @@ public final class VirtualMachine implements AutoCloseable {
         }
     }
 
+    private void endGpuSessions() {
+        if (board.compute != null) {
+            board.compute.endAll();
+        }
+    }
+
+    /** The service of the VM's GPU, or null if it has none. */
+    public @Nullable ComputeService gpu() {
+        return board.compute;
+    }
+
     private void restart(PowerOn first) {
         try {
+            // A kernel that never ends would hold up the pause.
+            endGpuSessions();
             saver.standing(() -> {
+                endGpuSessions();
                 first.restore(board);
                 // Before the guest runs, which may reset the machine at once.
                 restarting.set(false);
@@ -209,6 +224,9 @@ public final class VirtualMachine implements AutoCloseable {
         SavedMachine from = origin;
         if (from != null) {
             try {
+                if (board.compute != null) {
+                    from.gpu(board.compute);
+                }
                 board.restore(from.state(board.parts.types()));
             } catch (IOException | IllegalArgumentException e) {
                 throw from.unusable(e);

@@ -2,6 +2,7 @@ package io.queztl.vmm.snapshot;
 
 import io.queztl.images.disk.Images;
 import io.queztl.linux.HostFile;
+import io.queztl.machine.compute.ComputeService;
 import io.queztl.machine.memory.Backing;
 import io.queztl.vmm.config.DeviceConfig;
 import io.queztl.vmm.config.DiskConfig;
@@ -96,6 +97,7 @@ public final class SavedMachine {
             if (powerOn.exists()) {
                 powerOn.copyTo(to);
             }
+            new SavedGpu(folder).copyTo(to);
             StateFile.merge(folder.resolve(STATE), to.resolve(STATE));
             draft.complete = true;
         }
@@ -143,6 +145,11 @@ public final class SavedMachine {
             }
         }
 
+        /** Writes the state of the GPU, which is at rest. */
+        public void gpu(ComputeService gpu) throws IOException {
+            new SavedGpu(folder).write(gpu);
+        }
+
         /** Abandons the save: the thread that writes the memory stops soon. Any thread may call. */
         public void giveUp() {
             givenUp = true;
@@ -172,6 +179,9 @@ public final class SavedMachine {
 
         /** Writes the states, when everything else is there. */
         public void complete(MachineState state) throws IOException {
+            if (durable) {
+                new SavedGpu(folder).force();
+            }
             StateFile.write(folder.resolve(STATE), state, checksum, changes, durable);
             complete = true;
         }
@@ -269,6 +279,15 @@ public final class SavedMachine {
         return state;
     }
 
+    /**
+     * Restores the GPU.
+     *
+     * @throws IOException if its file cannot be used; the message is the end of an error message
+     */
+    public void gpu(ComputeService gpu) throws IOException {
+        new SavedGpu(folder).load(gpu);
+    }
+
     /** What a reset brings the machine back to; null if that ends it. */
     public @Nullable SavedPowerOn powerOn() {
         SavedPowerOn powerOn = SavedPowerOn.in(folder);
@@ -325,6 +344,7 @@ public final class SavedMachine {
             if (powerOn != null) {
                 powerOn.check();
             }
+            new SavedGpu(folder).check();
             return StateFile.memory(folder.resolve(STATE)) == memory.checksum();
         } catch (IOException e) {
             return false;
@@ -394,6 +414,11 @@ public final class SavedMachine {
             } catch (IOException e) {
                 faults.add(String.valueOf(e.getMessage()));
             }
+        }
+        try {
+            new SavedGpu(folder).check();
+        } catch (IOException e) {
+            faults.add(String.valueOf(e.getMessage()));
         }
         for (int i = 0; i < disks.size(); i++) {
             if (has(disks.get(i))) {

@@ -1,0 +1,90 @@
+package io.queztl.gpu.opencl;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.queztl.testkit.LongTest;
+import io.queztl.testkit.Prerequisites;
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.security.MessageDigest;
+import java.util.HexFormat;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Debian's programs with the guest's driver, here on the host. */
+class OpenClDriverTest {
+    private static final String PROGRAM =
+            Path.of("../e2e/suites/opencl.py").toAbsolutePath().toString();
+
+    @TempDir Path folder = Path.of("");
+
+    private TestGpu simulator() throws IOException {
+        return new TestGpu(TestGpu.simulator(folder, 1L << 30, 100), folder);
+    }
+
+    @Test
+    void clinfo_getsEveryAnswer() throws Exception {
+        try (TestGpu gpu = simulator()) {
+            TestGpu.Output output = gpu.run("/usr/bin/clinfo");
+            assertThat(output.text())
+                    .contains("Queztl GPU simulator", "OpenCL C 1.2")
+                    .doesNotContain("error");
+            assertThat(output.status()).isZero();
+        }
+    }
+
+    @Test
+    void pyopencl_computesRight() throws Exception {
+        try (TestGpu gpu = simulator()) {
+            assertThat(gpu.run("/usr/bin/python3", PROGRAM).text())
+                    .isEqualTo("Queztl GPU simulator\nall right\n");
+        }
+    }
+
+    @LongTest
+    void pyopenclOnTheHostsDriver_computesRight() throws Exception {
+        Prerequisites.require(
+                Files.exists(Path.of("/etc/OpenCL/vendors/pocl.icd")), "PoCL is not installed");
+        OpenClService.Allowance allowance = new OpenClService.Allowance(TestGpu.MEMORY, 100);
+        try (TestGpu gpu =
+                new TestGpu(
+                        OpenClService.ofHost(TestGpu.clang(folder), allowance, true, () -> {}),
+                        folder)) {
+            assertThat(gpu.run("/usr/bin/python3", PROGRAM).text())
+                    .doesNotContain("simulator")
+                    .endsWith("\nall right\n");
+        }
+    }
+
+    @LongTest
+    void clpeak_finishes() throws Exception {
+        try (TestGpu gpu = simulator()) {
+            TestGpu.Output output = gpu.run("/usr/bin/clpeak");
+            System.out.println(output.text());
+            assertThat(output.text())
+                    .containsPattern("Kernel launch latency : \\d")
+                    .doesNotContain("Tests skipped");
+        }
+    }
+
+    @LongTest
+    void hashcat_cracksAHash() throws Exception {
+        byte[] hash =
+                MessageDigest.getInstance("SHA-256")
+                        .digest("gpu42".getBytes(StandardCharsets.UTF_8));
+        try (TestGpu gpu = simulator()) {
+            TestGpu.Output output =
+                    gpu.run(
+                            "/usr/bin/hashcat",
+                            "-m",
+                            "1400",
+                            "-a",
+                            "3",
+                            HexFormat.of().formatHex(hash),
+                            "?l?l?l?d?d");
+            assertThat(output.text()).contains(":gpu42", "Cracked");
+        }
+    }
+}

@@ -1,0 +1,77 @@
+package io.queztl.runner.gpu;
+
+import io.queztl.base.CommandException;
+import io.queztl.base.ErrorCode;
+import io.queztl.base.files.CacheFolder;
+import io.queztl.base.files.Home;
+import io.queztl.base.files.WorkFolder;
+import io.queztl.gpu.clang.Clang;
+import io.queztl.gpu.clang.Toolchain;
+import io.queztl.gpu.opencl.OpenClService;
+import io.queztl.guests.stock.LlvmPackages;
+import io.queztl.machine.compute.ComputeService;
+import io.queztl.vmm.config.GpuConfig;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.function.Consumer;
+
+/** Makes the service of a VM's GPU. */
+public final class GpuServices {
+    private GpuServices() {}
+
+    /**
+     * Fetches the compiler if the host has none, and starts it.
+     *
+     * @param progress receives a line for each slow step
+     * @throws CommandException if the host cannot give such a GPU
+     */
+    public static ComputeService open(GpuConfig gpu, Home home, Consumer<String> progress) {
+        CacheFolder cache = CacheFolder.of(home);
+        Toolchain tools = toolchain(home, cache, progress);
+        OpenClService.Allowance allowance =
+                new OpenClService.Allowance(gpu.memoryBytes(), gpu.timePercent());
+        Path work = null;
+        try {
+            Path folder = work = WorkFolder.make(cache.folder("llvm"), "build");
+            Clang clang = new Clang(tools, folder, cache.folder("opencl"));
+            Runnable clean = () -> CacheFolder.delete(folder);
+            return switch (gpu.backend()) {
+                case SIMULATOR ->
+                        OpenClService.ofSimulator(
+                                clang,
+                                allowance,
+                                Runtime.getRuntime().availableProcessors(),
+                                clean);
+                case HOST -> OpenClService.ofHost(clang, allowance, false, clean);
+            };
+        } catch (IOException e) {
+            if (work != null) {
+                CacheFolder.delete(work);
+            }
+            throw new CommandException(
+                    ErrorCode.HOST_FAILURE,
+                    "cannot give the VM a GPU: %s.".formatted(CacheFolder.reason(e)),
+                    e);
+        }
+    }
+
+    private static Toolchain toolchain(Home home, CacheFolder cache, Consumer<String> progress) {
+        boolean fetch = "fetch".equals(home.environment().get("QUEZTL_LLVM"));
+        Toolchain tools = fetch ? null : Toolchain.find(Path.of("/"));
+        if (tools == null) {
+            tools =
+                    Toolchain.find(
+                            LlvmPackages.obtain(
+                                    cache,
+                                    Toolchain.VERSIONS,
+                                    root -> Toolchain.find(root) != null,
+                                    progress));
+        }
+        if (tools == null) {
+            throw new CommandException(
+                    ErrorCode.HOST_FAILURE,
+                    "the packages of LLVM that apt has fetched lack a program of the GPU's compiler; install clang-N, llvm-N and llvm-spirv-N.");
+        }
+        return tools;
+    }
+}
