@@ -171,6 +171,11 @@ public final class VmBuilder {
                 spec.device(new DisplayConfig(DisplayConfig.Viewer.NONE, width, height, null)));
     }
 
+    /** Adds a GPU for OpenCL programs to a guest that is Debian or an image. */
+    public VmBuilder gpu(Gpu gpu) {
+        return with(spec -> spec.device(gpu.config()));
+    }
+
     // ---- storage
 
     /** Mounts a folder or file of the host at a path of the guest, which may write to it. */

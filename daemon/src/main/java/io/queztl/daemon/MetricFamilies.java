@@ -49,6 +49,10 @@ final class MetricFamilies {
             gauge(
                     "queztl_vm_counter",
                     "Deprecated: use queztl_vm_stats_total and queztl_vm_stats_current");
+    private final CounterSnapshot.Builder gpuSeconds =
+            counter("queztl_vm_gpu_seconds", "Time in which the GPU ran kernels");
+    private final GaugeSnapshot.Builder gpuMemory =
+            gauge("queztl_vm_gpu_memory_bytes", "Device memory that the guest has allocated");
     private final CounterSnapshot.Builder diskBytes =
             counter("queztl_vm_disk_bytes", "Bytes read and written, by disk");
     private final HistogramSnapshot.Builder diskSeconds =
@@ -100,6 +104,11 @@ final class MetricFamilies {
     }
 
     synchronized void counters(Labels vm, Operation.Counters all) {
+        Map<String, Number> gpu = all.sections().get("gpu");
+        if (gpu != null) {
+            gpuSeconds.dataPoint(total(vm, gpu.getOrDefault("busyNanos", 0).doubleValue() / NANOS));
+            gpuMemory.dataPoint(point(vm, gpu.getOrDefault("memoryBytes", 0)));
+        }
         all.sections()
                 .forEach((section, values) ->
                         values.forEach((name, value) -> statistic(vm, section, name, value)));
@@ -108,7 +117,9 @@ final class MetricFamilies {
     private void statistic(Labels vm, String section, String name, Number value) {
         Labels labels = vm.merge(Labels.of("section", section, "name", name));
         deprecated.dataPoint(point(labels, value));
-        if (section.equals("userPages") || section.equals("jvm") && JVM_LEVELS.contains(name)) {
+        if (section.equals("userPages")
+                || section.equals("gpu") && name.endsWith("Bytes")
+                || section.equals("jvm") && JVM_LEVELS.contains(name)) {
             levels.dataPoint(point(labels, value));
         } else {
             statistics.dataPoint(total(labels, Math.max(0, value.doubleValue())));
@@ -147,6 +158,8 @@ final class MetricFamilies {
                 statistics.build(),
                 levels.build(),
                 deprecated.build(),
+                gpuSeconds.build(),
+                gpuMemory.build(),
                 diskBytes.build(),
                 diskSeconds.build(),
                 netBytes.build(),

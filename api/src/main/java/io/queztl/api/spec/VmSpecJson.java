@@ -9,6 +9,7 @@ import io.queztl.devices.net.MacAddress;
 import io.queztl.devices.net.user.UserNetworkOptions;
 import io.queztl.vmm.config.DisplayConfig;
 import io.queztl.vmm.config.FileFailure;
+import io.queztl.vmm.config.GpuConfig;
 import io.queztl.vmm.config.Limits;
 import io.queztl.vmm.config.VmConfig;
 import io.queztl.vmm.config.VmException;
@@ -79,6 +80,9 @@ public final class VmSpecJson {
                     Map.entry("DisplayConfig.viewer", DisplayConfig.Viewer.NONE),
                     Map.entry("DisplayConfig.width", DisplayConfig.DEFAULT_WIDTH),
                     Map.entry("DisplayConfig.height", DisplayConfig.DEFAULT_HEIGHT),
+                    Map.entry("GpuConfig.backend", GpuConfig.Backend.SIMULATOR),
+                    Map.entry("GpuConfig.memoryBytes", GpuConfig.DEFAULT_MEMORY),
+                    Map.entry("GpuConfig.timePercent", 100),
                     Map.entry("NetConfig.mtu", 0),
                     Map.entry("TapLink.name", ""),
                     Map.entry("TapLink.queues", 1),

@@ -15,6 +15,7 @@ import io.queztl.docker.http.DockerException;
 import io.queztl.docker.http.Fields;
 import io.queztl.docker.image.StoredImages;
 import io.queztl.docker.volume.Volumes;
+import io.queztl.vmm.config.GpuConfig;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -67,6 +68,9 @@ final class ContainerRequest {
                         .tty(config.flag("Tty"))
                         .interactive(config.flag("OpenStdin"))
                         .agent();
+        if (resources.hasGpu()) {
+            spec.device(GpuConfig.DEFAULT);
+        }
         network.addTo(spec, exposed());
         HealthCheckSpec health = health();
         boolean checked = HealthRequest.check(health) != null;

@@ -5,6 +5,7 @@ import io.queztl.docker.http.DockerException;
 import io.queztl.docker.http.Fields;
 import io.queztl.vmm.config.Limits;
 import java.util.LinkedHashMap;
+import java.util.List;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
@@ -54,6 +55,18 @@ record ContainerResources(Fields host) {
     long memory() throws DockerException {
         long memory = host.number("Memory");
         return memory == 0 ? MEMORY : Math.max(memory + KERNEL_MEMORY, LEAST_MEMORY) & -(1L << 20);
+    }
+
+    /** Whether {@code --gpus} asks for the one GPU that a container can have. */
+    boolean hasGpu() throws DockerException {
+        List<Fields> requests = host.objects("DeviceRequests");
+        for (Fields request : requests) {
+            if (request.number("Count") > 1
+                    || !List.of("0").containsAll(request.texts("DeviceIDs"))) {
+                throw DockerException.invalid("a container has at most one GPU; use --gpus all.");
+            }
+        }
+        return !requests.isEmpty();
     }
 
     Limits limits() throws DockerException {

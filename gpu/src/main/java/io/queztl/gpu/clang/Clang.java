@@ -76,8 +76,8 @@ public final class Clang implements AutoCloseable {
         this.tools = tools;
         this.cache = new BuildCache(cache);
         identity = RECIPE + " " + tools.identity();
-        folder = work;
-        shell = new ConfinedShell(tools, work);
+        folder = work.toRealPath();
+        shell = new ConfinedShell(tools, folder);
     }
 
     /** Compiles a source to an object. */
@@ -131,6 +131,8 @@ public final class Clang implements AutoCloseable {
         Path main = Files.writeString(input(places.size()), "#line 1 \"program.cl\"\n");
         places.put(source.path(), Files.write(main, source.text(), StandardOpenOption.APPEND));
         places.put(SYSTEM + "/opencl-c-base.h", tools.header());
+        // Clang crashes unless its working folder exists in the map.
+        places.put(folder.resolve("overlay").toString(), tools.header());
         StringJoiner map =
                 new StringJoiner(
                         ",\n",

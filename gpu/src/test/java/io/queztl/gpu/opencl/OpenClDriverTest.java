@@ -43,6 +43,7 @@ class OpenClDriverTest {
         }
     }
 
+    @Test
     @LongTest
     void pyopenclOnTheHostsDriver_computesRight() throws Exception {
         Prerequisites.require(
@@ -58,6 +59,7 @@ class OpenClDriverTest {
         }
     }
 
+    @Test
     @LongTest
     void clpeak_finishes() throws Exception {
         try (TestGpu gpu = simulator()) {
@@ -69,6 +71,7 @@ class OpenClDriverTest {
         }
     }
 
+    @Test
     @LongTest
     void hashcat_cracksAHash() throws Exception {
         byte[] hash =

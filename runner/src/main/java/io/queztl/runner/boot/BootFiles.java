@@ -19,6 +19,7 @@ import io.queztl.runner.console.StdioMode;
 import io.queztl.vmm.builder.MachineBuilder;
 import io.queztl.vmm.config.DiskConfig;
 import io.queztl.vmm.config.FirmwareConfig;
+import io.queztl.vmm.config.GpuConfig;
 import io.queztl.vmm.config.VmConfig;
 import io.queztl.vmm.snapshot.SavedMachine;
 import java.io.IOException;
@@ -67,6 +68,13 @@ public final class BootFiles implements AutoCloseable {
         this.accelerator = accelerator;
         cache = CacheFolder.of(home);
         files = new TempFiles(cache, vmFolder);
+        if (!spec.devices(GpuConfig.class).isEmpty()
+                && !(spec.guest() instanceof Guest.Image
+                        || spec.guest() instanceof Guest.Debian
+                        || spec.guest() instanceof Guest.Saved)) {
+            throw CommandException.usage(
+                    "a GPU needs Debian or an image as the guest, which get its driver.");
+        }
         devices = GuestDevices.of(home, spec, stdio.piped());
     }
 

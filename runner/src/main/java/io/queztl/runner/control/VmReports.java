@@ -2,9 +2,13 @@ package io.queztl.runner.control;
 
 import io.queztl.api.control.Operation;
 import io.queztl.api.control.StatisticsReport;
+import io.queztl.machine.compute.ComputeService;
 import io.queztl.machine.time.TrafficMeter;
 import io.queztl.vmm.builder.VirtualMachine;
+import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
 /** Answers the queries about a running VM: its state, counters and traffic. */
@@ -47,9 +51,26 @@ final class VmReports {
         }
     }
 
-    /** The counters of the accelerator and the JVM. */
+    /** The counters of the accelerator, the JVM and the GPU. */
     Operation.Counters statistics() {
-        return new Operation.Counters(new StatisticsReport(machine.statistics()).sections());
+        Map<String, Map<String, Number>> sections =
+                new LinkedHashMap<>(new StatisticsReport(machine.statistics()).sections());
+        if (machine.gpu() instanceof ComputeService gpu) {
+            ComputeService.Usage usage = gpu.usage();
+            sections.put(
+                    "gpu",
+                    new TreeMap<>(
+                            Map.of(
+                                    "busyNanos",
+                                    usage.busyNanos(),
+                                    "kernels",
+                                    usage.kernels(),
+                                    "memoryBytes",
+                                    usage.memoryBytes(),
+                                    "memoryLimitBytes",
+                                    usage.memoryLimit())));
+        }
+        return new Operation.Counters(sections);
     }
 
     /** The traffic of disks and network interfaces. */
