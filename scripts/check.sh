@@ -35,10 +35,11 @@ fi
 built=$(mktemp -d)
 trap 'rm -rf "$built"' EXIT
 scripts/agent.sh "$built"
-for binary in guests/src/main/resources/io/queztl/guests/stock/agent cli/src/main/client/client; do
+stock=guests/src/main/resources/io/queztl/guests/stock
+for binary in $stock/agent $stock/opencl.so cli/src/main/client/client; do
     if ! cmp -s "$built/${binary##*/}" "$binary"; then
         echo "dev: $binary differs from a build of its sources; run scripts/agent.sh." >&2
         exit 1
     fi
 done
-echo "dev: the agent and the pool client match their sources byte for byte."
+echo "dev: the agent, the OpenCL driver and the pool client match their sources byte for byte."

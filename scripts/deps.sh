@@ -59,11 +59,20 @@ setcap libcap2-bin
 /bin/busybox busybox-static
 script bsdutils
 shellcheck shellcheck
+clang-15 clang-15
+opt-15 llvm-15
+llvm-spirv-15 llvm-spirv-15
+clinfo clinfo
+/usr/lib/x86_64-linux-gnu/libOpenCL.so ocl-icd-opencl-dev
+/etc/OpenCL/vendors/pocl.icd pocl-opencl-icd
+/usr/lib/python3/dist-packages/pyopencl python3-pyopencl
+/lib/ld-musl-x86_64.so.1 musl
 /usr/lib/python3/dist-packages/yaml python3-yaml
 /usr/lib/python3/dist-packages/docker python3-docker
 TOOLS
     [ "${1:-}" != --all ] || printf '%s\n' 'zsh zsh' 'fish fish' 'npm npm' 'dockerd docker.io' \
         'runc runc' 'iptables iptables' '/usr/lib/podman/netavark netavark' '/usr/lib/podman/aardvark-dns aardvark-dns' \
+        'clpeak clpeak' 'hashcat hashcat' 'piglit piglit' \
         'ceph-mon ceph-mon' 'ceph-osd ceph-osd' 'ceph-mgr ceph-mgr' 'rbd ceph-common' \
         '/usr/lib/x86_64-linux-gnu/qemu/block-rbd.so qemu-block-extra'
 }

@@ -62,7 +62,7 @@ final class DebianVm implements AutoCloseable {
     }
 
     /** Lets the guest reach the servers of the host's apt, even if they are on this host. */
-    private static String network() throws IOException {
+    static String network() throws IOException {
         Process apt =
                 new ProcessBuilder("apt-get", "indextargets", "--format", "$(REPO_URI)")
                         .redirectError(ProcessBuilder.Redirect.DISCARD)

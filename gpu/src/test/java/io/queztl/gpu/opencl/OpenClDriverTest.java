@@ -36,6 +36,15 @@ class OpenClDriverTest {
     }
 
     @Test
+    void musl_hasEverySymbolOfTheDriver() throws Exception {
+        try (TestGpu gpu = simulator()) {
+            TestGpu.Output output =
+                    gpu.run("/lib/ld-musl-x86_64.so.1", "--list", TestGpu.DRIVER.toString());
+            assertThat(output.status()).as(output.text()).isZero();
+        }
+    }
+
+    @Test
     void pyopencl_computesRight() throws Exception {
         try (TestGpu gpu = simulator()) {
             assertThat(gpu.run("/usr/bin/python3", PROGRAM).text())

@@ -24,7 +24,7 @@ import org.jspecify.annotations.Nullable;
 final class TestGpu implements AutoCloseable {
     static final long MEMORY = 256 << 20;
 
-    private static final Path DRIVER =
+    static final Path DRIVER =
             Path.of("../guests/src/main/resources/io/queztl/guests/stock/opencl.so")
                     .toAbsolutePath();
     private static final int PIECE = 64 << 10;

@@ -7,6 +7,7 @@ import io.queztl.base.files.WorkFolder;
 import io.queztl.linux.DurableFiles;
 import java.io.IOException;
 import java.io.InputStream;
+import java.io.PushbackInputStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
@@ -119,7 +120,14 @@ public final class LlvmPackages {
         }
     }
 
-    private static void unpack(String name, InputStream content, Path root) throws IOException {
+    private static void unpack(String name, InputStream entry, Path root) throws IOException {
+        PushbackInputStream content = new PushbackInputStream(entry);
+        int first = content.read();
+        if (first < 0) {
+            // A symbolic link.
+            return;
+        }
+        content.unread(first);
         Matcher library = LIBRARY.matcher(name);
         if (KEPT.matcher(name).matches()) {
             write(content, root.resolve(name));

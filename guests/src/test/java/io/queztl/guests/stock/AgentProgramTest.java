@@ -36,6 +36,9 @@ class AgentProgramTest {
         assertThat(new String(client, StandardCharsets.ISO_8859_1)).contains(source(CLIENT));
         String agent = new String(StockInitramfs.agent(), StandardCharsets.ISO_8859_1);
         assertThat(agent).contains(source(AGENT));
+        String driver =
+                new String(StockInitramfs.resource("opencl.so"), StandardCharsets.ISO_8859_1);
+        assertThat(driver).contains(source(Path.of("src/main/opencl")));
     }
 
     private static String source(Path folder) throws Exception {

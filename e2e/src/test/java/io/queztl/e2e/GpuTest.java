@@ -1,0 +1,159 @@
+package io.queztl.e2e;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.queztl.api.control.Operation;
+import io.queztl.testkit.LongTest;
+import io.queztl.testkit.Prerequisites;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.Test;
+
+/** A guest computes on its GPU, also while it is saved, forked and migrated. */
+class GpuTest extends TwoHostsFixture {
+    private static final Path LIBRARIES = Path.of("/usr/lib/x86_64-linux-gnu");
+    private static final String START =
+            "/p/ld-linux-x86-64.so.2 --library-path /p /p/compute >/out 2>&1 &";
+
+    /**
+     * Starts {@code e2e/suites/compute.c} in an image, with the host's C library and ICD loader.
+     */
+    private void startComputing(String... options) throws Exception {
+        Prerequisites.require(
+                Files.exists(LIBRARIES.resolve("libOpenCL.so")),
+                "ocl-icd-opencl-dev is not installed");
+        Path files = Files.createDirectory(folder.resolve("p"));
+        Process gcc =
+                new ProcessBuilder(
+                                "gcc",
+                                "-O2",
+                                "-o",
+                                files + "/compute",
+                                "suites/compute.c",
+                                "-lOpenCL")
+                        .inheritIO()
+                        .start();
+        for (String name : List.of("ld-linux-x86-64.so.2", "libc.so.6", "libOpenCL.so.1")) {
+            Files.copy(LIBRARIES.resolve(name), files.resolve(name));
+        }
+        a.cli.done(
+                Stream.of(List.of("run", "-d"), List.of(options))
+                        .flatMap(List::stream)
+                        .toArray(String[]::new));
+        assertThat(gcc.waitFor()).isZero();
+        a.cli.done("cp", files.toString(), "vm:/p");
+        a.exec("vm", START);
+        awaitRound(a, "vm");
+    }
+
+    private static void awaitRound(MigrationHost host, String vm) throws Exception {
+        String before = host.exec(vm, "cat /out");
+        MigrationHost.await(
+                "another round",
+                () -> {
+                    String now = host.exec(vm, "cat /out");
+                    assertThat(now).doesNotContain("failed");
+                    return now.endsWith("right\n") && !now.equals(before);
+                });
+    }
+
+    private static void assertFinishes(MigrationHost host, String vm) throws Exception {
+        host.exec(vm, ": >/stop");
+        MigrationHost.await(
+                "the end", () -> host.exec(vm, "cat /out").matches("(?s).*(all right|failed).*"));
+        assertThat(host.exec(vm, "cat /out"))
+                .startsWith("Queztl GPU simulator\n")
+                .endsWith("all right\n");
+    }
+
+    /** Without a screen, the guest has the cloud kernel and uses vsock. */
+    private void startWithoutScreen() throws Exception {
+        Path description =
+                Files.writeString(
+                        folder.resolve("vm.json"),
+                        """
+                        {"version": 1, "name": "vm", "memoryBytes": 268435456,
+                         "guest": {"kind": "image", "image": "%s", "command": ["sleep", "9999"]},
+                         "devices": [{"kind": "agent"}, {"kind": "gpu", "timePercent": 30}]}
+                        """
+                                .formatted(image()));
+        startComputing("--spec", description.toString());
+    }
+
+    @Test
+    void guestThatComputes_migrates() throws Exception {
+        startWithoutScreen();
+        a.cli.done("migrate", "vm");
+        assertFinishes(a, "vm");
+        assertThat(a.node.call("vm", new Operation.Statistics()).sections().get("gpu"))
+                .containsKeys("busyNanos", "memoryBytes");
+    }
+
+    @Test
+    @LongTest
+    void overVsock_isSavedForkedAndMigrated() throws Exception {
+        startWithoutScreen();
+        saveForkAndMigrate();
+    }
+
+    @Test
+    @LongTest
+    void withAScreen_isSavedForkedAndMigrated() throws Exception {
+        startComputing("--name", "vm", "--gpu=time=30", image(), "sleep", "9999");
+        saveForkAndMigrate();
+    }
+
+    private void saveForkAndMigrate() throws Exception {
+        a.cli.done("snapshot", "vm", "busy");
+        a.cli.done("snapshot", "check", "busy");
+        a.cli.done("restore", "-d", "--name", "restored", "busy");
+        assertFinishes(a, "restored");
+        assertFinishes(a, a.cli.done("fork", "vm").strip());
+        for (int i = 0; i < Integer.getInteger("queztl.gpu.migrations", 3); i++) {
+            migration(a, b).complete();
+            migration(b, a).complete();
+            awaitRound(a, "vm");
+        }
+        assertFinishes(a, "vm");
+    }
+
+    @Test
+    @LongTest
+    void debiansPrograms_runUnmodified() throws Exception {
+        a.cli.done(
+                "run",
+                "-d",
+                "--name",
+                "vm",
+                "--gpu",
+                "-m",
+                "3G",
+                "--net",
+                DebianVm.network(),
+                "debian");
+        // Without a package that stands for a driver, apt would install PoCL with its LLVM.
+        a.exec(
+                "vm",
+"""
+mkdir -p /p/DEBIAN
+printf '%s\\n' 'Package: gpu' 'Version: 1' 'Architecture: all' 'Provides: opencl-icd' >/p/DEBIAN/control
+dpkg-deb -b /p /p.deb && dpkg -i /p.deb
+""");
+        a.exec(
+                "vm",
+                "apt-get update && DEBIAN_FRONTEND=noninteractive apt-get install -y --no-install-recommends clinfo clpeak hashcat python3-pyopencl");
+        assertThat(a.exec("vm", "clinfo -l")).contains("Queztl GPU simulator");
+        a.cli.done("cp", "suites/opencl.py", "vm:/opencl.py");
+        assertThat(a.exec("vm", "python3 /opencl.py")).endsWith("all right\n");
+        assertThat(
+                        a.exec(
+                                "vm",
+                                "hashcat -m 1400 -a 3 $(printf gpu42 | sha256sum | cut -c -64) '?l?l?l?d?d'"))
+                .contains(":gpu42");
+        assertThat(a.exec("vm", "clpeak"))
+                .containsPattern("Kernel launch latency : \\d")
+                .doesNotContain("Tests skipped");
+    }
+}
