@@ -66,7 +66,7 @@ clinfo clinfo
 /usr/lib/x86_64-linux-gnu/libOpenCL.so ocl-icd-opencl-dev
 /etc/OpenCL/vendors/pocl.icd pocl-opencl-icd
 /usr/lib/python3/dist-packages/pyopencl python3-pyopencl
-/lib/ld-musl-x86_64.so.1 musl
+musl-gcc musl-tools
 /usr/lib/python3/dist-packages/yaml python3-yaml
 /usr/lib/python3/dist-packages/docker python3-docker
 TOOLS

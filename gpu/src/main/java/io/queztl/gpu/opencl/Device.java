@@ -56,7 +56,7 @@ interface Device extends AutoCloseable {
         List<Function> functions();
 
         /** Prepares a launch, with one argument for each of the kernel's parameters. */
-        Execution launch(int kernel, Range range, List<Argument> arguments);
+        Execution launch(int kernel, Range range, List<Binding> arguments);
 
         void unload();
     }
@@ -94,12 +94,12 @@ interface Device extends AutoCloseable {
     }
 
     /** What a launch passes for a parameter. */
-    sealed interface Argument {
+    sealed interface Binding {
         /** A place in a buffer, or a null pointer. */
-        record Pointer(@Nullable Buffer buffer, long offset) implements Argument {}
+        record Pointer(@Nullable Buffer buffer, long offset) implements Binding {}
 
-        record Local(long bytes) implements Argument {}
+        record Local(long bytes) implements Binding {}
 
-        record Value(byte[] bytes) implements Argument {}
+        record Value(byte[] bytes) implements Binding {}
     }
 }

@@ -6,7 +6,7 @@ import static java.lang.foreign.ValueLayout.JAVA_INT;
 
 import io.queztl.gpu.Launch;
 import io.queztl.gpu.clang.BuildOptions;
-import io.queztl.gpu.opencl.Device.Argument;
+import io.queztl.gpu.opencl.Device.Binding;
 import io.queztl.gpu.opencl.Device.Function;
 import io.queztl.gpu.opencl.Device.Parameter;
 import java.lang.foreign.Arena;
@@ -178,7 +178,7 @@ final class HostModule implements Device.Module {
 
     /** A driver can neither suspend nor stop a kernel, so a launch counts as one work-group. */
     @Override
-    public Device.Execution launch(int kernel, Device.Range range, List<Argument> arguments) {
+    public Device.Execution launch(int kernel, Device.Range range, List<Binding> arguments) {
         return new Device.Execution(
                 new Launch() {
                     @Override
@@ -201,23 +201,23 @@ final class HostModule implements Device.Module {
                 1);
     }
 
-    private void execute(long kernel, Device.Range range, List<Argument> arguments) {
+    private void execute(long kernel, Device.Range range, List<Binding> arguments) {
         List<Long> parts = new ArrayList<>();
         try (Arena local = Arena.ofConfined()) {
             for (int i = 0; i < arguments.size(); i++) {
                 switch (arguments.get(i)) {
-                    case Argument.Local(long bytes) -> {
+                    case Binding.Local(long bytes) -> {
                         Refusal.require(bytes > 0 && bytes <= 1 << 20, Status.OUT_OF_RESOURCES);
                         calls.run("clSetKernelArg", kernel, i, bytes, 0);
                     }
-                    case Argument.Value(byte[] bytes) ->
+                    case Binding.Value(byte[] bytes) ->
                             calls.run(
                                     "clSetKernelArg",
                                     kernel,
                                     i,
                                     bytes.length,
                                     local.allocateFrom(JAVA_BYTE, bytes).address());
-                    case Argument.Pointer(Device.Buffer buffer, long offset) -> {
+                    case Binding.Pointer(Device.Buffer buffer, long offset) -> {
                         long object =
                                 buffer instanceof HostDevice.HostBuffer own ? own.object() : 0;
                         if (buffer != null && offset != 0) {

@@ -4,7 +4,7 @@ import io.queztl.gpu.clang.Build;
 import io.queztl.gpu.clang.BuildOptions;
 import io.queztl.gpu.clang.Clang;
 import io.queztl.gpu.clang.Source;
-import io.queztl.gpu.opencl.Device.Argument;
+import io.queztl.gpu.opencl.Device.Binding;
 import java.lang.foreign.MemorySegment;
 import java.util.ArrayList;
 import java.util.List;
@@ -206,14 +206,14 @@ final class Requests {
             range.local()[i] = in.int64();
             Refusal.require(range.global()[i] > 0, Status.INVALID_VALUE);
         }
-        List<Argument> arguments = new ArrayList<>();
+        List<Binding> arguments = new ArrayList<>();
         for (Device.Parameter parameter : module.functions().get(kernel).parameters()) {
             arguments.add(argument(in, parameter, resources));
         }
         return module.launch(kernel, range, arguments);
     }
 
-    private static Argument argument(Fields in, Device.Parameter parameter, Resources resources) {
+    private static Binding argument(Fields in, Device.Parameter parameter, Resources resources) {
         int kind =
                 switch (parameter.space()) {
                     case Device.Parameter.PRIVATE -> VALUE;
@@ -222,11 +222,11 @@ final class Requests {
                 };
         Refusal.require(in.int32() == kind, Status.INVALID_ARGUMENTS);
         if (kind != POINTER) {
-            return kind == VALUE ? new Argument.Value(in.block()) : new Argument.Local(in.int64());
+            return kind == VALUE ? new Binding.Value(in.block()) : new Binding.Local(in.int64());
         }
         int handle = in.int32();
         long offset = in.int64();
-        return new Argument.Pointer(
+        return new Binding.Pointer(
                 handle == 0 ? null : resources.buffer(handle, offset, 1), offset);
     }
 }

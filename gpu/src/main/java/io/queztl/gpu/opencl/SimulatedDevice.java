@@ -6,6 +6,7 @@ import io.queztl.gpu.Simulator;
 import io.queztl.gpu.clang.Build;
 import io.queztl.gpu.clang.Clang;
 import io.queztl.gpu.clang.Source;
+import io.queztl.gpu.device.Argument;
 import io.queztl.gpu.device.DeviceMemory;
 import io.queztl.gpu.device.GpuException;
 import io.queztl.gpu.device.Limits;
@@ -141,7 +142,7 @@ final class SimulatedDevice implements Device {
 
     private record Loaded(Program program, List<Function> functions) implements Module {
         @Override
-        public Execution launch(int kernel, Range range, List<Argument> arguments) {
+        public Execution launch(int kernel, Range range, List<Binding> arguments) {
             long[] local =
                     range.local()[0] == 0 ? NdRange.chooseLocal(range.global()) : range.local();
             NdRange items = new NdRange(range.offset(), range.global(), local);
@@ -158,13 +159,12 @@ final class SimulatedDevice implements Device {
         }
     }
 
-    private static io.queztl.gpu.device.Argument pass(Argument argument) {
+    private static Argument pass(Binding argument) {
         return switch (argument) {
-            case Argument.Pointer(Buffer buffer, long offset) ->
-                    new io.queztl.gpu.device.Argument.Buffer(
-                            buffer == null ? 0 : buffer.address() + offset);
-            case Argument.Local(long bytes) -> new io.queztl.gpu.device.Argument.Local(bytes);
-            case Argument.Value(byte[] bytes) -> new io.queztl.gpu.device.Argument.Value(bytes);
+            case Binding.Pointer(Buffer buffer, long offset) ->
+                    new Argument.Buffer(buffer == null ? 0 : buffer.address() + offset);
+            case Binding.Local(long bytes) -> new Argument.Local(bytes);
+            case Binding.Value(byte[] bytes) -> new Argument.Value(bytes);
         };
     }
 

@@ -36,11 +36,42 @@ class OpenClDriverTest {
     }
 
     @Test
-    void musl_hasEverySymbolOfTheDriver() throws Exception {
+    void programOfMusl_usesTheDriver() throws Exception {
+        Path source =
+                Files.writeString(
+                        folder.resolve("musl.c"),
+                        """
+                        #define CL_TARGET_OPENCL_VERSION 120
+                        #include <CL/cl_icd.h>
+                        #include <dlfcn.h>
+                        #include <stdio.h>
+                        int main(int count, char **words) {
+                            void *(*find)(char *) = dlsym(dlopen(words[1], RTLD_NOW), "clGetExtensionFunctionAddress");
+                            cl_icd_dispatch **platform;
+                            ((int (*)(int, void *, void *))find("clIcdGetPlatformIDsKHR"))(1, &platform, 0);
+                            cl_icd_dispatch *cl = *platform;
+                            cl_device_id device;
+                            cl->clGetDeviceIDs(0, CL_DEVICE_TYPE_GPU, 1, &device, 0);
+                            cl_context context = cl->clCreateContext(0, 1, &device, 0, 0, 0);
+                            cl_mem buffer = cl->clCreateBuffer(context, CL_MEM_COPY_HOST_PTR, 5, "musl", 0);
+                            cl_command_queue queue = cl->clCreateCommandQueue(context, device, 0, 0);
+                            return puts(cl->clEnqueueMapBuffer(queue, buffer, 1, CL_MAP_READ, 0, 5, 0, 0, 0, 0)) < 0;
+                        }
+                        """);
         try (TestGpu gpu = simulator()) {
-            TestGpu.Output output =
-                    gpu.run("/lib/ld-musl-x86_64.so.1", "--list", TestGpu.DRIVER.toString());
-            assertThat(output.status()).as(output.text()).isZero();
+            assertThat(
+                            gpu.run(
+                                            "/usr/bin/musl-gcc",
+                                            "-idirafter",
+                                            "/usr/include",
+                                            "-U__SSE__",
+                                            "-U__SSE2__",
+                                            "-U__MMX__",
+                                            source.toString())
+                                    .text())
+                    .isEmpty();
+            assertThat(gpu.run(folder + "/a.out", TestGpu.DRIVER.toString()).text())
+                    .isEqualTo("musl\n");
         }
     }
 
