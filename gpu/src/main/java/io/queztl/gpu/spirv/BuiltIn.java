@@ -1,0 +1,200 @@
+package io.queztl.gpu.spirv;
+
+import io.queztl.gpu.device.GpuException;
+import java.util.HashMap;
+import java.util.Map;
+
+/** The built-in functions of OpenCL (OpenCL Extended Instruction Set Specification). */
+public enum BuiltIn {
+    ACOS(0),
+    ACOSH(1),
+    ACOSPI(2),
+    ASIN(3),
+    ASINH(4),
+    ASINPI(5),
+    ATAN(6),
+    ATAN2(7),
+    ATANH(8),
+    ATANPI(9),
+    ATAN2PI(10),
+    CBRT(11),
+    CEIL(12),
+    COPYSIGN(13),
+    COS(14),
+    COSH(15),
+    COSPI(16),
+    ERFC(17),
+    ERF(18),
+    EXP(19),
+    EXP2(20),
+    EXP10(21),
+    EXPM1(22),
+    FABS(23),
+    FDIM(24),
+    FLOOR(25),
+    FMA(26),
+    FMAX(27),
+    FMIN(28),
+    FMOD(29),
+    FRACT(30),
+    FREXP(31),
+    HYPOT(32),
+    ILOGB(33),
+    LDEXP(34),
+    LGAMMA(35),
+    LGAMMA_R(36),
+    LOG(37),
+    LOG2(38),
+    LOG10(39),
+    LOG1P(40),
+    LOGB(41),
+    MAD(42),
+    MAXMAG(43),
+    MINMAG(44),
+    MODF(45),
+    NAN(46),
+    NEXTAFTER(47),
+    POW(48),
+    POWN(49),
+    POWR(50),
+    REMAINDER(51),
+    REMQUO(52),
+    RINT(53),
+    ROOTN(54),
+    ROUND(55),
+    RSQRT(56),
+    SIN(57),
+    SINCOS(58),
+    SINH(59),
+    SINPI(60),
+    SQRT(61),
+    TAN(62),
+    TANH(63),
+    TANPI(64),
+    TGAMMA(65),
+    TRUNC(66),
+    HALF_COS(67),
+    HALF_DIVIDE(68),
+    HALF_EXP(69),
+    HALF_EXP2(70),
+    HALF_EXP10(71),
+    HALF_LOG(72),
+    HALF_LOG2(73),
+    HALF_LOG10(74),
+    HALF_POWR(75),
+    HALF_RECIP(76),
+    HALF_RSQRT(77),
+    HALF_SIN(78),
+    HALF_SQRT(79),
+    HALF_TAN(80),
+    NATIVE_COS(81),
+    NATIVE_DIVIDE(82),
+    NATIVE_EXP(83),
+    NATIVE_EXP2(84),
+    NATIVE_EXP10(85),
+    NATIVE_LOG(86),
+    NATIVE_LOG2(87),
+    NATIVE_LOG10(88),
+    NATIVE_POWR(89),
+    NATIVE_RECIP(90),
+    NATIVE_RSQRT(91),
+    NATIVE_SIN(92),
+    NATIVE_SQRT(93),
+    NATIVE_TAN(94),
+    FCLAMP(95),
+    DEGREES(96),
+    FMAX_COMMON(97),
+    FMIN_COMMON(98),
+    MIX(99),
+    RADIANS(100),
+    STEP(101),
+    SMOOTHSTEP(102),
+    SIGN(103),
+    CROSS(104),
+    DISTANCE(105),
+    LENGTH(106),
+    NORMALIZE(107),
+    FAST_DISTANCE(108),
+    FAST_LENGTH(109),
+    FAST_NORMALIZE(110),
+    S_ABS(141),
+    S_ABS_DIFF(142),
+    S_ADD_SAT(143),
+    U_ADD_SAT(144),
+    S_HADD(145),
+    U_HADD(146),
+    S_RHADD(147),
+    U_RHADD(148),
+    S_CLAMP(149),
+    U_CLAMP(150),
+    CLZ(151),
+    CTZ(152),
+    S_MAD_HI(153),
+    U_MAD_SAT(154),
+    S_MAD_SAT(155),
+    S_MAX(156),
+    U_MAX(157),
+    S_MIN(158),
+    U_MIN(159),
+    S_MUL_HI(160),
+    ROTATE(161),
+    S_SUB_SAT(162),
+    U_SUB_SAT(163),
+    U_UPSAMPLE(164),
+    S_UPSAMPLE(165),
+    POPCOUNT(166),
+    S_MAD24(167),
+    U_MAD24(168),
+    S_MUL24(169),
+    U_MUL24(170),
+    VLOADN(171),
+    VSTOREN(172),
+    VLOAD_HALF(173),
+    VLOAD_HALFN(174),
+    VSTORE_HALF(175),
+    VSTORE_HALF_R(176),
+    VSTORE_HALFN(177),
+    VSTORE_HALFN_R(178),
+    VLOADA_HALFN(179),
+    VSTOREA_HALFN(180),
+    VSTOREA_HALFN_R(181),
+    SHUFFLE(182),
+    SHUFFLE2(183),
+    PRINTF(184),
+    PREFETCH(185),
+    BITSELECT(186),
+    SELECT(187),
+    U_ABS(201),
+    U_ABS_DIFF(202),
+    U_MUL_HI(203),
+    U_MAD_HI(204);
+
+    private static final Map<Integer, BuiltIn> BY_NUMBER = new HashMap<>();
+
+    static {
+        for (BuiltIn function : values()) {
+            BY_NUMBER.put(function.number, function);
+        }
+    }
+
+    /** Its number in a module. */
+    public final int number;
+
+    BuiltIn(int number) {
+        this.number = number;
+    }
+
+    /** The function that has a number. */
+    public static BuiltIn of(int number) {
+        BuiltIn function = BY_NUMBER.get(number);
+        if (function == null) {
+            throw new GpuException("unknown built-in function " + number);
+        }
+        return function;
+    }
+
+    /** Whether its number is in the range of two others, both included. */
+    public boolean between(BuiltIn first, BuiltIn last) {
+        return number >= first.number && number <= last.number;
+    }
+}
