@@ -2,6 +2,7 @@ package io.queztl.gpu;
 
 import static io.queztl.gpu.device.GpuException.require;
 
+import io.queztl.gpu.compile.CompiledKernel;
 import io.queztl.gpu.device.Argument;
 import io.queztl.gpu.device.Limits;
 import io.queztl.gpu.device.NdRange;
@@ -64,15 +65,23 @@ public final class Kernel {
 
     private synchronized Translated translated() {
         if (translated == null) {
-            Translation.Result result = program.translate(entry.function(), false);
+            Engine engine = program.simulator.engine();
+            Translation.Result result =
+                    program.translate(entry.function(), engine != Engine.INTERPRETER);
             Graph graph = result.graph();
-            translated =
-                    new Translated(new Interpreter(graph), result.localBytes(), graph.privateBytes);
+            Executable executable =
+                    engine == Engine.INTERPRETER || graph.irreducible
+                            ? new Interpreter(graph)
+                            : new CompiledKernel(graph, engine.lanes(), program.memory.size());
+            translated = new Translated(executable, result.localBytes(), graph.privateBytes);
         }
         return translated;
     }
 
-    /** Checks the range and the arguments, and returns a launch that has not begun. */
+    /**
+     * Checks the range and the arguments, compiles the kernel if need be, and returns a launch that
+     * has not begun.
+     */
     public Launch launch(NdRange range, List<Argument> arguments) {
         int[] inputs = new int[Inputs.COUNT];
         inputs[Inputs.DIMENSIONS] = range.dimensions();
@@ -117,7 +126,8 @@ public final class Kernel {
             require(fits, "argument " + i + " has a wrong kind or size");
             input += Translation.words(parameter);
         }
-        return new Launch(
+        translated().executable.prepare(range);
+        return new SimulatedLaunch(
                 program.simulator, program.memory, translated().executable, range, inputs);
     }
 }

@@ -1,217 +1,25 @@
 package io.queztl.gpu;
 
-import static io.queztl.gpu.device.GpuException.require;
-
-import io.queztl.gpu.device.DeviceMemory;
-import io.queztl.gpu.device.Limits;
 import io.queztl.gpu.device.NdRange;
-import io.queztl.gpu.ir.Executable;
-import io.queztl.gpu.ir.Executor;
-import io.queztl.gpu.ir.HostCall.Environment;
-import java.io.ByteArrayOutputStream;
-import java.lang.foreign.Arena;
-import java.lang.foreign.MemorySegment;
-import java.util.ArrayList;
-import java.util.List;
-import java.util.concurrent.locks.Condition;
-import java.util.concurrent.locks.ReentrantLock;
-import org.jspecify.annotations.Nullable;
 
-/**
- * One execution of a kernel. Host threads take batches of work-groups in the order of their
- * numbers, so that one number says how far a suspended launch has come. Thread-safe.
- */
-public final class Launch {
-    /** Batches grow until they take about this long. */
-    private static final long BATCH_NANOS = 50_000;
-
-    /** Each host thread's local memory. */
-    private static final ThreadLocal<MemorySegment> LOCAL =
-            ThreadLocal.withInitial(() ->
-                    Arena.ofAuto().allocate(Limits.LOCAL_WINDOW + Limits.GUARD, Limits.ALIGNMENT));
-
-    private final Simulator simulator;
-    private final DeviceMemory memory;
-    private final Executable executable;
-    private final NdRange range;
-    private final int[] inputs;
-    private final ByteArrayOutputStream output = new ByteArrayOutputStream();
-
-    private final ReentrantLock lock = new ReentrantLock();
-    private final Condition idle = lock.newCondition();
-    private final List<Executor> executors = new ArrayList<>();
-    private long begin;
-    private long next;
-    private long firstIncomplete = Long.MAX_VALUE;
-    private int workers;
-    private boolean running;
-    private boolean suspended;
-    private boolean stopped;
-    private @Nullable RuntimeException failure;
-
-    private record Batch(long first, int count) {}
-
-    Launch(
-            Simulator simulator,
-            DeviceMemory memory,
-            Executable executable,
-            NdRange range,
-            int[] inputs) {
-        this.simulator = simulator;
-        this.memory = memory;
-        this.executable = executable;
-        this.range = range;
-        this.inputs = inputs;
-    }
-
+/** One execution of a kernel. */
+public interface Launch {
     /**
      * Runs the work-groups from a number on. One thread at a time may call it.
      *
      * @return the first work-group that is not complete; {@link NdRange#groups()} if all are
-     * @throws GpuException if the kernel is too large for the engine
      */
-    public long run(long firstGroup) {
-        require(firstGroup >= 0 && firstGroup <= range.groups(), "no such work-group");
-        locked(() -> {
-            begin = firstGroup;
-            next = firstGroup;
-            running = true;
-        });
-        Runnable helper = this::work;
-        long helpers = Math.min(simulator.threads(), range.groups() - firstGroup) - 1;
-        for (int i = 0; i < helpers; i++) {
-            simulator.helpers().execute(helper);
-        }
-        try {
-            work();
-        } finally {
-            for (int i = 0; i < helpers; i++) {
-                simulator.helpers().remove(helper);
-            }
-            locked(this::awaitHelpers);
-        }
-        if (failure != null) {
-            throw failure;
-        }
-        return Math.min(next, firstIncomplete);
-    }
-
-    private void awaitHelpers() {
-        running = false;
-        while (workers > 0) {
-            idle.awaitUninterruptibly();
-        }
-        suspended = false;
-    }
+    long run(long firstGroup);
 
     /**
      * Makes {@link #run} return once the work-groups that have begun are complete. If it is not
      * running, that holds for its next call. Each call completes at least one work-group.
      */
-    public void suspend() {
-        locked(() -> suspended = true);
-    }
+    void suspend();
 
     /** Makes {@link #run} return at once, for good; work-groups are left incomplete. */
-    public void stop() {
-        locked(() -> {
-            stopped = true;
-            executors.forEach(Executor::stop);
-        });
-    }
+    void stop();
 
     /** Takes what the kernel has printed. */
-    public byte[] takeOutput() {
-        synchronized (output) {
-            byte[] bytes = output.toByteArray();
-            output.reset();
-            return bytes;
-        }
-    }
-
-    private void print(byte[] bytes) {
-        synchronized (output) {
-            output.write(bytes, 0, Math.min(bytes.length, Limits.PRINTF_BYTES - output.size()));
-        }
-    }
-
-    private void work() {
-        if (!join()) {
-            return;
-        }
-        Environment environment = new Environment(memory.window(), LOCAL.get(), this::print);
-        try (Executor executor = executable.newExecutor(range, inputs, environment)) {
-            locked(() -> executors.add(executor));
-            try {
-                runBatches(executor);
-            } finally {
-                locked(() -> executors.remove(executor));
-            }
-        } catch (RuntimeException e) {
-            locked(() -> failure = e);
-            stop();
-        } finally {
-            locked(() -> {
-                workers--;
-                idle.signalAll();
-            });
-        }
-    }
-
-    private boolean join() {
-        lock.lock();
-        try {
-            workers += running ? 1 : 0;
-            return running;
-        } finally {
-            lock.unlock();
-        }
-    }
-
-    private void runBatches(Executor executor) {
-        int size = 1;
-        for (Batch batch; (batch = take(size)) != null; ) {
-            long first = batch.first;
-            long row = first / range.groups(0);
-            long start = System.nanoTime();
-            if (!executor.run(
-                    (int) (first % range.groups(0)),
-                    (int) (row % range.groups(1)),
-                    (int) (row / range.groups(1)),
-                    batch.count)) {
-                locked(() -> firstIncomplete = Math.min(firstIncomplete, first));
-            }
-            long nanos = System.nanoTime() - start;
-            simulator.addBusyNanos(nanos);
-            size =
-                    Math.clamp(
-                            batch.count * BATCH_NANOS / Math.max(nanos, 1),
-                            1,
-                            Math.min(4 * size, 1 << 16));
-        }
-    }
-
-    private @Nullable Batch take(int most) {
-        lock.lock();
-        try {
-            if (suspended && next > begin || stopped || next == range.groups()) {
-                return null;
-            }
-            Batch batch =
-                    new Batch(next, (int) Math.min(most, range.groups(0) - next % range.groups(0)));
-            next += batch.count;
-            return batch;
-        } finally {
-            lock.unlock();
-        }
-    }
-
-    private void locked(Runnable action) {
-        lock.lock();
-        try {
-            action.run();
-        } finally {
-            lock.unlock();
-        }
-    }
+    byte[] takeOutput();
 }

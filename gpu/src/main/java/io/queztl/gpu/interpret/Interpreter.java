@@ -55,12 +55,19 @@ public final class Interpreter implements Executable {
     }
 
     @Override
-    public Executor newExecutor(NdRange range, int[] inputs, Environment environment) {
-        int atOnce = hasBarrier ? range.groupItems() : 1;
+    public void prepare(NdRange range) {
         require(
-                (long) atOnce * initial.length <= MOST_VALUES,
+                (long) itemsAtOnce(range) * initial.length <= MOST_VALUES,
                 "the kernel is too large for the interpreter; use smaller work-groups");
-        return new Group(range, inputs, environment, atOnce);
+    }
+
+    @Override
+    public Executor newExecutor(NdRange range, int[] inputs, Environment environment) {
+        return new Group(range, inputs, environment, itemsAtOnce(range));
+    }
+
+    private int itemsAtOnce(NdRange range) {
+        return hasBarrier ? range.groupItems() : 1;
     }
 
     /** The state of a work-item. */
@@ -201,8 +208,5 @@ public final class Interpreter implements Executable {
         public void stop() {
             stopped = true;
         }
-
-        @Override
-        public void close() {}
     }
 }

@@ -1,7 +1,7 @@
 package io.queztl.gpu.ir;
 
-/** Runs the work-groups of one launch on one host thread. */
-public interface Executor extends AutoCloseable {
+/** Runs the work-groups of one launch on the host thread that created it. */
+public interface Executor {
     /**
      * Runs neighbouring work-groups, from an id on along the first dimension.
      *
@@ -9,9 +9,6 @@ public interface Executor extends AutoCloseable {
      */
     boolean run(int x, int y, int z, int count);
 
-    /** Makes {@link #run} return soon, now and later. Any thread may call it until the close. */
+    /** Makes {@link #run} return soon, now and later. Any thread may call it. */
     void stop();
-
-    @Override
-    void close();
 }

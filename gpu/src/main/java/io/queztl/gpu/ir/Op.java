@@ -13,6 +13,10 @@ public enum Op {
     /** The work-item's place in its group, in the dimension that the immediate names. */
     LOCAL_ID,
     GROUP_ID,
+    /** For the compiler: the work-item's place in its row. */
+    LANE,
+    /** For the compiler: the number of the first work-item of the row whose coroutine runs. */
+    ROW,
     /** The address of the private variable that the immediate names. */
     OBJECT,
     /** One operand for each predecessor of its block. */

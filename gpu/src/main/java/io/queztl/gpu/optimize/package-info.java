@@ -1,0 +1,2 @@
+/** Passes over the intermediate form that prepare it for the compiler. */
+package io.queztl.gpu.optimize;

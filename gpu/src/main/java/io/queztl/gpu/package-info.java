@@ -1,0 +1,2 @@
+/** The simulator: it loads SPIR-V programs and runs their kernels on host threads. */
+package io.queztl.gpu;

@@ -1,0 +1,2 @@
+/** A checking reader of SPIR-V. */
+package io.queztl.gpu.spirv;
