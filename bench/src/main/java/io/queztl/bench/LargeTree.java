@@ -45,9 +45,7 @@ record LargeTree(Path root) {
     private static void install(Path tree, Path work, Consumer<String> progress)
             throws IOException, InterruptedException {
         progress.accept("setting up the packages");
-        for (String mountPoint : List.of("bench", "dev", "proc", "sys", "tmp")) {
-            Files.createDirectories(tree.resolve(mountPoint));
-        }
+        addMountPoints(tree);
         Files.write(work.resolve("setup"), GuestImage.resource("large", "setup"));
         try {
             Tool.run(HostRoot.command(tree, work, 0, 2, "/bin/bash", "/bench/setup"));
@@ -58,6 +56,18 @@ record LargeTree(Path root) {
                     e);
         }
         progress.accept("writing them to a disk");
+        addDisk(tree, work);
+    }
+
+    /** Creates the folders that a guest's init mounts on. */
+    static void addMountPoints(Path tree) throws IOException {
+        for (String mountPoint : List.of("bench", "dev", "proc", "sys", "tmp")) {
+            Files.createDirectories(tree.resolve(mountPoint));
+        }
+    }
+
+    /** Puts a disk with a tree's contents into the tree. */
+    static void addDisk(Path tree, Path work) throws IOException, InterruptedException {
         Path disk = work.resolve(DISK);
         String mke2fs = Tool.exists("mke2fs") ? "mke2fs" : "/sbin/mke2fs";
         Tool.run(

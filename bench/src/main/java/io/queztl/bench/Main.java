@@ -77,6 +77,10 @@ public final class Main {
     }
 
     private static void list(List<String> words) {
+        if (words.contains("--gpu")) {
+            GpuItem.ALL.forEach(item -> System.out.println(item.name()));
+            return;
+        }
         boolean io = words.contains("--io");
         boolean rbd = words.contains("--rbd");
         if (!words.contains("--large")) {
@@ -108,6 +112,11 @@ public final class Main {
         if (options.migrate()) {
             return migrations();
         }
+        if (options.gpu()) {
+            warnIfBusy();
+            GpuBench bench = new GpuBench(options, folder);
+            return conclude(printed(bench.run(cache)), bench.figures());
+        }
         List<Item> items = Suite.selected(options);
         List<String> boots = new ArrayList<>(Suite.selectedBoots(options));
         OwnKernel own = KernelStore.of(new Home(System.getenv())).find(null);
@@ -136,6 +145,11 @@ public final class Main {
                 problems.addAll(report.problems());
             }
         }
+        return conclude(problems, figures);
+    }
+
+    /** Writes the figures if the options ask for it, and returns the exit status. */
+    private int conclude(List<String> problems, Map<String, Object> figures) throws IOException {
         Path json = options.json();
         if (json != null && !figures.isEmpty()) {
             Files.writeString(json, Json.write(figures) + "\n");

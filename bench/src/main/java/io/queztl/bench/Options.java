@@ -27,6 +27,7 @@ import org.jspecify.annotations.Nullable;
  * @param restore measure how quickly saved guests are restored instead
  * @param exits measure what exits from KVM cost instead
  * @param migrate measure live migrations instead
+ * @param gpu measure the GPU's simulator instead
  * @param soakMinutes how long to repeat the suite under Queztl; 0 to compare instead
  * @param verbose print what the guests print
  */
@@ -45,6 +46,7 @@ record Options(
         boolean restore,
         boolean exits,
         boolean migrate,
+        boolean gpu,
         int soakMinutes,
         boolean verbose) {
     static final String USAGE =
@@ -63,6 +65,8 @@ record Options(
               --restore         how soon saved guests of 256 MiB and 1 GiB go on
               --exits           what it costs that a guest under KVM reaches a device, beside a C program
               --migrate         live migrations of idle and busy guests of 512 MiB and 4 GiB
+              --gpu             OpenCL kernels on the GPU's simulator, beside PoCL on the host and,
+                                unless --quick, in a guest
               --only REGEX      only the items whose names it matches somewhere
               --quick           one repeat, a quarter of the work, short warm-ups; large programs
                                 only with --large
@@ -101,6 +105,7 @@ record Options(
         boolean restore = false;
         boolean exits = false;
         boolean migrate = false;
+        boolean gpu = false;
         int soak = 0;
         boolean verbose = false;
         List<String> left = new ArrayList<>(arguments);
@@ -113,6 +118,7 @@ record Options(
                 case "--restore" -> restore = true;
                 case "--exits" -> exits = true;
                 case "--migrate" -> migrate = true;
+                case "--gpu" -> gpu = true;
                 case "--quick" -> quick = true;
                 case "--repeats" -> repeats = number(option, value(option, left));
                 case "--small" -> small = true;
@@ -127,8 +133,9 @@ record Options(
             }
         }
         boolean kinds =
-                Stream.of(io, rbd, restore, migrate, soak > 0).filter(chosen -> chosen).count() > 1;
-        boolean programs = !(io || rbd || restore || migrate || exits);
+                Stream.of(io, rbd, restore, migrate, gpu, soak > 0).filter(chosen -> chosen).count()
+                        > 1;
+        boolean programs = !(io || rbd || restore || migrate || gpu || exits);
         if (!small && !large) {
             large = programs && !quick && soak == 0;
             small = true;
@@ -156,6 +163,7 @@ record Options(
                 restore,
                 exits,
                 migrate,
+                gpu,
                 soak,
                 verbose);
     }
