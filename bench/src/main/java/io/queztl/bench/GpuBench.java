@@ -18,7 +18,8 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * {@code ./dev bench --gpu}: the GPU's simulator beside PoCL's CPU device, on the host and in a
- * guest of Queztl, with one and two threads. Each figure is the best of some runs.
+ * guest of Queztl, with one and two threads. Each wall time is the best of the repeats, which go on
+ * for at least a second.
  */
 final class GpuBench {
     private static final String POCL = "/etc/OpenCL/vendors/pocl.icd";
@@ -70,7 +71,7 @@ final class GpuBench {
                         "-lOpenCL",
                         "-lm"));
         GpuSimulator simulator = new GpuSimulator(source, folder);
-        int repeats = 5 * options.repeats();
+        int repeats = options.repeats();
         List<Map<String, GpuItem.Result>> guest = options.quick() ? List.of() : inGuest(cache);
         for (int i = 0; i < THREADS.size(); i++) {
             int threads = THREADS.get(i);

@@ -22,8 +22,8 @@ record GpuItem(String name, int n, int globalX, int globalY, int localX, int loc
                     new GpuItem("convolution", 2048, 2048, 2048, 16, 16));
 
     /**
-     * What a device has made of an item: a weighted sum of the output, and the least times of a run
-     * in seconds.
+     * What a device has made of an item: a weighted sum of the output, and the least wall time and
+     * the mean CPU time of a run in seconds.
      */
     record Result(double checksum, double wall, double cpu) {}
 

@@ -106,15 +106,16 @@ final class GpuSimulator {
             sum += Math.abs((double) output.getAtIndex(JAVA_FLOAT, i)) * (1 + i % 7);
         }
         long wall = Long.MAX_VALUE;
-        long cpu = Long.MAX_VALUE;
-        for (int i = 0; i < repeats; i++) {
-            long cpuBefore = cpuNanos();
+        long cpuBefore = cpuNanos();
+        int runs = 0;
+        for (long start = System.nanoTime();
+                runs < repeats || System.nanoTime() - start < 1e9;
+                runs++) {
             long wallBefore = System.nanoTime();
             run.run();
             wall = Math.min(wall, System.nanoTime() - wallBefore);
-            cpu = Math.min(cpu, cpuNanos() - cpuBefore);
         }
-        return new GpuItem.Result(sum, wall / 1e9, cpu / 1e9);
+        return new GpuItem.Result(sum, wall / 1e9, (cpuNanos() - cpuBefore) / 1e9 / runs);
     }
 
     /** Of all threads but the JVM's compilers and collector. */

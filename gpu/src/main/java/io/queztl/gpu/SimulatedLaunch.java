@@ -23,7 +23,7 @@ import org.jspecify.annotations.Nullable;
  */
 final class SimulatedLaunch implements Launch {
     /** Batches grow until they take about this long. */
-    private static final long BATCH_NANOS = 50_000;
+    private static final long BATCH_NANOS = 1_000_000;
 
     /** Each host thread's local memory. */
     private static final ThreadLocal<MemorySegment> LOCAL =
@@ -180,7 +180,7 @@ final class SimulatedLaunch implements Launch {
                     Math.clamp(
                             batch.count * BATCH_NANOS / Math.max(nanos, 1),
                             1,
-                            Math.min(4 * size, 1 << 16));
+                            Math.min(16 * size, 1 << 20));
         }
     }
 
@@ -190,8 +190,10 @@ final class SimulatedLaunch implements Launch {
             if (suspended && next > begin || stopped || next == range.groups()) {
                 return null;
             }
-            Batch batch =
-                    new Batch(next, (int) Math.min(most, range.groups(0) - next % range.groups(0)));
+            // Batches shrink toward the end, so that the threads finish together.
+            long share = Math.ceilDiv(range.groups() - next, 2 * simulator.threads() - 1);
+            long inLine = range.groups(0) - next % range.groups(0);
+            Batch batch = new Batch(next, (int) Math.min(most, Math.min(share, inLine)));
             next += batch.count;
             return batch;
         } finally {

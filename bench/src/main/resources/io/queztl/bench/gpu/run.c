@@ -1,7 +1,7 @@
 /*
  * Times kernels on the first OpenCL device; GpuBench does the same on the simulator.
  * usage: run SOURCE FLOATS REPEATS [KERNEL N GLOBAL_X GLOBAL_Y LOCAL_X LOCAL_Y]...
- * Prints for each kernel: GPU NAME CHECKSUM LEAST_WALL_SECONDS LEAST_CPU_SECONDS
+ * Prints for each kernel: GPU NAME CHECKSUM LEAST_WALL_SECONDS MEAN_CPU_SECONDS
  */
 #define CL_TARGET_OPENCL_VERSION 120
 #include <CL/cl.h>
@@ -59,15 +59,17 @@ int main(int count, char **words) {
         /* The first run compiles the kernel, and gives the result. */
         CALL(clEnqueueNDRangeKernel, queue, kernel, 2, NULL, global, local, 0, NULL, NULL);
         CALL(clEnqueueReadBuffer, queue, out, CL_TRUE, 0, bytes, data, 0, NULL, NULL);
-        double sum = 0, wall = INFINITY, cpu = INFINITY;
+        double sum = 0, wall = INFINITY;
         for (size_t i = 0; i < floats; i++) sum += fabs(data[i]) * (1 + i % 7);
-        for (int left = atoi(words[3]); left > 0; left--) {
-            double wallBefore = now(CLOCK_MONOTONIC), cpuBefore = now(CLOCK_PROCESS_CPUTIME_ID);
+        double cpuBefore = now(CLOCK_PROCESS_CPUTIME_ID);
+        int runs = 0;
+        for (double end = now(CLOCK_MONOTONIC) + 1; runs < atoi(words[3]) || now(CLOCK_MONOTONIC) < end; runs++) {
+            double wallBefore = now(CLOCK_MONOTONIC);
             CALL(clEnqueueNDRangeKernel, queue, kernel, 2, NULL, global, local, 0, NULL, NULL);
             CALL(clFinish, queue);
             wall = fmin(wall, now(CLOCK_MONOTONIC) - wallBefore);
-            cpu = fmin(cpu, now(CLOCK_PROCESS_CPUTIME_ID) - cpuBefore);
         }
+        double cpu = (now(CLOCK_PROCESS_CPUTIME_ID) - cpuBefore) / runs;
         printf("GPU %s %.17g %.9f %.9f\n", item[0], sum, wall, cpu);
         fflush(stdout);
     }

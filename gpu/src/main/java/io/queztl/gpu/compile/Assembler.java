@@ -55,6 +55,7 @@ final class Assembler {
     private final List<Reference> references = new ArrayList<>();
     private byte[] bytes = new byte[4096];
     private int size;
+    private int scalarEvents;
 
     /** A place in the code. */
     static final class Label {
@@ -92,7 +93,15 @@ final class Assembler {
         return size;
     }
 
+    /**
+     * A number that stays the same only while the code leaves all general registers as they are.
+     */
+    int scalarEvents() {
+        return scalarEvents;
+    }
+
     void bind(Label label) {
+        scalarEvents++;
         label.offset = size;
     }
 
@@ -140,6 +149,7 @@ final class Assembler {
 
     /** Puts the address of a label into rax. */
     void addressOf(Label label) {
+        scalarEvents++;
         emit(0x48, 0x8d, 0x05);
         distance(label);
     }
@@ -155,6 +165,7 @@ final class Assembler {
     }
 
     private void scalar(int wide, int opcode, int register, Operand operand) {
+        scalarEvents++;
         int rex = wide | register >> 3 << 2 | extensions(operand);
         // The prefix also makes byte stores mean sil and dil.
         if (rex != 0 || opcode == 0x88) {
@@ -221,6 +232,7 @@ final class Assembler {
 
     /** Moves between a general register and the first lane of a vector. */
     void moveLane(Mnemonic opcode, int vector, Operand general) {
+        scalarEvents++;
         if (evex) {
             evex(opcode, 0, vector, 0, general, NONE, 0);
         } else {

@@ -31,6 +31,8 @@ public final class CompiledKernel implements Executable {
      * @param privateBytes the size of the private variables of a row
      * @param frameBytes the size of the rest of a frame
      * @param coroutines whether each row has a frame of its own
+     * @param streaming whether groups are flat and have no loop, in which one could wait for
+     *     another
      */
     record Variant(
             RowLayout layout,
@@ -39,6 +41,7 @@ public final class CompiledKernel implements Executable {
             int privateBytes,
             int frameBytes,
             boolean coroutines,
+            boolean streaming,
             List<HostCall> calls) {}
 
     /**
@@ -90,6 +93,7 @@ public final class CompiledKernel implements Executable {
                 privateBytes,
                 frameBytes,
                 graph.contains(Op.BARRIER),
+                layout.flat() && !graph.dominators().hasLoop(),
                 graph.calls);
     }
 }

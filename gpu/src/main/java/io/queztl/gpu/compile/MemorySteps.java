@@ -6,12 +6,14 @@ import io.queztl.gpu.compile.Operand.Immediate;
 import io.queztl.gpu.compile.Operand.Register;
 import io.queztl.gpu.device.Limits;
 import io.queztl.gpu.ir.Space;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.function.Consumer;
 
 /**
  * Every access of a kernel to memory. This class alone confines kernels: each step cuts its address
  * to the window of its memory in a scratch register, right before the access, and adds at most a
- * vector's size, which the guard covers. So no value in any allocated register leads outside.
+ * small constant, which the guard covers. So no value in any allocated register leads outside.
  *
  * <p>All of a window can be read, so loads need no mask.
  */
@@ -21,6 +23,9 @@ final class MemorySteps {
     private static final int RDX = Assembler.RDX;
     private static final int MASK = VectorSteps.MASK;
     private static final int NONE = Assembler.NONE;
+
+    /** How far behind a cut address an access may be, so that the margin keeps it correct. */
+    private static final int NEAR = Limits.MARGIN / 2;
 
     private final Steps steps;
     private final Assembler code;
@@ -32,6 +37,13 @@ final class MemorySteps {
     private final int indexes;
 
     private final int scratch;
+
+    /** What rax and rcx hold, unless other scalar code or a label has come since {@link #cutAt}. */
+    private final List<Cut> cuts = new ArrayList<>();
+
+    private int cutAt;
+
+    private record Cut(int register, Operand address, Access access) {}
 
     /** An access of 1, 2 or 4 bytes in each lane, at a displacement from its address. */
     record Access(Space space, int bytes, int displacement) {}
@@ -71,18 +83,37 @@ final class MemorySteps {
         if (address instanceof Immediate(int value)) {
             return place(space, -1, (value + access.displacement & wrap(space)) * spread);
         }
-        if (address instanceof Register(int number)) {
-            code.scalar(0x8d, RAX, new Address(number, access.displacement)); // lea
-        } else {
-            code.move(RAX, address);
-            code.arithmetic(Assembler.ADD, RAX, new Immediate(access.displacement));
+        if (code.scalarEvents() != cutAt) {
+            cuts.clear();
         }
-        code.arithmetic(Assembler.AND, RAX, new Immediate(wrap(space)));
+        for (Cut cut : cuts) {
+            int further = access.displacement - cut.access.displacement;
+            if (cut.address.equals(address)
+                    && cut.access.space == space
+                    && space != Space.PRIVATE
+                    && further >= 0
+                    && further <= NEAR) {
+                return place(space, cut.register, further);
+            }
+        }
+        int register = !cuts.isEmpty() && cuts.getLast().register == RAX ? RCX : RAX;
+        if (address instanceof Register(int number)) {
+            code.scalar(0x8d, register, new Address(number, access.displacement)); // lea
+        } else {
+            code.move(register, address);
+            code.arithmetic(Assembler.ADD, register, new Immediate(access.displacement));
+        }
+        code.arithmetic(Assembler.AND, register, new Immediate(wrap(space)));
         if (spread > 1) {
-            code.scalar(0xc1, 4, new Register(RAX)); // shl
+            code.scalar(0xc1, 4, new Register(register)); // shl
             code.emit(Integer.numberOfTrailingZeros(spread));
         }
-        return place(space, RAX, 0);
+        cuts.removeIf(cut -> cut.register == register);
+        if (address instanceof Register) {
+            cuts.add(new Cut(register, address, access));
+        }
+        cutAt = code.scalarEvents();
+        return place(space, register, 0);
     }
 
     /** Cuts a vector of addresses into the register for indexes. */

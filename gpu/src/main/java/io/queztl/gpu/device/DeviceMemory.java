@@ -76,7 +76,8 @@ public final class DeviceMemory implements AutoCloseable {
     public synchronized OptionalLong allocate(long bytes) {
         if (bytes > 0 && bytes <= size) {
             for (Map.Entry<Long, Long> gap : free.entrySet()) {
-                long address = gap.getKey();
+                // Streams whose offsets in a page differ a little slow each other down.
+                long address = bytes < PAGE ? gap.getKey() : gap.getKey() + 4095 & -4096;
                 if (gap.getValue() >= bytes && allocateAt(address, bytes)) {
                     return OptionalLong.of(address);
                 }

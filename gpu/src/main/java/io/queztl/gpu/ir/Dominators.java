@@ -5,6 +5,7 @@ import static io.queztl.gpu.device.GpuException.require;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
+import java.util.stream.IntStream;
 
 /**
  * The order and the dominator tree of a flow graph whose entry is 0 (Cooper, Harvey and Kennedy, "A
@@ -61,6 +62,13 @@ public final class Dominators {
     public boolean dominates(int a, int b) {
         int distance = first[place[b]] - first[place[a]];
         return distance >= 0 && distance < size[place[a]];
+    }
+
+    /** Whether any edge leads backward. */
+    public boolean hasLoop() {
+        return IntStream.of(order)
+                .anyMatch(
+                        from -> IntStream.of(successors[from]).anyMatch(to -> retreats(from, to)));
     }
 
     /** Whether each loop has one entry. */

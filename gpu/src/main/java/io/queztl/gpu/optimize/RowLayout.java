@@ -17,8 +17,13 @@ public record RowLayout(int lanes, Fill fill, boolean flat) {
     /** The id behind the last group, in the first dimension. */
     public static final int END_GROUP = FIRST_GROUP + 3;
 
+    /**
+     * The distance from a group to the next one that runs; those between have their turns later.
+     */
+    public static final int GROUP_STEP = END_GROUP + 1;
+
     /** The number of lanes in all rows of a group. */
-    static final int SLOTS = END_GROUP + 1;
+    static final int SLOTS = GROUP_STEP + 1;
 
     /** The number of lanes from one line of the group to the next. */
     static final int PITCH = SLOTS + 1;

@@ -73,7 +73,11 @@ final class RowLoops extends Rewriter {
         Node endGroup = input(RowLayout.END_GROUP);
         Variable row = new Variable(false);
         Variable expected = new Variable(false);
-        write(group, input(RowLayout.FIRST_GROUP));
+        Variable start = new Variable(false);
+        Node step = input(RowLayout.GROUP_STEP);
+        write(start, input(RowLayout.FIRST_GROUP));
+        Block passes = beginLoop();
+        write(group, read(start));
         Block groups = beginLoop();
         write(row, word(0));
         Block rows = coroutines ? groups : beginLoop();
@@ -104,8 +108,11 @@ final class RowLoops extends Rewriter {
             write(row, op(Op.ADD, read(row), layout.lanes()));
             endLoop(rows, op(Op.UNSIGNED_LESS, read(row), slots));
         }
-        write(group, op(Op.ADD, read(group), 1));
-        endLoop(groups, op(Op.UNSIGNED_LESS, read(group), endGroup));
+        Node left = sub(endGroup, read(group));
+        write(group, add(read(group), step));
+        endLoop(groups, op(Op.UNSIGNED_LESS, step, left));
+        write(start, op(Op.ADD, read(start), 1));
+        endLoop(passes, op(Op.UNSIGNED_LESS, sub(read(start), input(RowLayout.FIRST_GROUP)), step));
     }
 
     private Block beginLoop() {
