@@ -66,8 +66,7 @@ public final class Kernel {
     private synchronized Translated translated() {
         if (translated == null) {
             Engine engine = program.simulator.engine();
-            Translation.Result result =
-                    program.translate(entry.function(), engine != Engine.INTERPRETER);
+            Translation.Result result = program.translate(entry.function());
             Graph graph = result.graph();
             Executable executable =
                     engine == Engine.INTERPRETER || graph.irreducible

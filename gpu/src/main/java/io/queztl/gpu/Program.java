@@ -4,8 +4,10 @@ import static io.queztl.gpu.device.GpuException.require;
 
 import io.queztl.gpu.device.DeviceMemory;
 import io.queztl.gpu.device.GpuException;
+import io.queztl.gpu.ir.Graph;
 import io.queztl.gpu.lower.Constants;
 import io.queztl.gpu.lower.Translation;
+import io.queztl.gpu.optimize.Optimizer;
 import io.queztl.gpu.spirv.SpirvModule;
 import java.util.ArrayList;
 import java.util.Collections;
@@ -20,6 +22,7 @@ public final class Program implements AutoCloseable {
     private final Constants constants;
     private final List<Kernel> kernels = new ArrayList<>();
     private final long address;
+    private long nodes;
     private boolean closed;
 
     Program(Simulator simulator, SpirvModule module, DeviceMemory memory) {
@@ -60,8 +63,19 @@ public final class Program implements AutoCloseable {
         return Collections.unmodifiableList(module.strings());
     }
 
-    synchronized Translation.Result translate(int function, boolean simplify) {
-        return Translation.translate(module, constants, function, simplify);
+    /** Translates a kernel, and optimizes it if it will be compiled. */
+    synchronized Translation.Result translate(int function) {
+        require(!closed, "the program is closed");
+        boolean compiled = simulator.engine() != Engine.INTERPRETER;
+        Translation.Result result = Translation.translate(module, constants, function, compiled);
+        Graph graph =
+                compiled && !result.graph().irreducible
+                        ? Optimizer.simplify(result.graph())
+                        : result.graph();
+        long size = graph.nodeCount() + 4L * graph.blocks.size();
+        simulator.keepNodes(size);
+        nodes += size;
+        return new Translation.Result(graph, result.localBytes());
     }
 
     /** Frees the program's constants. Its launches must have returned. */
@@ -69,6 +83,7 @@ public final class Program implements AutoCloseable {
     public synchronized void close() {
         if (!closed) {
             closed = true;
+            simulator.keepNodes(-nodes);
             memory.free(address);
         }
     }

@@ -1,6 +1,7 @@
 package io.queztl.gpu;
 
 import io.queztl.gpu.device.DeviceMemory;
+import io.queztl.gpu.device.GpuException;
 import io.queztl.gpu.device.Limits;
 import io.queztl.gpu.spirv.SpirvModule;
 import java.util.concurrent.LinkedBlockingQueue;
@@ -13,10 +14,16 @@ import java.util.concurrent.atomic.AtomicLong;
  * that all launches share. Thread-safe.
  */
 public final class Simulator implements AutoCloseable {
+    /**
+     * The most nodes in the translated kernels of all programs; calls can multiply a small module.
+     */
+    private static final long MOST_NODES = 4_000_000;
+
     private final int threads;
     private final Engine engine;
     private final ThreadPoolExecutor helpers;
     private final AtomicLong busyNanos = new AtomicLong();
+    private long nodes;
 
     /** Runs each launch on up to that many host threads, with the best engine. */
     public Simulator(int threads) {
@@ -69,6 +76,13 @@ public final class Simulator implements AutoCloseable {
 
     ThreadPoolExecutor helpers() {
         return helpers;
+    }
+
+    /** Counts nodes that a program keeps, or with a negative number releases. */
+    synchronized void keepNodes(long count) {
+        GpuException.require(
+                nodes + count <= MOST_NODES, "the loaded programs are too large; release some");
+        nodes += count;
     }
 
     void addBusyNanos(long nanos) {

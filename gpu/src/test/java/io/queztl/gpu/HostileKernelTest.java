@@ -9,6 +9,7 @@ import io.queztl.gpu.device.DeviceMemory;
 import io.queztl.gpu.device.GpuException;
 import io.queztl.gpu.device.NdRange;
 import io.queztl.gpu.spirv.Opcode;
+import io.queztl.testkit.LongTest;
 import io.queztl.testkit.random.Seeds;
 import java.lang.foreign.MemorySegment;
 import java.nio.ByteBuffer;
@@ -163,6 +164,30 @@ class HostileKernelTest {
         int type = shared.pointer(ModuleWriter.LOCAL, shared.array(shared.integer(8), 65537));
         shared.op(COPY_OBJECT, type, shared.declareNew(VARIABLE, type, ModuleWriter.LOCAL));
         assertRefused(shared, "local memory");
+    }
+
+    @Test
+    @LongTest
+    void largeKernels_countUntilTheirProgramsAreClosed() {
+        ModuleWriter out = new ModuleWriter().kernel();
+        for (int i = 0; i < 50_000; i++) {
+            out.enter(out.id());
+        }
+        byte[] module = out.finish();
+        try (TestDevice device = new TestDevice(Engine.INTERPRETER, 1)) {
+            List<Program> programs = new ArrayList<>();
+            assertThatThrownBy(
+                            () -> {
+                                while (programs.size() < 100) {
+                                    programs.add(device.simulator.load(module, device.memory));
+                                    programs.getLast().kernels().getFirst().localBytes();
+                                }
+                            })
+                    .isInstanceOf(GpuException.class)
+                    .hasMessageContaining("release some");
+            programs.getFirst().close();
+            assertThat(programs.getLast().kernels().getFirst().localBytes()).isZero();
+        }
     }
 
     @Test

@@ -206,6 +206,13 @@ final class Assembler {
         }
     }
 
+    /** Fetches into the second-level cache. It never faults, and changes no register. */
+    void prefetch(Address place) {
+        int events = scalarEvents;
+        scalar(0x0f18, 2, place);
+        scalarEvents = events;
+    }
+
     void multiply(int register, Operand source) {
         if (source instanceof Immediate(int value)) {
             scalar(0x69, register, new Register(register));

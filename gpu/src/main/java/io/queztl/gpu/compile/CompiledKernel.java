@@ -45,13 +45,13 @@ public final class CompiledKernel implements Executable {
             List<HostCall> calls) {}
 
     /**
-     * Optimizes a reducible graph.
+     * Takes a graph that {@link Optimizer#simplify} has made.
      *
      * @param lanes 16 for AVX-512, or 8 for AVX2
      * @param globalWindow the size of the device memory that the kernel will run in
      */
-    public CompiledKernel(Graph translated, int lanes, long globalWindow) {
-        graph = Optimizer.simplify(translated);
+    public CompiledKernel(Graph graph, int lanes, long globalWindow) {
+        this.graph = graph;
         this.lanes = lanes;
         this.globalWindow = globalWindow;
     }
@@ -80,7 +80,10 @@ public final class CompiledKernel implements Executable {
         Coroutines coroutines = new Coroutines(assembler);
         int start = assembler.size();
         Steps steps = new Steps(assembler);
-        new ControlLowering(loops, steps, coroutines, globalWindow).lower();
+        boolean streaming = layout.flat() && !graph.dominators().hasLoop();
+        new ControlLowering(
+                        loops, steps, coroutines, new MemorySteps.Target(globalWindow, streaming))
+                .lower();
         int frameBytes = new Allocator(steps, coroutines).emit();
         byte[] bytes = assembler.finish();
         NativeCode code = new NativeCode(bytes.length);
@@ -93,7 +96,7 @@ public final class CompiledKernel implements Executable {
                 privateBytes,
                 frameBytes,
                 graph.contains(Op.BARRIER),
-                layout.flat() && !graph.dominators().hasLoop(),
+                streaming,
                 graph.calls);
     }
 }

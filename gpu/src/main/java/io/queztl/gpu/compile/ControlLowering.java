@@ -43,7 +43,7 @@ final class ControlLowering {
     /** By the block that enters their loop: the values that lanes take out of it in turns. */
     private final Map<Block, List<Node>> kept = new HashMap<>();
 
-    ControlLowering(Loops loops, Steps steps, Coroutines coroutines, long globalWindow) {
+    ControlLowering(Loops loops, Steps steps, Coroutines coroutines, MemorySteps.Target target) {
         this.loops = loops;
         this.steps = steps;
         this.coroutines = coroutines;
@@ -53,7 +53,7 @@ final class ControlLowering {
             LogicFusion.apply(graph, divergence);
         }
         vectors = new VectorSteps(steps, steps.assembler);
-        values = new ValueLowering(graph, divergence, vectors, globalWindow);
+        values = new ValueLowering(graph, divergence, vectors, target);
         all = steps.vector(-1);
         masks = new Virtual[graph.blocks.size()];
         guards = new Run[masks.length];

@@ -27,11 +27,15 @@ final class MemorySteps {
     /** How far behind a cut address an access may be, so that the margin keeps it correct. */
     private static final int NEAR = Limits.MARGIN / 2;
 
+    /** How far ahead of a stream the cache is asked for data. */
+    private static final int AHEAD = 1024;
+
     private final Steps steps;
     private final Assembler code;
     private final VectorSteps vectors;
     private final long globalWindow;
     private final int privateWindow;
+    private final boolean streaming;
 
     /** Two vector registers that are never allocated. */
     private final int indexes;
@@ -45,12 +49,21 @@ final class MemorySteps {
 
     private record Cut(int register, Operand address, Access access) {}
 
+    /**
+     * What the accesses are compiled for.
+     *
+     * @param globalWindow the size of device memory
+     * @param streaming whether later rows are likely to load what lies behind a row's data
+     */
+    record Target(long globalWindow, boolean streaming) {}
+
     /** An access of 1, 2 or 4 bytes in each lane, at a displacement from its address. */
     record Access(Space space, int bytes, int displacement) {}
 
-    MemorySteps(VectorSteps vectors, long globalWindow, int privateWindow) {
+    MemorySteps(VectorSteps vectors, Target target, int privateWindow) {
         this.vectors = vectors;
-        this.globalWindow = globalWindow;
+        globalWindow = target.globalWindow;
+        streaming = target.streaming;
         this.privateWindow = privateWindow;
         steps = vectors.steps();
         code = steps.assembler;
@@ -165,7 +178,14 @@ final class MemorySteps {
         return steps.value(
                 true,
                 Steps.FIRST,
-                (d, x) -> emitLoadRow(access.bytes, d, confine(access, x[0])),
+                (d, x) -> {
+                    Address place = confine(access, x[0]);
+                    emitLoadRow(access.bytes, d, place);
+                    if (streaming && access.space == Space.GLOBAL) {
+                        code.prefetch(
+                                place(Space.GLOBAL, place.index(), place.displacement() + AHEAD));
+                    }
+                },
                 address);
     }
 

@@ -39,12 +39,13 @@ final class ValueLowering {
     private final Virtual[] scalarForms;
     private final Virtual[][] vectorForms;
 
-    ValueLowering(Graph graph, Divergence divergence, VectorSteps vectors, long globalWindow) {
+    ValueLowering(
+            Graph graph, Divergence divergence, VectorSteps vectors, MemorySteps.Target target) {
         this.divergence = divergence;
         this.vectors = vectors;
         steps = vectors.steps();
         scalars = new ScalarSteps(steps, steps.assembler);
-        memory = new MemorySteps(vectors, globalWindow, graph.privateWindow());
+        memory = new MemorySteps(vectors, target, graph.privateWindow());
         lanes = steps.assembler.lanes;
         half = lanes / 2;
         scalarForms = new Virtual[graph.nodeCount()];

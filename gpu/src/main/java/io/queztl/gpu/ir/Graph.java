@@ -9,7 +9,7 @@ import java.util.Map;
 
 /** A kernel with all calls inlined. Its size and the work spent on it are bounded. */
 public final class Graph {
-    private static final int MOST_NODES = 1_500_000;
+    private static final int MOST_NODES = 1_000_000;
     private static final int MOST_BLOCKS = 100_000;
     private static final long MOST_STEPS = 30_000_000;
     private static final String TOO_LARGE = "the kernel is too large once its calls are inlined";

@@ -90,12 +90,17 @@ final class InlinedCall {
     private Value value(int id) {
         Definition definition = values.get(id);
         if (definition == null) {
-            return translation.global(id);
+            return spent(translation.global(id));
         }
         require(
                 function.dominators.dominates(definition.block, current),
                 "a value is used where it may be undefined");
-        return definition.value;
+        return spent(definition.value);
+    }
+
+    private Value spent(Value value) {
+        code.graph().spend(value.size());
+        return value;
     }
 
     private Slot phi(Instruction phi) {

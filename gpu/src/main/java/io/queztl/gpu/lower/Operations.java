@@ -46,7 +46,7 @@ final class Operations {
         Type type = module.type(instruction.type());
         Operands in = new Operands(instruction, type, 0, values);
         Opcode opcode = instruction.opcode();
-        code.graph().spend(type.leaves().size() + instruction.count());
+        code.graph().spend(4 * type.leaves().size() + instruction.count());
         return switch (opcode) {
             case UNDEF, CONSTANT_NULL, CONSTANT_FALSE -> filled(type, 0);
             case CONSTANT_TRUE -> filled(type, -1);

@@ -66,11 +66,11 @@ public final class Translation {
             int bytes = type.storage == Storage.PRIVATE ? module.pointee(type).size : type.size;
             require(type.kind != Kind.OPAQUE, "the device has no images and samplers");
             parameters.add(new Parameter(module.name(parameter.result()), kind, bytes));
-            words += words(parameters.getLast());
+            words += Math.max(1, words(parameters.getLast()));
+            require(
+                    4 * words <= Limits.ARGUMENT_BYTES,
+                    "a kernel's arguments take more than 4096 bytes");
         }
-        require(
-                4 * words <= Limits.ARGUMENT_BYTES,
-                "a kernel's arguments take more than 4096 bytes");
         return List.copyOf(parameters);
     }
 
