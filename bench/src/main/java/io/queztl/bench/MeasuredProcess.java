@@ -1,11 +1,11 @@
 package io.queztl.bench;
 
 import io.queztl.bench.Measurements.Cost;
+import io.queztl.linux.ProcessTree;
 import java.io.BufferedReader;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
-import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.Deque;
 import java.util.List;
@@ -87,8 +87,12 @@ record MeasuredProcess(String label, List<String> command, long limitSeconds) {
                 });
     }
 
-    /** Of all threads that the process has or had, to 10 ms (proc_pid_stat(5), utime and stime). */
+    /** Of all threads and children that the process has or had, to 10 ms. */
     private static double cpuSeconds(ProcessHandle p) {
-        return p.info().totalCpuDuration().orElse(Duration.ZERO).toNanos() / 1e9;
+        try {
+            return ProcessTree.cpuNanos(p.pid()) / 1e9;
+        } catch (IOException e) {
+            return 0; // it has ended
+        }
     }
 }

@@ -9,6 +9,7 @@ import io.queztl.base.process.HostProgram;
 import io.queztl.base.process.HostSupport;
 import io.queztl.guests.stock.StockGuest;
 import io.queztl.runner.cpu.HostKvm;
+import io.queztl.runner.cpu.SelectedAccelerator;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -54,6 +55,7 @@ public final class Doctor {
         }
         doctor.java();
         doctor.folders();
+        doctor.nativeMode();
         doctor.kvm();
         doctor.apt();
         doctor.debian();
@@ -94,6 +96,16 @@ public final class Doctor {
         } catch (IOException | CommandException e) {
             add(State.BAD, "folders", String.valueOf(e.getMessage()).replaceFirst("[.]$", ""));
         }
+    }
+
+    private void nativeMode() {
+        String problem = SelectedAccelerator.nativeModeProblem();
+        add(
+                problem == null ? State.GOOD : State.LACKING,
+                "native mode",
+                problem == null
+                        ? "long stretches of user code run natively, in a sandbox"
+                        : "not available, so large programs run 2 to 5 times slower: " + problem);
     }
 
     private void kvm() {

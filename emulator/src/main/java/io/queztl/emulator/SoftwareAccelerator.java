@@ -9,6 +9,8 @@ import io.queztl.emulator.decode.InstructionTable;
 import io.queztl.emulator.instrumentation.Instrumentation;
 import io.queztl.emulator.interpret.JvmCompilers;
 import io.queztl.emulator.machinecode.HostCode;
+import io.queztl.emulator.nativemode.HostCosts;
+import io.queztl.emulator.nativemode.NativeMode;
 import io.queztl.emulator.ops.Reset;
 import io.queztl.machine.cpu.Accelerator;
 import io.queztl.machine.cpu.CpuModel;
@@ -79,6 +81,19 @@ public final class SoftwareAccelerator implements Accelerator {
                     InstructionTable.get();
                     HostCode.prepare();
                 });
+    }
+
+    /** Returns why user code cannot run natively in this process's VMs, or null if it can. */
+    public static @Nullable String nativeModeProblem() {
+        if (NativeMode.byDefault() == NativeMode.OFF) {
+            return NativeMode.PROPERTY + " is off";
+        }
+        try {
+            HostCosts.checkHost();
+            return null;
+        } catch (UnsupportedOperationException e) {
+            return e.getMessage();
+        }
     }
 
     /** Another accelerator runs the guest, and the JVM works as if this one were not there. */
@@ -163,7 +178,9 @@ public final class SoftwareAccelerator implements Accelerator {
             sight.add(cpu);
             Reset.powerOn(cpu);
             cpu.waitForSipi = k != 0;
-            SoftwareVcpu vcpu = new SoftwareVcpu(cpu);
+            SoftwareVcpu vcpu =
+                    new SoftwareVcpu(
+                            cpu, check == Check.NONE ? NativeMode.byDefault() : NativeMode.OFF);
             if (check != Check.NONE) {
                 vcpu.interpreter().check(check == Check.ALL);
                 checked = vcpu;

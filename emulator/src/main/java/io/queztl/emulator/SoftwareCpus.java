@@ -1,12 +1,14 @@
 package io.queztl.emulator;
 
 import io.queztl.emulator.instrumentation.Instrumentation;
+import io.queztl.emulator.nativemode.NativeCpu;
 import io.queztl.machine.cpu.VmCpus;
 import io.queztl.machine.irq.LocalApics;
 import io.queztl.machine.memory.SecondStage;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.locks.LockSupport;
+import java.util.stream.Stream;
 
 /**
  * The vCPUs of a VM that the software accelerator runs.
@@ -89,7 +91,17 @@ final class SoftwareCpus implements VmCpus {
         return sight.statistics();
     }
 
-    /** There is nothing but objects. */
     @Override
-    public void close() {}
+    public long childCpuNanos() {
+        return nativeCpus().mapToLong(NativeCpu::sandboxNanos).sum();
+    }
+
+    @Override
+    public void close() {
+        nativeCpus().forEach(NativeCpu::close);
+    }
+
+    private Stream<NativeCpu> nativeCpus() {
+        return vcpus.stream().flatMap(vcpu -> Stream.ofNullable(vcpu.nativeCpu()));
+    }
 }

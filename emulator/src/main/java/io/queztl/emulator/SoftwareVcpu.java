@@ -6,6 +6,8 @@ import io.queztl.emulator.cpu.StateCodec;
 import io.queztl.emulator.instrumentation.Events;
 import io.queztl.emulator.interpret.HotCodeList;
 import io.queztl.emulator.interpret.Interpreter;
+import io.queztl.emulator.nativemode.NativeCpu;
+import io.queztl.emulator.nativemode.NativeMode;
 import io.queztl.emulator.ops.Hypercalls;
 import io.queztl.machine.cpu.CpuState;
 import io.queztl.machine.cpu.Feature;
@@ -15,6 +17,7 @@ import io.queztl.machine.cpu.Watchpoint;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.locks.LockSupport;
+import org.jspecify.annotations.Nullable;
 
 /** A vCPU of the software accelerator. */
 final class SoftwareVcpu implements Vcpu, VcpuSignals {
@@ -25,8 +28,17 @@ final class SoftwareVcpu implements Vcpu, VcpuSignals {
     private volatile boolean runs;
 
     SoftwareVcpu(Cpu cpu) {
+        this(cpu, NativeMode.OFF);
+    }
+
+    SoftwareVcpu(Cpu cpu, NativeMode mode) {
         this.cpu = cpu;
-        this.interpreter = new Interpreter(cpu);
+        this.interpreter = new Interpreter(cpu, mode);
+    }
+
+    /** Runs its user code natively, or null. */
+    @Nullable NativeCpu nativeCpu() {
+        return cpu.nativeCpu;
     }
 
     /** For {@link SoftwareAccelerator#check} only. */

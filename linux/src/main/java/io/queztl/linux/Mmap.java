@@ -29,6 +29,8 @@ public final class Mmap {
 
     private static final int MADV_REMOVE = 9;
     private static final int MADV_HUGEPAGE = 14;
+    private static final int MADV_NOHUGEPAGE = 15;
+    private static final int MADV_COLLAPSE = 25;
     private static final int MADV_POPULATE_READ = 22;
     private static final int MADV_POPULATE_WRITE = 23;
 
@@ -205,6 +207,19 @@ public final class Mmap {
      */
     public static void preferHugePages(MemorySegment pages) {
         MADVISE.once(pages.address(), pages.byteSize(), MADV_HUGEPAGE);
+    }
+
+    /** Asks for small pages only, so that a sparsely used range takes little memory. */
+    public static void avoidHugePages(MemorySegment pages) {
+        MADVISE.once(pages.address(), pages.byteSize(), MADV_NOHUGEPAGE);
+    }
+
+    /**
+     * Asks for a range that is in use to be moved into pages of 2 MiB: at once from Linux 6.1 on.
+     */
+    public static void collapse(MemorySegment pages) {
+        preferHugePages(pages);
+        MADVISE.once(pages.address(), pages.byteSize(), MADV_COLLAPSE);
     }
 
     /** Maps the first bytes of a device shared, readable and writable. */

@@ -13,8 +13,6 @@ public final class Priority {
     /** The least and the most that a nice value can be. */
     public static final int MOST_URGENT = -20, LEAST_URGENT = 19;
 
-    private static final Path TASKS = Path.of("/proc/self/task");
-
     /** Of a session that has one for itself, whose weight counts against other sessions. */
     private static final Path GROUP = Path.of("/proc/self/autogroup");
 
@@ -24,7 +22,7 @@ public final class Priority {
     private Priority() {}
 
     /**
-     * Sets the nice value of all threads, those that come included.
+     * Sets the nice value of all threads, of child processes too, and of those that start later.
      *
      * @throws LinuxException if this user may not make the process more urgent
      */
@@ -32,12 +30,12 @@ public final class Priority {
         if (!Mmap.available()) {
             return;
         }
-        Set<String> done = new HashSet<>();
-        List<String> left;
+        Set<Long> done = new HashSet<>();
+        List<Long> left;
         // A thread has the value of the one that starts it, which may not have been changed then.
         while (!(left = threads(done)).isEmpty()) {
-            for (String thread : left) {
-                long result = Calls.SETPRIORITY.result(PRIO_PROCESS, Long.parseLong(thread), value);
+            for (long thread : left) {
+                long result = Calls.SETPRIORITY.result(PRIO_PROCESS, thread, value);
                 if (result < 0 && result != -ESRCH) {
                     throw new LinuxException("setpriority", (int) -result);
                 }
@@ -53,14 +51,12 @@ public final class Priority {
         }
     }
 
-    private static List<String> threads(Set<String> without) {
-        try (Stream<Path> files = Files.list(TASKS)) {
-            return files.map(file -> String.valueOf(file.getFileName()))
-                    .filter(thread -> !without.contains(thread))
-                    .toList();
-        } catch (IOException e) {
-            return List.of();
-        }
+    private static List<Long> threads(Set<Long> without) {
+        long self = Calls.GETPID.once();
+        return Stream.concat(Stream.of(self), ProcessTree.children(self).stream())
+                .flatMap(process -> ProcessTree.threads(process).stream())
+                .filter(thread -> !without.contains(thread))
+                .toList();
     }
 
     /** Linked on first use. */

@@ -67,7 +67,7 @@ public final class SystemCallFilter {
             getuid=102 getgid=104 geteuid=107 getegid=108 getppid=110 getpgrp=111 setsid=112
             getgroups=115 getresuid=118 getresgid=120 getpgid=121 getsid=124 capget=125 prctl=157
             arch_prctl=158 setrlimit=160 gettid=186 time=201 clock_gettime=228 clock_getres=229
-            prlimit64=302 getcpu=309 getrandom=318
+            prlimit64=302 getcpu=309 seccomp=317 getrandom=318
             """;
 
     private static final int X86_64 = 0xc000_003e;

@@ -9,6 +9,7 @@ import io.queztl.emulator.fpu.FloatStatus;
 import io.queztl.emulator.instrumentation.Counters;
 import io.queztl.emulator.instrumentation.UserMode;
 import io.queztl.emulator.mmu.Mmu;
+import io.queztl.emulator.nativemode.NativeCpu;
 import io.queztl.emulator.svm.GuestMode;
 import io.queztl.machine.bus.Bus;
 import io.queztl.machine.cpu.CpuModel;
@@ -362,6 +363,12 @@ public final class Cpu {
     /** The counters for user code, if they were requested. */
     public @Nullable UserMode userMode;
 
+    /** Runs user code natively; null if that is off. */
+    public @Nullable NativeCpu nativeCpu;
+
+    /** User code of the present address space is to be handed to {@link #nativeCpu}. */
+    public boolean prefersNative;
+
     /** Answers {@link #ATTENTION_SAMPLE}. */
     public Runnable sampler = () -> {};
 
@@ -642,6 +649,10 @@ public final class Cpu {
     public void attend(int bits) {
         int ignored = (int) ATTENTION.getAndBitwiseOr(this, bits);
         mem.attend();
+        NativeCpu natively = nativeCpu;
+        if (natively != null) {
+            natively.kick();
+        }
     }
 
     /** Clears attention bits; returns all bits as they were. */

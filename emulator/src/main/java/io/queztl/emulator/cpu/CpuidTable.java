@@ -24,7 +24,7 @@ public final class CpuidTable {
                     Feature.XSAVES);
 
     /** Features that cost a software TLB time, and give a guest nothing. */
-    private static final Set<Feature> USELESS = EnumSet.of(Feature.PCID, Feature.LA57);
+    private static final Set<Feature> USELESS = EnumSet.of(Feature.LA57);
 
     /** Features that only guests have which ask for them. */
     private static final Set<Feature> ASKED = EnumSet.of(Feature.SVM);

@@ -3,6 +3,7 @@ package io.queztl.emulator.cpu;
 import io.queztl.emulator.ExecutionMode;
 import io.queztl.emulator.instrumentation.Instrumentation;
 import io.queztl.emulator.interpret.CodeCache;
+import io.queztl.emulator.machinecode.CodePageMap;
 import io.queztl.emulator.machinecode.HostCode;
 import io.queztl.machine.bus.Bus;
 import io.queztl.machine.memory.GuestMemory;
@@ -36,6 +37,9 @@ public final class Shared {
 
     /** Guest code as machine code of the host, or null. */
     public final @Nullable HostCode hostCode;
+
+    /** Tells that machine code which pages have decoded code; null without it. */
+    public final @Nullable CodePageMap codePages;
 
     /** Makes the shared part for {@code vcpus} vCPUs. */
     public Shared(GuestMemory memory, Bus mmio, int vcpus) {
@@ -85,6 +89,7 @@ public final class Shared {
         this.vcpus = vcpus;
         this.smp = keepsOrder(vcpus, System.getProperty("os.arch", ""));
         this.hostCode = hostCode;
+        this.codePages = hostCode == null ? null : new CodePageMap(memory);
         this.codeCache = new CodeCache(this);
     }
 

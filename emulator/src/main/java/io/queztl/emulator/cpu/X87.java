@@ -1,6 +1,7 @@
 package io.queztl.emulator.cpu;
 
 import io.queztl.emulator.fpu.FloatStatus;
+import io.queztl.emulator.mmu.RawMemory;
 
 /**
  * x87 state (SDM volume 1, chapter 8). Registers are indexed physically, R0–R7; ST(i) is R((top+i)
@@ -36,7 +37,35 @@ public final class X87 {
         return opcode << 8 & 0x700 | modrm & 0xff;
     }
 
-    /** Its address. */
+    /** Writes control, status and tag word and the registers to host memory, as FXSAVE does. */
+    public void writeImage(long address) {
+        RawMemory host = RawMemory.HOST;
+        host.putShort(address, (short) control);
+        host.putShort(address + 2, (short) (status & ~0x3800 | top << 11));
+        host.putShort(address + 4, (short) (~empty & 0xff));
+        for (int k = 0; k < 8; k++) {
+            int register = top + k & 7;
+            host.putLong(address + 32 + 16 * k, significand[register]);
+            host.putLong(address + 40 + 16 * k, signExponent[register] & 0xffff);
+        }
+    }
+
+    /** Reads what {@link #writeImage} writes. */
+    public void readImage(long address) {
+        RawMemory host = RawMemory.HOST;
+        control = host.getShort(address) & 0xffff;
+        int word = host.getShort(address + 2) & 0xffff;
+        top = word >> 11 & 7;
+        status = word & ~0x3800;
+        empty = ~host.getByte(address + 4) & 0xff;
+        for (int k = 0; k < 8; k++) {
+            int register = top + k & 7;
+            significand[register] = host.getLong(address + 32 + 16 * k);
+            signExponent[register] = host.getShort(address + 40 + 16 * k) & 0xffff;
+        }
+    }
+
+    /** The address of the last non-control instruction. */
     public long lastInstruction;
 
     /** Its code segment selector. */

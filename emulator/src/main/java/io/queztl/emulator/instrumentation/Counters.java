@@ -14,6 +14,23 @@ public final class Counters {
     /** Instructions in them. */
     public long decodedInstructions;
 
+    /** Instructions of user mode that were interpreted or translated, and those decoded. */
+    public long userInstructions, userDecoded;
+
+    /** SYSCALL instructions. */
+    public long systemCalls;
+
+    /** Stretches of user code that ran natively, and the nanoseconds that they took. */
+    public long nativeStretches, nativeNanos;
+
+    /**
+     * Stretches that ended at a page that only the sandbox lacked; orders to map and unmap pages.
+     */
+    public long nativeMisses, nativeOrders;
+
+    /** Times that a sandboxed process has ended unexpectedly. */
+    public long sandboxesLost;
+
     /** TLB entries made for loads (index 0) and stores (1); each is a page walk. */
     public final long[] fills = new long[2];
 

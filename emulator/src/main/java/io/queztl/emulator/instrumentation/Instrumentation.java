@@ -172,9 +172,9 @@ public final class Instrumentation {
         blocks.put("instructions", sum(counters, c -> c.decodedInstructions));
         regions(section(all, "regions"));
         Map<String, Number> tlb = section(all, "tlb");
-        tlb.put("readFills", sum(counters, c -> c.fills[0]));
-        tlb.put("writeFills", sum(counters, c -> c.fills[1]));
-        tlb.put("fetchFills", sum(counters, c -> c.fetchFills));
+        tlb.put("readFills", sum(cpus, c -> c.counters.fills[0] + c.mem.refills()[0]));
+        tlb.put("writeFills", sum(cpus, c -> c.counters.fills[1] + c.mem.refills()[1]));
+        tlb.put("fetchFills", sum(cpus, c -> c.counters.fetchFills + c.mem.refills()[2]));
         Map<String, Number> faults = section(all, "faults");
         for (int v = 0; v < 32; v++) {
             int vector = v;
@@ -195,6 +195,12 @@ public final class Instrumentation {
                     exit.name().toLowerCase(Locale.ROOT),
                     sum(counters, c -> c.exits[exit.ordinal()]));
         }
+        Map<String, Number> natively = section(all, "native");
+        natively.put("stretches", sum(counters, c -> c.nativeStretches));
+        natively.put("seconds", sum(counters, c -> c.nativeNanos) / 1e9);
+        natively.put("misses", sum(counters, c -> c.nativeMisses));
+        natively.put("orders", sum(counters, c -> c.nativeOrders));
+        natively.put("sandboxesLost", sum(counters, c -> c.sandboxesLost));
         userMode(all);
         return all;
     }

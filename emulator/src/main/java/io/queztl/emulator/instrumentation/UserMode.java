@@ -70,6 +70,11 @@ public final class UserMode {
         return false;
     }
 
+    /** Whether the pages of the present stretch are counted. */
+    public boolean samples() {
+        return samples;
+    }
+
     /** A page has come into a TLB. */
     public void touches(long page) {
         if (samples) {

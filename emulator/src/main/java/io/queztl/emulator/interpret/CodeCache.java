@@ -5,12 +5,16 @@ import io.queztl.emulator.cpu.Shared;
 import io.queztl.emulator.decode.Decoder;
 import io.queztl.emulator.decode.Insn;
 import io.queztl.emulator.instrumentation.InvalidationReason;
+import io.queztl.emulator.machinecode.CodePageMap;
 import io.queztl.emulator.machinecode.HostCode;
 import io.queztl.machine.memory.GuestMemory;
 import io.queztl.machine.memory.SecondStage;
 import java.lang.foreign.MemorySegment;
 import java.util.Arrays;
+import java.util.Comparator;
+import java.util.List;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
@@ -118,7 +122,7 @@ public final class CodeCache {
             page.tails.removeIf(b -> dropIfWritten(b, physical, end));
             page.markAgain();
             if (page.isEmpty()) {
-                shared.memory.secondStage().clear(physical, SecondStage.CODE);
+                unwatch(physical);
             }
         }
         if (translated.get() == before) {
@@ -195,7 +199,7 @@ public final class CodeCache {
         long generation = 0;
         long secondGeneration = 0;
         if (keep) {
-            page = page(physical);
+            page = page(c, physical);
             generation = generation(page);
             watch(c, physical);
         }
@@ -216,7 +220,7 @@ public final class CodeCache {
                 secondPage = c.mem.fetch(linear + first & (c.mode64 ? -1 : 0xffff_ffffL)) & ~0xfffL;
                 keep &= shared.memory.secondStage().ramPage(secondPage) >= 0;
                 if (keep) {
-                    second = page(secondPage);
+                    second = page(c, secondPage);
                     secondGeneration = generation(second);
                     watch(c, secondPage);
                 }
@@ -246,6 +250,7 @@ public final class CodeCache {
         } else {
             c.counters.decodedBlocks++;
             c.counters.decodedInstructions += b.decoded.length;
+            c.counters.userDecoded += c.cpl == 3 ? b.decoded.length : 0;
         }
         return b;
     }
@@ -267,6 +272,14 @@ public final class CodeCache {
         }
     }
 
+    /** Returns a test of whether a page of RAM has not been written since this call. */
+    public BooleanSupplier unchanged(Cpu c, long physical) {
+        CodePage page = page(c, physical);
+        long generation = generation(page);
+        watch(c, physical);
+        return () -> !page.dropped && page.generation == generation;
+    }
+
     /** Makes writes to a page come by here from now on. */
     private void watch(Cpu c, long physical) {
         SecondStage stage = shared.memory.secondStage();
@@ -276,17 +289,30 @@ public final class CodeCache {
         shared.exclusive.begin(c);
         try {
             stage.set(physical, SecondStage.CODE);
+            tellMachineCode(physical, true);
             shared.exclusive.forEach(cpu -> cpu.mem.flushWrites(physical & ~0xfffL));
         } finally {
             shared.exclusive.end(c);
         }
     }
 
-    private CodePage page(long physical) {
+    private void unwatch(long physical) {
+        tellMachineCode(physical, false);
+        shared.memory.secondStage().clear(physical, SecondStage.CODE);
+    }
+
+    private void tellMachineCode(long physical, boolean code) {
+        CodePageMap map = shared.codePages;
+        if (map != null) {
+            map.mark(physical, code);
+        }
+    }
+
+    private CodePage page(Cpu c, long physical) {
         if (kept.get() > MAX_KEPT || pages.size() > MAX_PAGES) {
             trim();
         }
-        return pages.obtain(physical);
+        return pages.obtain(physical, c.cpl == 3);
     }
 
     private static long generation(CodePage page) {
@@ -296,23 +322,35 @@ public final class CodeCache {
     }
 
     private synchronized void trim() {
-        if (kept.get() > MAX_KEPT || pages.size() > MAX_PAGES) {
-            dropAll();
-        } // else another vCPU was first
+        if (kept.get() <= MAX_KEPT && pages.size() <= MAX_PAGES) {
+            return; // another vCPU was first
+        }
+        dropCold();
+        // Programs come and go, but the kernel's oldest code is also its hottest.
+        List<CodePage> all = pages.all();
+        all.sort(Comparator.comparingLong(page -> page.rank));
+        for (CodePage page : all) {
+            if (kept.get() <= MAX_KEPT / 2 && pages.size() <= MAX_PAGES / 2) {
+                break;
+            }
+            drop(page);
+        }
     }
 
     /** Drops everything. */
     synchronized void dropAll() {
-        for (CodePage page : pages.all()) {
-            synchronized (page) {
-                page.dropped = true;
-                page.forEach(b -> invalidate(b, InvalidationReason.TRIMMED));
-                page.removeIf(b -> forget(b, true));
-                page.tails.forEach(b -> invalidate(b, InvalidationReason.TRIMMED));
-                page.tails.clear();
-                shared.memory.secondStage().clear(page.physical, SecondStage.CODE);
-                pages.remove(page);
-            }
+        pages.all().forEach(this::drop);
+    }
+
+    private void drop(CodePage page) {
+        synchronized (page) {
+            page.dropped = true;
+            page.forEach(b -> invalidate(b, InvalidationReason.TRIMMED));
+            page.removeIf(b -> forget(b, true));
+            page.tails.forEach(b -> invalidate(b, InvalidationReason.TRIMMED));
+            page.tails.clear();
+            unwatch(page.physical);
+            pages.remove(page);
         }
     }
 

@@ -16,14 +16,17 @@ final class CodePage {
     /** Address of its first byte. */
     final long physical;
 
+    /** A full cache drops the lowest first: pages of user mode before the kernel's, each by age. */
+    final long rank;
+
     /** Blocks that start in another page and end here. */
     final List<Block> tails = new ArrayList<>();
 
     /** Changes when the page is written. */
-    long generation;
+    volatile long generation;
 
     /** No longer among the {@link CodePages}. */
-    boolean dropped;
+    volatile boolean dropped;
 
     /** Blocks that start here: a hash table by key, with linear probing, at most half full. */
     private @Nullable Block[] slots = new Block[FIRST_SLOTS];
@@ -33,7 +36,8 @@ final class CodePage {
     /** A bit for each byte that may be part of a block; others can be written at no cost. */
     private final long[] code = new long[SIZE / Long.SIZE];
 
-    CodePage(long physical) {
+    CodePage(long physical, long rank) {
+        this.rank = rank;
         this.physical = physical;
     }
 

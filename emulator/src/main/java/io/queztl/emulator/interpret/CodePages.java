@@ -17,6 +17,7 @@ final class CodePages {
 
     private final AtomicReferenceArray<@Nullable Link> chains = new AtomicReferenceArray<>(CHAINS);
     private final AtomicInteger size = new AtomicInteger();
+    private long made; // guarded by this
 
     /** A chain has one page of each 128 MiB at most. */
     private static int chain(long physical) {
@@ -38,15 +39,15 @@ final class CodePages {
     }
 
     /** Returns the page at this address, creating it if there is none. */
-    CodePage obtain(long physical) {
+    CodePage obtain(long physical, boolean user) {
         CodePage page = find(physical);
-        return page != null ? page : obtainSlow(physical);
+        return page != null ? page : obtainSlow(physical, user);
     }
 
-    private synchronized CodePage obtainSlow(long physical) {
+    private synchronized CodePage obtainSlow(long physical, boolean user) {
         CodePage page = find(physical);
         if (page == null) {
-            page = new CodePage(physical & ~0xfffL);
+            page = new CodePage(physical & ~0xfffL, ++made + (user ? Long.MIN_VALUE : 0));
             chains.set(chain(physical), new Link(page, chains.get(chain(physical))));
             size.incrementAndGet();
         }

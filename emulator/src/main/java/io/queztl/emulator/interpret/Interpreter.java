@@ -10,6 +10,8 @@ import io.queztl.emulator.decode.Decoder;
 import io.queztl.emulator.decode.Insn;
 import io.queztl.emulator.machinecode.HostCode;
 import io.queztl.emulator.machinecode.HostCpu;
+import io.queztl.emulator.nativemode.NativeCpu;
+import io.queztl.emulator.nativemode.NativeMode;
 import io.queztl.emulator.ops.DebugRegisters;
 import io.queztl.emulator.ops.Delivery;
 import io.queztl.emulator.ops.Reset;
@@ -17,6 +19,7 @@ import io.queztl.emulator.ops.Restored;
 import io.queztl.emulator.svm.GuestMode;
 import io.queztl.machine.cpu.VcpuExit;
 import io.queztl.machine.cpu.Watchpoint;
+import io.queztl.machine.memory.RamFile;
 import java.util.List;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
@@ -35,6 +38,9 @@ public final class Interpreter {
     /** Instructions after which a hypervisor that lets no interrupt in is not waited for. */
     private static final int PATIENCE = 100_000;
 
+    /** Instructions after which a vCPU counts as busy; a boot takes half as many. */
+    private static final long BUSY = 800_000_000;
+
     private static final VcpuExit KICKED = new VcpuExit.Kicked();
     private static final VcpuExit HALTED = new VcpuExit.Halted();
     private static final VcpuExit DEBUG = new VcpuExit.Debug();
@@ -45,6 +51,7 @@ public final class Interpreter {
     private final @Nullable Block[] cache = new Block[CACHE];
     private final int threshold;
     private int patience = PATIENCE;
+    private boolean busy;
 
     /** Breakpoints of the debugger. */
     private volatile long[] breakpoints = new long[0];
@@ -59,19 +66,33 @@ public final class Interpreter {
     /** Runs machine code, or null if the host has another CPU. */
     private final @Nullable HostCpu hostCpu;
 
+    /** Runs user code natively, or null. */
+    private final @Nullable NativeCpu nativeCpu;
+
     /** Checks translated code, or null. */
     private @Nullable LockStep lockStep;
 
     private volatile @Nullable String difference;
 
-    /** Makes the interpreter of a vCPU. */
+    /** Makes the interpreter of a vCPU that runs no code natively. */
     public Interpreter(Cpu c) {
+        this(c, NativeMode.OFF);
+    }
+
+    /** Makes the interpreter of a vCPU. */
+    public Interpreter(Cpu c, NativeMode mode) {
         this.c = c;
         this.workspace = new CodeCache.Workspace(new Decoder(c.cpuid.features()));
         this.codeCache = c.shared.codeCache;
         HotMachineCode host = codeCache.hotMachineCode;
         HostCode code = c.shared.hostCode;
         this.hostCpu = code == null ? null : new HostCpu(c, code);
+        RamFile ram = c.shared.memory.file();
+        this.nativeCpu =
+                code == null || ram == null || mode == NativeMode.OFF
+                        ? null
+                        : new NativeCpu(c, ram, mode, new Fallback());
+        c.nativeCpu = nativeCpu;
         this.threshold = host == null ? codeCache.hotBytecode.threshold() : host.threshold();
         c.regions.dispatcher(this::until);
         c.regions.source(physical -> {
@@ -161,7 +182,11 @@ public final class Interpreter {
                         return exit;
                     }
                 }
-                blocks();
+                if (nativeCpu != null && isNative()) {
+                    runNatively(nativeCpu);
+                } else {
+                    blocks();
+                }
             } catch (GuestException e) {
                 // A fault while fetching: RIP is that of the instruction.
                 try {
@@ -176,6 +201,34 @@ public final class Interpreter {
                 difference = e.report;
                 return new VcpuExit.Failure(Objects.requireNonNull(e.getMessage()));
             }
+        }
+    }
+
+    private boolean isNative() {
+        return c.prefersNative && c.cpl == 3;
+    }
+
+    private void runNatively(NativeCpu natively) {
+        if (breakpoints.length != 0) {
+            c.prefersNative = false;
+        } else if (c.attention == 0) {
+            natively.run();
+        }
+    }
+
+    /** Finishes the exits from native mode. */
+    private final class Fallback implements NativeCpu.Fallback {
+        @Override
+        public Insn step() {
+            long linear = c.effectiveBase[Cpu.CS] + c.rip;
+            Block b = codeCache.decode(c, workspace, linear, c.mem.fetch(linear), 1);
+            run(b, c.rip);
+            return b.decoded[0];
+        }
+
+        @Override
+        public void block() {
+            run(find(), c.rip);
         }
     }
 
@@ -280,6 +333,9 @@ public final class Interpreter {
             }
             HostEntry host = b.host;
             if (host != null && !watch && runHostCode(b, host)) {
+                if (isNative()) {
+                    return false;
+                }
                 b = find();
                 generation = c.mem.fetchGeneration;
                 continue;
@@ -292,6 +348,9 @@ public final class Interpreter {
             }
             c.passing = false;
             run(b, start);
+            if (isNative()) {
+                return false;
+            }
             long rip = c.rip;
             if (b.indirect) {
                 b.went(rip - start);
@@ -421,6 +480,9 @@ public final class Interpreter {
         Cpu c = this.c;
         c.r[Cpu.BLOCK_RIP] = start;
         c.rip = start + b.bytes & c.ripMask;
+        if (c.cpl == 3) {
+            c.counters.userInstructions += b.decoded.length;
+        }
         int done = BlockLoop.run(c, b);
         if (done >= BlockLoop.FAULTED) {
             ended(b, start, done);
@@ -528,6 +590,12 @@ public final class Interpreter {
         }
         noteWrites();
         JvmCompilers.look(c);
+        if (!busy && c.instructions > BUSY) {
+            becomeBusy();
+        }
+        if (nativeCpu != null) {
+            nativeCpu.review();
+        }
         if ((a & Cpu.ATTENTION_SAMPLE) != 0) {
             c.unattend(Cpu.ATTENTION_SAMPLE);
             c.sampler.run();
@@ -581,6 +649,16 @@ public final class Interpreter {
             return step();
         }
         return null;
+    }
+
+    /** Spends memory on speed, which a VM that does little should not pay for. */
+    private void becomeBusy() {
+        busy = true;
+        HostCode code = c.shared.hostCode;
+        if (code != null) {
+            code.useHugePages();
+            c.mem.useHugePages();
+        }
     }
 
     /** Takes an interrupt that can be taken. */

@@ -9,17 +9,26 @@ import java.util.Arrays;
  * {@link #MAP_0F3A}), above that a mandatory prefix. Sizes are in bytes. Registers are numbers, 0
  * for rax to 15 for r15; {@link #NONE} means no base or index.
  */
-final class Assembler {
-    static final int RAX = 0, RCX = 1, RDX = 2, RBX = 3, RSP = 4, RBP = 5, RSI = 6, RDI = 7;
-    static final int R9 = 9, R10 = 10, R11 = 11, R12 = 12, R15 = 15;
-    static final int NONE = -1;
+public final class Assembler {
+    public static final int RAX = 0, RCX = 1, RDX = 2, RBX = 3, RSP = 4, RBP = 5, RSI = 6, RDI = 7;
+    public static final int R9 = 9, R10 = 10, R11 = 11, R12 = 12, R15 = 15;
+    public static final int NONE = -1;
 
-    static final int MAP_0F = 0x100, MAP_0F38 = 0x200, MAP_0F3A = 0x300;
-    static final int ADD = 0x03, SUB = 0x2B, CMP = 0x3B, LOAD = 0x8B, STORE = 0x89, LEA = 0x8D;
-    static final int LOAD_ZERO_EXTENDED_16 = MAP_0F | 0xB7;
+    public static final int MAP_0F = 0x100, MAP_0F38 = 0x200, MAP_0F3A = 0x300;
+    public static final int ADD = 0x03,
+            SUB = 0x2B,
+            CMP = 0x3B,
+            LOAD = 0x8B,
+            STORE = 0x89,
+            LEA = 0x8D;
+    public static final int LOAD_ZERO_EXTENDED_16 = MAP_0F | 0xB7;
 
     /** Condition codes. */
-    static final int ABOVE_OR_EQUAL = 3, EQUAL = 4, NOT_EQUAL = 5, BELOW_OR_EQUAL = 6, ABOVE = 7;
+    public static final int ABOVE_OR_EQUAL = 3,
+            EQUAL = 4,
+            NOT_EQUAL = 5,
+            BELOW_OR_EQUAL = 6,
+            ABOVE = 7;
 
     private static final int UNBOUND = -1;
 
@@ -42,19 +51,19 @@ final class Assembler {
     private int jumpCount;
 
     /** Starts anew. */
-    void clear() {
+    public void clear() {
         length = 0;
         labelCount = 0;
         jumpCount = 0;
     }
 
     /** Bytes so far. */
-    int length() {
+    public int length() {
         return length;
     }
 
     /** The code with all its jumps filled in; good until the next {@link #clear}. */
-    byte[] finish() {
+    public byte[] finish() {
         for (int k = 0; k < jumpCount; k += 2) {
             int at = jumps[k];
             int target = labels[jumps[k + 1]];
@@ -68,25 +77,25 @@ final class Assembler {
 
     // ---- bytes
 
-    void int8(int value) {
+    public void int8(int value) {
         if (length + 16 > code.length) {
             code = Arrays.copyOf(code, 2 * code.length);
         }
         code[length++] = (byte) value;
     }
 
-    void int16(int value) {
+    public void int16(int value) {
         int8(value);
         int8(value >> 8);
     }
 
-    void int32(int value) {
+    public void int32(int value) {
         int8(value); // which makes room for more
         length += 3;
         int32At(length - 4, value);
     }
 
-    void int64(long value) {
+    public void int64(long value) {
         int32((int) value);
         int32((int) (value >> 32));
     }
@@ -100,7 +109,7 @@ final class Assembler {
     }
 
     /** Fills up to a multiple of 8 with what never runs. */
-    void align() {
+    public void align() {
         while ((length & 7) != 0) {
             int8(0xCC);
         }
@@ -109,14 +118,14 @@ final class Assembler {
     // ---- instructions
 
     /** One NOP of so many bytes, up to 7; none for 0. */
-    void nothing(int bytes) {
+    public void nothing(int bytes) {
         for (int k = 0; k < bytes; k++) {
             int8((int) (NOPS[bytes] >> 8 * k));
         }
     }
 
     /** An instruction with two registers, or a register and an opcode extension in {@code reg}. */
-    void registers(int opcode, int size, int reg, int rm) {
+    public void registers(int opcode, int size, int reg, int rm) {
         prefixes(opcode, size);
         rex(size, reg, NONE, rm, size == 1 && (reg > 3 || rm > 3));
         opcode(opcode);
@@ -124,7 +133,8 @@ final class Assembler {
     }
 
     /** An instruction with a register, or an opcode extension, and memory. */
-    void memory(int opcode, int size, int reg, int base, int index, int scale, int displacement) {
+    public void memory(
+            int opcode, int size, int reg, int base, int index, int scale, int displacement) {
         prefixes(opcode, size);
         rex(size, reg, index, base, size == 1 && reg > 3);
         opcode(opcode);
@@ -132,17 +142,17 @@ final class Assembler {
     }
 
     /** Emits an instruction whose memory operand has a base register and no index. */
-    void memory(int opcode, int size, int reg, int base, int displacement) {
+    public void memory(int opcode, int size, int reg, int base, int displacement) {
         memory(opcode, size, reg, base, NONE, 0, displacement);
     }
 
     /** Emits an instruction whose memory operand is in the frame. */
-    void frame(int opcode, int size, int reg, int offset) {
+    public void frame(int opcode, int size, int reg, int offset) {
         memory(opcode, size, reg, RSP, NONE, 0, offset);
     }
 
     /** One of ADD, OR, ADC, SBB, AND, SUB, XOR, CMP (0 to 7) with an immediate. */
-    void immediate(int operation, int size, int rm, int value) {
+    public void immediate(int operation, int size, int rm, int value) {
         boolean isShort = value == (byte) value;
         registers(isShort ? 0x83 : 0x81, size, operation, rm);
         if (isShort) {
@@ -184,7 +194,7 @@ final class Assembler {
     }
 
     /** The ModRM byte of a memory operand and what belongs to it. */
-    void operand(int reg, int base, int index, int scale, int displacement) {
+    public void operand(int reg, int base, int index, int scale, int displacement) {
         int r = (reg & 7) << 3;
         int sib = scale << 6 | (index == NONE ? 4 : index & 7) << 3;
         if (base == NONE) {
@@ -211,7 +221,7 @@ final class Assembler {
 
     // ---- labels and jumps
 
-    int label() {
+    public int label() {
         if (labelCount == labels.length) {
             labels = Arrays.copyOf(labels, 2 * labelCount);
         }
@@ -219,21 +229,21 @@ final class Assembler {
         return labelCount++;
     }
 
-    void bind(int label) {
+    public void bind(int label) {
         labels[label] = length;
     }
 
     /** Where a label is. */
-    int position(int label) {
+    public int position(int label) {
         return labels[label];
     }
 
-    void jump(int label) {
+    public void jump(int label) {
         int8(0xE9);
         to(label);
     }
 
-    void jumpIf(int condition, int label) {
+    public void jumpIf(int condition, int label) {
         int8(0x0F);
         int8(0x80 | condition);
         to(label);
@@ -249,13 +259,13 @@ final class Assembler {
     }
 
     /** CALL (E8) or JMP (E9) to a position before or behind the code, counted from its start. */
-    void toRoutine(int opcode, int position) {
+    public void toRoutine(int opcode, int position) {
         int8(opcode);
         int32(position - length - 4);
     }
 
     /** JMP, CALL or PUSH (opcode extension 4, 2 or 6) of an address in the frame. */
-    void throughFrame(int extension, int index, int offset) {
+    public void throughFrame(int extension, int index, int offset) {
         memory(0xFF, 4, extension, RSP, index, 0, offset);
     }
 }

@@ -342,8 +342,8 @@ final class Draft {
         a.int8(0x48); // cmp rax, 4096 - size
         a.int8(0x3D);
         a.int32(4096 - size);
-        int victim = write ? routines.writeVictim : routines.readVictim;
-        a.jumpIf(Assembler.ABOVE, search(victim, again, otherwise));
+        int refill = write ? routines.refillWrite : routines.refillRead;
+        a.jumpIf(Assembler.ABOVE, search(refill, again, otherwise));
         return tlb;
     }
 

@@ -4,6 +4,8 @@ import io.queztl.emulator.cpu.Cpu;
 import io.queztl.emulator.mmu.RawMemory;
 import io.queztl.linux.Memfd;
 import io.queztl.linux.Mmap;
+import io.queztl.machine.memory.GuestMemory;
+import io.queztl.machine.memory.RamRegion;
 import java.lang.foreign.Arena;
 import java.lang.foreign.MemorySegment;
 
@@ -17,13 +19,15 @@ import java.lang.foreign.MemorySegment;
  *          0   rax, rcx, … r15
  *       0x80   ymm0 … ymm15
  *      0x280   x87 state, as FXSAVE has it; where its last instruction was
+ *      0x500   counters; what a {@link Refill} needs to know of guest RAM
+ *      0x600   marks of {@link LargePages}
  *     0x1000   TLB of reads: 4,096 × (page, distance to it in the host)
  *    0x11000   TLB of writes
  *    0x21000   TLB of fetches: 4,096 × (page, distance to its guest-physical one)
- *    0x31000   code by linear address: 16,384 × (RIP, address of the code)
- *    0x71000   code by physical address: 16,384 × 2 × (physical address, address of the code)
- *    0xF1000   places in the first of the two that are filled
- *   0x101040   victims of the TLB of reads, and of that of writes: 64 entries each
+ *    0x31000   code by linear address: 32,768 × (RIP, address of the code)
+ *    0xB1000   code by physical address: 32,768 × 2 × (physical address, address of the code)
+ *   0x1B1000   places in the first of the two that are filled
+ *   0x1D1040   the further data of each {@link HostTlb}
  * </pre>
  *
  * <p>Each vCPU has three, for what differs by context. What lies up to 4 KiB from {@code rsp} is
@@ -105,22 +109,52 @@ public final class Frame {
     /** Selectors of the segment registers, 16 bits each; PKRU. */
     static final int SELECTORS = 0x4E4, PROTECTION_KEYS = 0x4F0;
 
+    /**
+     * Since the code was entered: {@link #COUNT} at each SYSCALL less that at each SYSRET;
+     * SYSCALLs.
+     */
+    static final int USER_COUNT = 0x500, CALLS = 0x508;
+
+    /** The guest-physical address of the page tables for a {@link Refill}, or {@link #NO_ROOT}. */
+    static final int READ_ROOT = 0x510, WRITE_ROOT = 0x518;
+
+    /** An address without RAM, at which each walk fails. */
+    static final long NO_ROOT = 1L << 62;
+
+    /**
+     * Guest-physical addresses from {@code RAM_START} to {@code LOW_RAM_END} are offsets from
+     * {@code HOST_RAM}; higher ones less {@code RAM_HOLE} are, up to {@code RAM_BYTES}.
+     */
+    static final int RAM_START = 0x520,
+            LOW_RAM_END = 0x528,
+            RAM_HOLE = 0x530,
+            RAM_BYTES = 0x538,
+            HOST_RAM = 0x540;
+
+    /**
+     * The address of {@link CodePageMap}'s bytes; the mask of the address in a page-table entry.
+     */
+    static final int CODE_PAGES = 0x548, ADDRESS_BITS = 0x550;
+
+    /** The two tables of {@link LargePages}. */
+    static final int HUGE_PAGES = 0x600, LARGE_PAGES = 0x800;
+
     /** SYSCALL, SYSRET. */
     static final int CALLED = 1, RETURNED = 2;
 
     /** Offset of the TLB of reads. */
-    public static final int READ_TLB = 0x1000;
+    static final int READ_TLB = 0x1000;
 
     /** Offset of the TLB of writes. */
-    public static final int WRITE_TLB = 0x11000;
+    static final int WRITE_TLB = 0x11000;
 
     /** Offset of the TLB of fetches. */
-    public static final int FETCH_TLB = 0x21000;
+    static final int FETCH_TLB = 0x21000;
 
     static final int JUMPS = 0x31000;
 
     /** Log2 of the places in each table of code. */
-    private static final int PLACES = 14;
+    private static final int PLACES = 15;
 
     static final int CODE = JUMPS + (16 << PLACES);
 
@@ -130,14 +164,13 @@ public final class Frame {
     /** How many places are noted at {@link #FILLED}: each when it was empty before. */
     static final int FILLED_COUNT = FILLED + 4 * MAX_FILLED;
 
-    /** How many entries each of the two TLBs of data keeps that others have driven out. */
-    public static final int VICTIMS = Long.SIZE;
+    private static final int TLB_BLOCKS = FILLED_COUNT + 64;
 
-    /** Offsets of those. */
-    public static final int READ_VICTIMS = FILLED_COUNT + 64,
-            WRITE_VICTIMS = READ_VICTIMS + 16 * VICTIMS;
+    /**
+     * All from {@link #READ_TLB} on is in one aligned piece of this size, which can be a huge page.
+     */
+    private static final int TABLES = 2 << 20;
 
-    private static final int END = WRITE_VICTIMS + 16 * VICTIMS;
     private static final int BELOW = 0x10000;
     private static final int PAGE = 4096;
 
@@ -165,6 +198,12 @@ public final class Frame {
 
     final MemorySegment vectors;
 
+    /** Its TLBs. */
+    public final HostTlb reads, writes, fetches;
+
+    /** The same in all frames of a vCPU. */
+    public final LargePages largePages;
+
     /** What the vector registers in machine code are good for: as at {@link #VECTORS}. */
     int vectorUse;
 
@@ -184,7 +223,7 @@ public final class Frame {
      * Creates a vCPU's empty frames: for user mode, for supervisor mode without access to user
      * pages, and with it. They live as long as they are referenced.
      */
-    public static Frame[] ofVcpu() {
+    public static Frame[] ofVcpu(GuestMemory memory, CodePageMap codePages) {
         try (Memfd state = Memfd.create("queztl-vcpu", 2 * PAGE)) {
             Frame[] all = {
                 new Frame(true, state), new Frame(false, state), new Frame(false, state)
@@ -193,23 +232,63 @@ public final class Frame {
                 all[k].all = all;
                 HOST.putLong(all[0].address + USER_FRAME + 8 * k, all[k].address);
             }
+            all[0].require(HostTlb.USER, 0);
+            all[1].require(0, HostTlb.USER);
+            all[2].require(0, 0);
+            all[0].describe(memory, codePages);
             return all;
         }
     }
 
+    /** Sets which bits the page tables must have, and lack, for a refill of the TLBs of data. */
+    private void require(int set, int clear) {
+        reads.require(set, clear, HostTlb.KEYS);
+        writes.require(set | HostTlb.WRITABLE | HostTlb.DIRTY, clear, HostTlb.KEYS);
+        if (user) {
+            fetches.require(HostTlb.USER, HostTlb.UPPER_HALF, HostTlb.NO_EXECUTE);
+        } else {
+            fetches.require(
+                    HostTlb.IS_GLOBAL | HostTlb.UPPER_HALF, HostTlb.USER, HostTlb.NO_EXECUTE);
+        }
+    }
+
+    private void describe(GuestMemory guest, CodePageMap codePages) {
+        RamRegion last = guest.regions().getLast();
+        HOST.putLong(address + LOW_RAM_END, guest.regions().getFirst().bytes());
+        HOST.putLong(address + RAM_HOLE, last.guestPhysical() - last.ramOffset());
+        HOST.putLong(address + RAM_BYTES, guest.ramBytes());
+        HOST.putLong(address + HOST_RAM, guest.ram().address());
+        HOST.putLong(address + CODE_PAGES, codePages.address());
+        HOST.putLong(address + ADDRESS_BITS, (1L << 52) - PAGE);
+    }
+
+    /** Returns the offset of the further data of the TLB at an offset. */
+    static int block(int tlb) {
+        return TLB_BLOCKS + (tlb - READ_TLB) / (WRITE_TLB - READ_TLB) * HostTlb.BLOCK_BYTES;
+    }
+
+    /** Has the host keep the tables in a huge page, which is faster, and takes more memory. */
+    public void useHugePage() {
+        Mmap.collapse(memory.asSlice(BELOW + READ_TLB, TABLES));
+    }
+
     private Frame(boolean user, Memfd state) {
         this.user = user;
-        memory = Mmap.anonymous(BELOW + END, Mmap.PROT_READ | Mmap.PROT_WRITE, Arena.ofAuto());
+        int head = BELOW + READ_TLB;
+        MemorySegment room =
+                Mmap.anonymous(
+                        head + 2L * TABLES, Mmap.PROT_READ | Mmap.PROT_WRITE, Arena.ofAuto());
+        memory = room.asSlice(-(room.address() + head) & TABLES - 1, head + TABLES);
+        Mmap.avoidHugePages(room);
         Mmap.show(memory.asSlice(BELOW - PAGE, 2 * PAGE), state, 0, false);
         address = memory.address() + BELOW;
         vectors = memory.asSlice(BELOW + YMM, 512);
+        reads = new HostTlb(address + READ_TLB, address + block(READ_TLB), true);
+        writes = new HostTlb(address + WRITE_TLB, address + block(WRITE_TLB), true);
+        fetches = new HostTlb(address + FETCH_TLB, address + block(FETCH_TLB), false);
+        largePages = new LargePages(address);
         HOST.putLong(address + JUMPS, nothing(0));
         forgetCode(0); // the zeros of all other places are no address that belongs there
-    }
-
-    /** Where {@code rsp} points. */
-    public long address() {
-        return address;
     }
 
     /** Makes machine code that runs with this frame leave soon; any thread. */
@@ -325,7 +404,7 @@ public final class Frame {
      * Forgets the jumps to code with bytes in one page; an instruction may begin before that page.
      */
     public void forgetJumps(long page) {
-        if (!unusual && (user ? page < 0 : !upper(page))) {
+        if (!unusual && (user ? page < 0 : !upper(page)) || user && !fetches.mayHaveHad(page)) {
             return;
         }
         int count = HOST.getInt(address + FILLED_COUNT);

@@ -41,6 +41,8 @@ public final class HostCode {
      */
     private static final int SMALL = 4 << 20;
 
+    private static final int HUGE_PAGE = 2 << 20;
+
     private static final Set<Feature> HOST = features();
 
     private final NativeCode memory;
@@ -208,6 +210,13 @@ public final class HostCode {
 
     HostRegion region(int number) {
         return regions[number];
+    }
+
+    /**
+     * Has the host keep the first regions in huge pages, too: they are the kernel's hottest code.
+     */
+    public void useHugePages() {
+        Mmap.collapse(bytes.asSlice(0, Math.min(SMALL + HUGE_PAGE, bytes.byteSize()) & -4096));
     }
 
     /** Runs machine code as the frame says, until it leaves. */

@@ -7,10 +7,12 @@ import io.queztl.emulator.cpu.GuestException;
 import io.queztl.emulator.cpu.X87;
 import io.queztl.emulator.decode.Insn;
 import io.queztl.emulator.decode.Row;
+import io.queztl.emulator.mmu.Mmu;
 import io.queztl.emulator.mmu.RawMemory;
 import io.queztl.emulator.ops.SystemCalls;
 import io.queztl.emulator.ops.TimeStamp;
 import io.queztl.machine.cpu.Feature;
+import io.queztl.machine.memory.SecondStage;
 import io.queztl.machine.time.Clock;
 import java.lang.foreign.MemorySegment;
 import java.lang.foreign.ValueLayout;
@@ -100,6 +102,8 @@ public final class HostCpu {
             HOST.putLong(a + Frame.TARGET, target);
             HOST.putLong(a + Frame.START, start);
             HOST.putLong(a + Frame.COUNT, ahead);
+            HOST.putLong(a + Frame.USER_COUNT, c.cpl == 3 ? -ahead : 0);
+            HOST.putLong(a + Frame.CALLS, 0);
             int loaded = enter(f, use);
             if (resumes && loaded != use) {
                 // The code behind relies on registers that are no longer the guest's to use.
@@ -116,6 +120,9 @@ public final class HostCpu {
             long exit = HOST.getLong(a + Frame.EXIT);
             int word = HOST.getInt(exit + 4);
             long count = HOST.getLong(a + Frame.COUNT);
+            c.counters.userInstructions +=
+                    HOST.getLong(a + Frame.USER_COUNT) + (c.cpl == 3 ? count : 0);
+            c.counters.systemCalls += HOST.getLong(a + Frame.CALLS);
             int kind = Draft.kind(word);
             if (kind == Draft.GO_TO) {
                 c.instructions += count;
@@ -208,9 +215,9 @@ public final class HostCpu {
     private void loadX87(Frame f) {
         X87 x = c.x87;
         long a = f.address + Frame.X87_AREA;
-        HOST.putShort(a, (short) x.control);
-        HOST.putShort(a + 2, (short) (x.status & ~0x3800 | x.top << 11));
-        HOST.putLong(a + 4, ~x.empty & 0xff);
+        x.writeImage(a);
+        HOST.putShort(a + 6, (short) 0);
+        HOST.putInt(a + 8, 0);
         HOST.putLong(a + 12, 0);
         HOST.putInt(a + 20, 0);
         HOST.putInt(a + 24, MASKS);
@@ -218,26 +225,11 @@ public final class HostCpu {
         HOST.putLong(f.address + Frame.X87_DATA, x.lastData);
         HOST.putInt(f.address + Frame.X87_OPCODE, 0);
         HOST.putInt(f.address + Frame.X87_LOOP, 0);
-        for (int k = 0; k < 8; k++) {
-            int register = x.top + k & 7;
-            HOST.putLong(a + 32 + 16 * k, x.significand[register]);
-            HOST.putLong(a + 40 + 16 * k, x.signExponent[register] & 0xffff);
-        }
     }
 
     private void saveX87(Frame f) {
         X87 x = c.x87;
-        long a = f.address + Frame.X87_AREA;
-        x.control = HOST.getShort(a) & 0xffff;
-        int status = HOST.getShort(a + 2) & 0xffff;
-        x.top = status >> 11 & 7;
-        x.status = status & ~0x3800;
-        x.empty = ~HOST.getByte(a + 4) & 0xff;
-        for (int k = 0; k < 8; k++) {
-            int register = x.top + k & 7;
-            x.significand[register] = HOST.getLong(a + 32 + 16 * k);
-            x.signExponent[register] = HOST.getShort(a + 40 + 16 * k) & 0xffff;
-        }
+        x.readImage(f.address + Frame.X87_AREA);
         int opcode = HOST.getShort(f.address + Frame.X87_OPCODE);
         x.lastInstruction = HOST.getLong(f.address + Frame.X87_INSTRUCTION);
         x.lastData = HOST.getLong(f.address + Frame.X87_DATA);
@@ -310,7 +302,7 @@ public final class HostCpu {
         }
         boolean switches = switchesFrames(f);
         interrupts |= switches ? Frame.ACCESS : 0;
-        if (switches && (c.efer & 1) != 0 && f.isUserWide()) {
+        if (switches && (c.efer & 1) != 0 && f.isUserWide() && !c.prefersNative) {
             interrupts |= Frame.GATES;
             int masked = (int) c.msrs.fmask;
             int kept = ~masked & Flags.ARITHMETIC;
@@ -331,6 +323,11 @@ public final class HostCpu {
         HOST.putShort(a + Frame.SELECTORS + 2 * Cpu.DS, (short) c.selector[Cpu.DS]);
         HOST.putShort(a + Frame.SELECTORS + 2 * Cpu.FS, (short) c.selector[Cpu.FS]);
         HOST.putShort(a + Frame.SELECTORS + 2 * Cpu.GS, (short) c.selector[Cpu.GS]);
+        SecondStage stage = c.shared.memory.secondStage();
+        long root = c.mem.walksPlainly() ? c.cr3 & Mmu.PAGE : Frame.NO_ROOT;
+        HOST.putLong(a + Frame.READ_ROOT, root);
+        HOST.putLong(a + Frame.WRITE_ROOT, stage.dirtyLogging() ? Frame.NO_ROOT : root);
+        HOST.putLong(a + Frame.RAM_START, stage.remappedEnd());
         HOST.putInt(a + Frame.SWITCHED, 0);
         HOST.putInt(a + Frame.SYSTEM_FLAGS, system);
         HOST.putInt(a + Frame.INTERRUPTS, interrupts);

@@ -69,6 +69,7 @@ final class Operations extends Encoder {
                     case READ_KEYS -> system.readKeys();
                     case SWAP_GS -> system.swapGs();
                     case FILL, COPY -> system.repeat(i, r.way == Rule.Way.COPY);
+                    case FILL_ONE, COPY_ONE -> system.element(i, r.way == Rule.Way.COPY_ONE);
                     case STRING_INDEX -> asItIs(i, r) && integer.index();
                     case PUSH_REGISTER, PUSH_IMMEDIATE, PUSH_OPERAND -> system.push(i, r);
                     case POP_REGISTER -> system.pop(i);

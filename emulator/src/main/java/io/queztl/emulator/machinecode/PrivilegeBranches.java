@@ -26,7 +26,11 @@ final class PrivilegeBranches {
 
     private static final int OF_BIT = 11;
     private static final int R11 = 8 * 11;
-    private static final int TEST = 0xF7, AND_TO = 0x21, OR = 0x0B;
+    private static final int TEST = 0xF7,
+            AND_TO = 0x21,
+            OR = 0x0B,
+            ADD_TO = 0x01,
+            SUBTRACT_FROM = 0x29;
 
     private final Draft d;
     private final Assembler a;
@@ -82,6 +86,8 @@ final class PrivilegeBranches {
         a.frame(AND_TO, 2, RAX, Frame.FLAGS);
         a.frame(0x81, 4, 1, Frame.INTERRUPTS); // or
         a.int32(Frame.SUPERVISOR | Frame.MAY_CLEAR);
+        count(ADD_TO);
+        a.frame(0xFF, 8, 0, Frame.CALLS); // inc
         go(Frame.CALLED, Frame.CLOSED_FRAME);
         a.frame(LOAD, 8, RAX, Frame.SYSTEM_TARGET);
         branches.toAnotherRegion();
@@ -117,10 +123,16 @@ final class PrivilegeBranches {
         a.frame(STORE, 4, RAX, Frame.SYSTEM_FLAGS);
         a.frame(0x81, 4, 4, Frame.INTERRUPTS); // and
         a.int32(~(Frame.SUPERVISOR | Frame.MAY_CLEAR));
+        count(SUBTRACT_FROM);
         go(Frame.RETURNED, Frame.USER_FRAME);
         d.load(RAX, Cpu.RCX);
         branches.toAnotherRegion();
         return true;
+    }
+
+    private void count(int operation) {
+        a.frame(LOAD, 8, RAX, Frame.COUNT);
+        a.frame(operation, 8, RAX, Frame.USER_COUNT);
     }
 
     private void go(int how, int frame) {

@@ -33,8 +33,10 @@ final class Routines {
     /** Position of the routine that reads the TSC. */
     final int time;
 
-    /** Positions of the routines that look among the victims of the TLB of reads, and of writes. */
-    final int readVictim, writeVictim;
+    /**
+     * Positions of the routines that {@link Refill refill} the TLB of reads, and that of writes.
+     */
+    final int refillRead, refillWrite;
 
     /** Writes them. */
     Routines(Assembler a) {
@@ -96,42 +98,11 @@ final class Routines {
         time = a.length();
         writeTime(a);
         a.align();
-        readVictim = a.length();
-        writeVictim(a, Frame.READ_TLB, Frame.READ_VICTIMS);
+        refillRead = a.length();
+        Refill.writeForData(a, Frame.READ_TLB);
         a.align();
-        writeVictim = a.length();
-        writeVictim(a, Frame.WRITE_TLB, Frame.WRITE_VICTIMS);
-    }
-
-    /**
-     * After a look into a TLB in vain, at the place in rcx: puts the address back into rax, and
-     * swaps that entry with its victim if this has the page. The zero flag tells if.
-     */
-    private static void writeVictim(Assembler a, int tlb, int victims) {
-        int frame = 8; // the return address is on the stack
-        int[] used = {RDX, RSI, RDI};
-        for (int r : used) {
-            a.frame(STORE, 8, r, frame + 8 * r);
-        }
-        a.memory(Assembler.ADD, 8, RAX, RSP, RCX, 0, frame + tlb);
-        a.registers(LOAD, 4, RSI, RCX);
-        a.immediate(4, 4, RSI, 16 * (Frame.VICTIMS - 1));
-        a.registers(LOAD, 8, RDX, RAX);
-        a.immediate(4, 8, RDX, -4096);
-        a.memory(Assembler.CMP, 8, RDX, RSP, RSI, 0, frame + victims);
-        int done = a.label();
-        a.jumpIf(Assembler.NOT_EQUAL, done);
-        for (int word = frame; word < frame + 16; word += 8) {
-            a.memory(LOAD, 8, RDX, RSP, RSI, 0, word + victims);
-            a.memory(LOAD, 8, RDI, RSP, RCX, 0, word + tlb);
-            a.memory(STORE, 8, RDX, RSP, RCX, 0, word + tlb);
-            a.memory(STORE, 8, RDI, RSP, RSI, 0, word + victims);
-        }
-        a.bind(done);
-        for (int r : used) {
-            a.frame(LOAD, 8, r, frame + 8 * r);
-        }
-        a.int8(0xC3);
+        refillWrite = a.length();
+        Refill.writeForData(a, Frame.WRITE_TLB);
     }
 
     /** Puts the TSC into the guest's edx and eax, by the clock that the JVM has as well. */
@@ -195,7 +166,10 @@ final class Routines {
         a.registers(LOAD, 8, RDX, RAX);
         a.memory(Assembler.SUB, 8, RDX, RSP, RCX, 0, frame + Frame.FETCH_TLB);
         a.immediate(7, 8, RDX, 4095);
-        a.jumpIf(Assembler.ABOVE, miss);
+        int refill = a.label();
+        int known = a.label();
+        a.jumpIf(Assembler.ABOVE, refill);
+        a.bind(known);
         a.memory(LOAD, 8, RDX, RSP, RCX, 0, frame + Frame.FETCH_TLB + 8);
         a.registers(Assembler.ADD, 8, RDX, RAX);
         if (code32) {
@@ -232,6 +206,8 @@ final class Routines {
         a.frame(LOAD, 8, RDX, frame + Frame.TEMPORARY);
         a.registers(0x85, 8, RSP, RSP); // test rsp, rsp
         a.int8(0xC3);
+        a.bind(refill);
+        Refill.writeForFetch(a, known, miss);
     }
 
     /** The offset of an address's place in a table of code, in rcx. */

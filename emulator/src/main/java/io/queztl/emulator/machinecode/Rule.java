@@ -51,6 +51,8 @@ final class Rule {
         READ_TIME_AND_CPU,
         FILL,
         COPY,
+        FILL_ONE,
+        COPY_ONE,
         PUSH_REGISTER,
         PUSH_IMMEDIATE,
         PUSH_OPERAND,
@@ -314,6 +316,8 @@ final class Rule {
             case "SystemCalls.swapgs" -> Way.SWAP_GS;
             case "Strings.repStos", "Strings.repStosByte" -> Way.FILL;
             case "Strings.repMovs", "Strings.repMovsByte" -> Way.COPY;
+            case "Strings.stos", "Strings.stosByte" -> Way.FILL_ONE;
+            case "Strings.movs", "Strings.movsByte" -> Way.COPY_ONE;
             case "Moves.lea" -> Way.LEA;
             case "Moves.xchgAccumulator" -> Way.XCHG_ACCUMULATOR;
             case "Moves.cmpxchg" -> Way.CMPXCHG;

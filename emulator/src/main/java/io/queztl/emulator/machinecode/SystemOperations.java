@@ -15,7 +15,7 @@ import io.queztl.emulator.cpu.Cpu;
 import io.queztl.emulator.cpu.Flags;
 import io.queztl.emulator.decode.Insn;
 
-/** Writes instructions of the stack, of system flags, and repeated strings. */
+/** Writes instructions of the stack, of system flags, and string instructions. */
 final class SystemOperations extends Encoder {
     SystemOperations(Draft d) {
         super(d);
@@ -200,6 +200,40 @@ final class SystemOperations extends Encoder {
         return true;
     }
 
+    /** STOS or MOVS without a prefix that repeats it. */
+    boolean element(Insn i, boolean copy) {
+        if (i.addressSize != d.word || i.segmentOverride) {
+            return false;
+        }
+        int wide = i.row.opcode & 1;
+        int size = wide == 0 ? 1 : i.operandSize;
+        d.clobber();
+        requireUpwards();
+        if (copy) {
+            a.registers(LOAD, d.word, RAX, RSI);
+            d.translate(size, false, 1);
+            a.memory(LOAD - 1 + wide, size, RAX, RAX, 0);
+            a.frame(STORE, 8, RAX, Frame.TEMPORARY);
+        }
+        a.registers(LOAD, d.word, RAX, RDI);
+        d.translate(size, true, 1);
+        if (copy) {
+            a.frame(LOAD, 8, RCX, Frame.TEMPORARY);
+            a.memory(LEA, d.word, RSI, RSI, size);
+        } else {
+            d.load(RCX, Cpu.RAX);
+        }
+        a.memory(STORE - 1 + wide, size, RCX, RAX, 0);
+        a.memory(LEA, d.word, RDI, RDI, size);
+        return true;
+    }
+
+    private void requireUpwards() {
+        a.frame(0xF7, 4, 0, Frame.SYSTEM_FLAGS); // test dword [rsp + SYSTEM_FLAGS], DF
+        a.int32(Flags.DF);
+        a.jumpIf(NOT_EQUAL, d.slow());
+    }
+
     boolean repeat(Insn i, boolean copy) {
         int size = (i.row.opcode & 1) == 0 ? 1 : i.operandSize;
         if (i.addressSize != d.word || i.segmentOverride) {
@@ -212,9 +246,7 @@ final class SystemOperations extends Encoder {
         a.jumpIf(Assembler.EQUAL, done);
         a.immediate(7, d.word, rcx, 4096 / size);
         a.jumpIf(Assembler.ABOVE, d.slow());
-        a.frame(0xF7, 4, 0, Frame.SYSTEM_FLAGS); // test dword [rsp + SYSTEM_FLAGS], DF
-        a.int32(Flags.DF);
-        a.jumpIf(NOT_EQUAL, d.slow());
+        requireUpwards();
         inOnePage(RDI, rcx, size);
         d.translate(1, true, 1);
         if (copy) {

@@ -5,6 +5,7 @@ import io.queztl.emulator.cpu.Flags;
 import io.queztl.emulator.cpu.GuestException;
 import io.queztl.emulator.instrumentation.UserMode;
 import io.queztl.emulator.machinecode.Frame;
+import io.queztl.emulator.nativemode.NativeCpu;
 import io.queztl.emulator.ops.DebugRegisters;
 import io.queztl.emulator.svm.GuestMode;
 import io.queztl.machine.memory.SecondStage;
@@ -33,7 +34,11 @@ public final class Mmu {
     /** Mask of a page's address. */
     public static final long PAGE = ~0xfffL;
 
-    private static final long CR0_AM = 1 << 18;
+    private static final long CR0_AM = 1 << 18,
+            CR4_PGE = 1 << 7,
+            CR4_LA57 = 1 << 12,
+            CR4_PCIDE = 1 << 17;
+    private static final long EFER_LMA_NXE = 3 << 10;
 
     private static final VarHandle LONGS =
             ValueLayout.JAVA_LONG.withOrder(ByteOrder.LITTLE_ENDIAN).varHandle();
@@ -102,7 +107,7 @@ public final class Mmu {
         this.ram = c.shared.memory.ram();
         this.host = ram.address();
         this.mask = c.shared.memory.offsetMask();
-        own = new Translations(c.shared.hostCode != null, host);
+        own = new Translations(c.shared);
         now = own;
         fetchTlb = own.fetches[1].pairs;
         readTlb = own.reads[context].pairs;
@@ -138,7 +143,7 @@ public final class Mmu {
     public void enterGuest(@Nullable NestedPages pages, boolean fresh) {
         Translations there = inner;
         if (there == null) {
-            there = new Translations(c.shared.hostCode != null, host);
+            there = new Translations(c.shared);
             inner = there;
         } else if (fresh) {
             there.flush();
@@ -151,6 +156,38 @@ public final class Mmu {
     public void leaveGuest() {
         now = own;
         nested = null;
+    }
+
+    /**
+     * Whether machine code may walk the page tables itself: they have 4 levels, and nothing
+     * watches.
+     */
+    public boolean walksPlainly() {
+        return (c.efer & EFER_LMA_NXE) == EFER_LMA_NXE
+                && (c.cr4 & (CR4_LA57 | CR4_PGE)) == CR4_PGE
+                && (c.pkru & 3) == 0
+                && now == own
+                && journal == null
+                && !stage.hasAbsentPages()
+                && !DebugRegisters.enabled(c)
+                && !countsPages();
+    }
+
+    private boolean countsPages() {
+        UserMode counted = c.userMode;
+        return counted != null && counted.samples();
+    }
+
+    /**
+     * Returns how many entries machine code has made itself: for reads, for writes and for fetches.
+     */
+    public long[] refills() {
+        return own.refills();
+    }
+
+    /** Has the host keep the tables of machine code in huge pages. */
+    public void useHugePages() {
+        own.useHugePages();
     }
 
     /** Whether guest-physical addresses are not ours. */
@@ -206,18 +243,66 @@ public final class Mmu {
     public void flushAll() {
         changes();
         eachWorld(Translations::flush);
+        NativeCpu natively = c.nativeCpu;
+        if (natively != null) {
+            natively.flush();
+        }
     }
 
-    /** Drops all translations that are not global (MOV to CR3). */
+    /** Drops all translations that are not global. */
     public void flushNonGlobal() {
         changes();
         now.flushNonGlobal();
+        NativeCpu natively = c.nativeCpu;
+        if (natively != null) {
+            natively.flush();
+        }
+    }
+
+    /** The process-context identifier; 0 unless CR4.PCIDE is set. */
+    public int pcid() {
+        return (c.cr4 & CR4_PCIDE) == 0 ? 0 : (int) c.cr3 & 0xfff;
+    }
+
+    /**
+     * To be called after MOV to CR3. The TLBs here hold one address space only.
+     *
+     * @param keeps whether the translations of the new PCID stay valid
+     */
+    public void addressSpaceChanged(boolean keeps) {
+        changes();
+        now.flushNonGlobal();
+        NativeCpu natively = c.nativeCpu;
+        if (natively != null) {
+            natively.addressSpaceChanged(keeps);
+        }
+    }
+
+    /** Drops the translations of a PCID that are not global. */
+    public void flushContext(int pcid) {
+        if (pcid == pcid()) {
+            changes();
+            now.flushNonGlobal();
+        }
+        NativeCpu natively = c.nativeCpu;
+        if (natively != null) {
+            natively.flush(pcid);
+        }
     }
 
     /** Drops the translation of one page (INVLPG). */
     public void flushPage(long linear) {
+        flushPage(pcid(), linear);
+    }
+
+    /** Drops the translation of one page for a PCID. */
+    public void flushPage(int pcid, long linear) {
         changes();
         now.flushPage(linear);
+        NativeCpu natively = c.nativeCpu;
+        if (natively != null) {
+            natively.flushPage(pcid, linear);
+        }
     }
 
     private void changes() {
@@ -237,6 +322,10 @@ public final class Mmu {
     public void flushWrites(long physicalPage) {
         long page = stage.ramPage(physicalPage);
         eachWorld(t -> t.flushWrites(page));
+        NativeCpu natively = c.nativeCpu;
+        if (natively != null) {
+            natively.flushWrites(physicalPage);
+        }
     }
 
     // ---- loads

@@ -1,7 +1,10 @@
 package io.queztl.emulator.mmu;
 
+import io.queztl.emulator.cpu.Shared;
+import io.queztl.emulator.machinecode.CodePageMap;
 import io.queztl.emulator.machinecode.Frame;
-import java.util.function.Consumer;
+import io.queztl.emulator.machinecode.HostTlb;
+import io.queztl.emulator.machinecode.LargePages;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -17,6 +20,8 @@ final class Translations {
     /** User mode with alignment checks: its TLBs stay empty, so that every access is looked at. */
     static final int USER_ALIGNED = 3;
 
+    private static final int SMALL_PAGE = 12;
+
     final Tlb[] reads = new Tlb[4];
     final Tlb[] writes = new Tlb[4];
 
@@ -26,88 +31,139 @@ final class Translations {
     /** By context, what machine code of the host knows; none for alignment checks. */
     final @Nullable Frame[] frames = new Frame[4];
 
-    /**
-     * @param hostCode whether hot code becomes machine code of the host
-     * @param host where RAM begins in the host's memory
-     */
-    Translations(boolean hostCode, long host) {
-        if (hostCode) {
-            System.arraycopy(Frame.ofVcpu(), 0, frames, 0, USER_ALIGNED);
-        }
+    /** All TLBs but those for alignment checks; the same for machine code. */
+    private final Tlb[] tlbs;
+
+    private final HostTlb[] hostTlbs;
+
+    /** The frames that there are. */
+    private final Frame[] present;
+
+    /** Where RAM begins in the host's memory. */
+    private final long host;
+
+    Translations(Shared shared) {
+        host = shared.memory.ram().address();
+        CodePageMap codePages = shared.codePages;
+        present = codePages == null ? new Frame[0] : Frame.ofVcpu(shared.memory, codePages);
+        System.arraycopy(present, 0, frames, 0, present.length);
+        hostTlbs = new HostTlb[3 * present.length];
         for (int k = 0; k < USER_ALIGNED; k++) {
             Frame f = frames[k];
-            long at = f == null ? 0 : f.address();
-            reads[k] =
-                    f == null
-                            ? new Tlb()
-                            : new Tlb(
-                                    at + Frame.READ_TLB,
-                                    at + Frame.READ_VICTIMS,
-                                    host,
-                                    Tlb.Copied.ALL);
-            writes[k] =
-                    f == null
-                            ? new Tlb()
-                            : new Tlb(
-                                    at + Frame.WRITE_TLB,
-                                    at + Frame.WRITE_VICTIMS,
-                                    host,
-                                    Tlb.Copied.ALL);
+            reads[k] = f == null ? new Tlb() : mirrored(f, f.reads, k);
+            writes[k] = f == null ? new Tlb() : mirrored(f, f.writes, k);
             if (k != SUPERVISOR) {
-                Tlb.Copied pages = k == USER ? Tlb.Copied.LOWER : Tlb.Copied.GLOBAL_UPPER;
-                fetches[k] = f == null ? new Tlb() : new Tlb(at + Frame.FETCH_TLB, 0, 0, pages);
+                fetches[k] = f == null ? new Tlb() : mirrored(f, f.fetches, k);
+            }
+            if (f != null) {
+                hostTlbs[3 * k] = f.reads;
+                hostTlbs[3 * k + 1] = f.writes;
+                hostTlbs[3 * k + 2] = f.fetches;
             }
         }
         reads[USER_ALIGNED] = new Tlb();
         writes[USER_ALIGNED] = reads[USER_ALIGNED];
+        tlbs =
+                new Tlb[] {
+                    reads[0],
+                    reads[1],
+                    reads[2],
+                    writes[0],
+                    writes[1],
+                    writes[2],
+                    fetches[0],
+                    fetches[1]
+                };
     }
 
-    private void each(Consumer<Tlb> action) {
-        for (int k = 0; k < USER_ALIGNED; k++) {
-            action.accept(reads[k]);
-            action.accept(writes[k]);
-        }
-        action.accept(fetches[0]);
-        action.accept(fetches[1]);
-    }
-
-    private void eachFrame(Consumer<Frame> action) {
-        for (Frame f : frames) {
-            if (f != null) {
-                action.accept(f);
-            }
-        }
+    private Tlb mirrored(Frame frame, HostTlb copy, int context) {
+        boolean code = copy == frame.fetches;
+        Tlb tlb =
+                new Tlb((tag, addend, global, pageShift) -> {
+                    if (pageShift > SMALL_PAGE) {
+                        frame.largePages.add(
+                                tag, pageShift, code ? LargePages.CODE : LargePages.DATA);
+                    }
+                    if (!code) {
+                        copy.set(tag, host + addend, global);
+                    } else if (context == USER ? tag >= 0 : global && Frame.upper(tag)) {
+                        copy.set(tag, addend, global);
+                    } else {
+                        // Only the frame's own method notes such code in a way that a flush finds.
+                        copy.skip(tag);
+                    }
+                });
+        copy.follow(tlb.pairs);
+        return tlb;
     }
 
     /** Drops all, global ones too. */
     void flush() {
-        each(Tlb::flush);
-        eachFrame(Frame::forgetJumps);
+        for (Tlb t : tlbs) {
+            t.flush();
+        }
+        flushMachineCode();
+    }
+
+    private void flushMachineCode() {
+        for (HostTlb t : hostTlbs) {
+            t.flush();
+        }
+        for (Frame f : present) {
+            f.forgetJumps();
+        }
     }
 
     /** Drops all that are not global. */
     void flushNonGlobal() {
-        each(Tlb::flushNonGlobal);
-        eachFrame(Frame::forgetLocalJumps);
+        for (Tlb t : tlbs) {
+            t.flushNonGlobal();
+        }
+        for (HostTlb t : hostTlbs) {
+            t.flushNonGlobal();
+        }
+        for (Frame f : present) {
+            f.forgetLocalJumps();
+        }
     }
 
     /** Drops that of one page; a large one is cached as many pieces of 4 KiB, all of which go. */
     void flushPage(long linear) {
-        boolean large = fetches[0].mayBeLarge(linear) || fetches[1].mayBeLarge(linear);
-        each(t -> t.flushPage(linear));
-        eachFrame(f -> {
-            if (large) {
+        for (Tlb t : tlbs) {
+            t.flushPage(linear);
+        }
+        if (present.length == 0) {
+            return;
+        }
+        LargePages marks = present[USER].largePages;
+        if (marks.take(linear, true) != 0) {
+            flushMachineCode();
+            return;
+        }
+        int large = marks.take(linear, false);
+        for (HostTlb t : hostTlbs) {
+            if (large != 0) {
+                t.flushLarge(linear);
+            } else {
+                t.flushPage(linear);
+            }
+        }
+        for (Frame f : present) {
+            if ((large & LargePages.CODE) != 0) {
                 f.forgetJumps();
             } else {
                 f.forgetJumps(linear & Mmu.PAGE);
             }
-        });
+        }
     }
 
     /** Drops those of writes, so that the first write to each page is noted again. */
     void flushWrites() {
         for (Tlb t : writes) {
             t.flush();
+        }
+        for (Frame f : present) {
+            f.writes.flush();
         }
     }
 
@@ -116,14 +172,32 @@ final class Translations {
         for (Tlb t : writes) {
             t.flushTarget(page);
         }
+        for (Frame f : present) {
+            f.writes.flushTarget(host + page);
+        }
+    }
+
+    /** See {@link Mmu#refills}. */
+    long[] refills() {
+        long[] sums = new long[3];
+        for (int n = 0; n < hostTlbs.length; n++) {
+            sums[n % sums.length] += hostTlbs[n].refills();
+        }
+        return sums;
+    }
+
+    void useHugePages() {
+        for (Frame f : present) {
+            f.useHugePage();
+        }
     }
 
     /** Forgets all machine code of the host. */
     void forgetHostCode() {
-        eachFrame(f -> {
+        for (Frame f : present) {
             f.forgetJumps();
             f.forgetCode();
-        });
+        }
     }
 
     /** Makes machine code of the host leave soon; any thread. */

@@ -145,8 +145,10 @@ public final class ControlRegisters {
 
     /** Writes CR3 with the checks of MOV. */
     static void writeCr3(Cpu c, long value) {
+        boolean keeps = false;
         if (Segmentation.longMode(c)) {
             if ((c.cr4 & PCIDE) != 0) {
+                keeps = (value & NO_FLUSH) != 0;
                 value &= ~NO_FLUSH;
             }
             if (value >>> CpuModel.PHYSICAL_BITS != 0) {
@@ -159,7 +161,7 @@ public final class ControlRegisters {
             }
         }
         c.cr3 = value;
-        c.mem.flushNonGlobal();
+        c.mem.addressSpaceChanged(keeps);
     }
 
     /** PAE paging loads its four page-directory-pointer entries with CR3: reserved bits are #GP. */
@@ -248,7 +250,7 @@ public final class ControlRegisters {
         c.mem.flushPage(c.mode64 ? linear : linear & 0xffff_ffffL);
     }
 
-    /** INVPCID r, m128: the TLB has no PCIDs, so types 1 and 3 drop all non-global entries. */
+    /** INVPCID r, m128. */
     public static void invpcid(Cpu c, Insn i) {
         requireSupervisor(c);
         long type = c.reg(i.reg, c.mode64 ? 8 : 4);
@@ -264,8 +266,9 @@ public final class ControlRegisters {
             throw c.gp(0);
         }
         switch ((int) type) {
-            case 0 -> c.mem.flushPage(address);
-            case 1, 3 -> c.mem.flushNonGlobal();
+            case 0 -> c.mem.flushPage((int) pcid, address);
+            case 1 -> c.mem.flushContext((int) pcid);
+            case 3 -> c.mem.flushNonGlobal();
             default -> c.mem.flushAll();
         }
     }

@@ -436,4 +436,9 @@ public final class FarTransfer {
         c.updateMode();
         c.rip = offset & c.ripMask;
     }
+
+    /** Loads CS in user mode as a far return to RIP would. */
+    public static void loadUserCode(Cpu c, int selector) {
+        setCode(c, selector, returnCode(c, selector | 3), 3, c.rip);
+    }
 }

@@ -21,6 +21,7 @@ public final class SystemCalls {
         if ((c.efer & SYSCALL_ENABLE) == 0 || (c.cr0 & 1) == 0) {
             throw c.ud();
         }
+        c.counters.systemCalls++;
         int selector = (int) (c.msrs.star >>> 32) & 0xfffc;
         if (Segmentation.longMode(c)) {
             int flags = c.rflags() & ~Flags.RF;

@@ -66,6 +66,13 @@ public interface VmCpus extends AutoCloseable {
      */
     Map<String, Map<String, Number>> statistics();
 
+    /**
+     * Returns the CPU time of the living child processes that run guest code. Any thread may ask.
+     */
+    default long childCpuNanos() {
+        return 0;
+    }
+
     /** Gives back what the accelerator has for this VM; no vCPU runs any more. */
     @Override
     void close();

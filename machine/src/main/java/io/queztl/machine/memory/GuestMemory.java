@@ -130,6 +130,7 @@ public final class GuestMemory implements AutoCloseable {
      * @param readOnly whether writes are dropped
      */
     public void remap(long guestPhysical, long bytes, long ramOffset, boolean readOnly) {
+        secondStage.remapping(guestPhysical + bytes);
         secondStage.map(guestPhysical, bytes, ramOffset, readOnly);
         mappingWatcher.remapped(guestPhysical, bytes);
     }

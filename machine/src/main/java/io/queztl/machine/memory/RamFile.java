@@ -8,6 +8,7 @@ import java.lang.foreign.Arena;
 import java.lang.foreign.MemorySegment;
 import java.lang.foreign.ValueLayout;
 import java.util.BitSet;
+import java.util.concurrent.atomic.AtomicReference;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -33,6 +34,11 @@ public final class RamFile implements AutoCloseable {
 
     private final Memfd file;
     private final MemorySegment ram;
+
+    private final AtomicReference<@Nullable Runnable> settlingRequest = new AtomicReference<>();
+
+    /** No piece is still, or the file is closed. */
+    private volatile boolean live = true;
 
     // guarded by this
 
@@ -70,6 +76,7 @@ public final class RamFile implements AutoCloseable {
                 }
                 ram = copy.map(bytes, reserved, arena);
                 still.set(0, pieces());
+                live = false;
             }
         }
     }
@@ -144,12 +151,26 @@ public final class RamFile implements AutoCloseable {
         unloaded = Mmap.unload(ram);
         Mmap.show(ram, file, 0, true);
         still.set(0, pieces());
+        live = false;
         return content;
     }
 
     /** Whether there is nothing for {@link #settle} to do. */
-    public synchronized boolean live() {
-        return closed || still.isEmpty();
+    public boolean live() {
+        return live;
+    }
+
+    /** Sets what {@link #requestSettling} runs; it must return at once. */
+    public void onSettlingRequest(Runnable action) {
+        settlingRequest.set(action);
+    }
+
+    /** Asks once for RAM that was restored to be made live, so that other processes can map it. */
+    public void requestSettling() {
+        Runnable action = settlingRequest.getAndSet(null);
+        if (action != null) {
+            action.run();
+        }
     }
 
     /** Does what {@link #settle} would have to do, as far as the machine may run meanwhile. */
@@ -211,6 +232,7 @@ public final class RamFile implements AutoCloseable {
         }
         Mmap.show(pages, file, start, false);
         still.clear(piece);
+        live = still.isEmpty();
         discarded.clear(first, (int) (end / PAGE));
     }
 
@@ -275,6 +297,7 @@ public final class RamFile implements AutoCloseable {
     @Override
     public synchronized void close() {
         closed = true;
+        live = true;
         file.close();
         if (unloaded != null) {
             unloaded.close();

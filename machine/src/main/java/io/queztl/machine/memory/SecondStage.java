@@ -58,6 +58,8 @@ public final class SecondStage {
     private final byte[] summary;
 
     private volatile boolean dirtyLogging;
+    private int generation;
+    private volatile long remappedEnd;
     private volatile @Nullable PageSource source;
 
     SecondStage(int pages) {
@@ -69,6 +71,7 @@ public final class SecondStage {
 
     /** Sets what is behind pages: memory from {@code ramOffset} on, or nothing if it is -1. */
     void map(long guestPhysical, long bytes, long ramOffset, boolean readOnly) {
+        generation++;
         int first = (int) (guestPhysical / PAGE_SIZE);
         for (int i = 0; i < bytes / PAGE_SIZE; i++) {
             frames[first + i] = ramOffset < 0 ? -1 : (int) (ramOffset / PAGE_SIZE) + i;
@@ -103,6 +106,26 @@ public final class SecondStage {
     /** Sets the source of {@link #ABSENT} pages; null once no page is absent. */
     public void pageSource(@Nullable PageSource pages) {
         source = pages;
+    }
+
+    /** Whether any page may be {@link #ABSENT}. */
+    public boolean hasAbsentPages() {
+        return source != null;
+    }
+
+    /** The guest-physical address from which on no page was ever remapped. */
+    public long remappedEnd() {
+        return remappedEnd;
+    }
+
+    /** Notes that pages up to an address are about to be remapped. */
+    void remapping(long end) {
+        remappedEnd = Math.max(remappedEnd, end);
+    }
+
+    /** A number that changes whenever pages get other memory behind them. */
+    public int generation() {
+        return generation;
     }
 
     /** Returns when no page of the range is {@link #ABSENT}. */

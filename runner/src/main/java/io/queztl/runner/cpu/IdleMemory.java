@@ -1,5 +1,7 @@
 package io.queztl.runner.cpu;
 
+import io.queztl.linux.ProcessTree;
+import java.io.IOException;
 import java.time.Duration;
 import java.util.concurrent.TimeUnit;
 
@@ -94,9 +96,16 @@ public final class IdleMemory {
         return r.totalMemory() - r.freeMemory();
     }
 
-    /** Returns the CPU time of this process so far; zero if the host does not report it. */
+    /**
+     * Returns the CPU time of this process and its children so far; zero if the host does not
+     * report it.
+     */
     private static Duration cpuTime() {
-        return ProcessHandle.current().info().totalCpuDuration().orElse(Duration.ZERO);
+        try {
+            return Duration.ofNanos(ProcessTree.cpuNanos(ProcessHandle.current().pid()));
+        } catch (IOException e) {
+            return Duration.ZERO;
+        }
     }
 
     /**

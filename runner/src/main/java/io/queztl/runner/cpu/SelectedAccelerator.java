@@ -112,6 +112,13 @@ public final class SelectedAccelerator {
         return selected;
     }
 
+    /**
+     * Returns why the software CPU cannot run user code natively on this host, or null if it can.
+     */
+    public static @Nullable String nativeModeProblem() {
+        return SoftwareAccelerator.nativeModeProblem();
+    }
+
     /** Drops the decoded form of code that ran rarely, such as that of the boot. */
     public void dropCold() {
         if (software != null) {

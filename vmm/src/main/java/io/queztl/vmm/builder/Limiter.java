@@ -2,13 +2,13 @@ package io.queztl.vmm.builder;
 
 import io.queztl.linux.LinuxException;
 import io.queztl.linux.Priority;
+import io.queztl.linux.ProcessTree;
+import io.queztl.machine.cpu.VmCpus;
 import io.queztl.machine.time.TokenBucket;
 import io.queztl.vmm.config.Limits;
 import io.queztl.vmm.config.VmException;
 import io.queztl.vmm.vcpu.VcpuThread;
 import java.io.IOException;
-import java.nio.file.Files;
-import java.nio.file.Path;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
@@ -20,11 +20,6 @@ import org.jspecify.annotations.Nullable;
  * Permit}. As a supplier, it tells whether the VM has that.
  */
 final class Limiter implements BooleanSupplier {
-    private static final Path SELF = Path.of("/proc/self/stat");
-
-    /** Linux counts time for programs in hundredths of a second, whatever it does inside. */
-    private static final long TICK_NANOS = TimeUnit.MILLISECONDS.toNanos(10);
-
     private static final long LOOK_NANOS = TimeUnit.MILLISECONDS.toNanos(20);
 
     /** A throttled vCPU handles no events while it sleeps. */
@@ -66,7 +61,7 @@ final class Limiter implements BooleanSupplier {
      *
      * @throws VmException if this user may not make the VM more urgent
      */
-    synchronized void set(Limits now, List<VcpuThread> vcpus) {
+    synchronized void set(Limits now, List<VcpuThread> vcpus, VmCpus cpus) {
         if (now.cpuShares() != limits.cpuShares()) {
             weigh(now.cpuShares());
         }
@@ -77,7 +72,7 @@ final class Limiter implements BooleanSupplier {
         netIn.rate(now.netBytes());
         if (now.cpuPercent() != 0 && !watched) {
             watched = true;
-            Thread.ofPlatform().daemon().name("queztl-limits").start(() -> watch(vcpus));
+            Thread.ofPlatform().daemon().name("queztl-limits").start(() -> watch(vcpus, cpus));
         }
     }
 
@@ -107,11 +102,11 @@ final class Limiter implements BooleanSupplier {
      * Throttles the vCPUs when the process exceeds its CPU share; time used by compilers and
      * devices also counts as the VM's.
      */
-    private void watch(List<VcpuThread> vcpus) {
+    private void watch(List<VcpuThread> vcpus, VmCpus cpus) {
         try {
-            CpuBudget budget = new CpuBudget(System.nanoTime(), used());
+            CpuBudget budget = new CpuBudget(System.nanoTime(), used(cpus));
             while (vcpus.stream().anyMatch(each -> each.state() != VcpuThread.State.FINISHED)) {
-                long rest = budget.rest(System.nanoTime(), used(), limits.cpuPercent());
+                long rest = budget.rest(System.nanoTime(), used(cpus), limits.cpuPercent());
                 if (rest == 0) {
                     LockSupport.parkNanos(this, LOOK_NANOS);
                 } else {
@@ -137,9 +132,7 @@ final class Limiter implements BooleanSupplier {
         LockSupport.parkNanos(nanos);
     }
 
-    private static long used() throws IOException {
-        String stat = Files.readString(SELF);
-        String[] fields = stat.substring(stat.lastIndexOf(')') + 2).split(" ");
-        return (Long.parseLong(fields[11]) + Long.parseLong(fields[12])) * TICK_NANOS;
+    private static long used(VmCpus cpus) throws IOException {
+        return ProcessTree.withReapedChildren(ProcessHandle.current().pid()) + cpus.childCpuNanos();
     }
 }

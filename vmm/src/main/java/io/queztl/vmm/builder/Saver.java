@@ -52,6 +52,27 @@ final class Saver {
         this.machine = machine;
         this.board = board;
         this.started = started;
+        RamFile ram = board.memory.file();
+        if (ram != null) {
+            ram.onSettlingRequest(() ->
+                    Thread.ofPlatform()
+                            .daemon()
+                            .name("queztl-settle")
+                            .start(() -> settleOnRequest(ram)));
+        }
+    }
+
+    private void settleOnRequest(RamFile ram) {
+        ramAtWork.lock();
+        try {
+            if (!machine.ended()) {
+                settle(ram);
+            }
+        } catch (InterruptedException | VmException | LinuxException e) {
+            // The guest runs as before, only slower.
+        } finally {
+            ramAtWork.unlock();
+        }
     }
 
     /** Runs what {@link #save} needs once. */

@@ -538,7 +538,7 @@ public final class VirtualMachine implements AutoCloseable {
 
     /** Sets that, from now on. */
     public void limit(Limits limits) {
-        board.limiter.set(limits, vcpus);
+        board.limiter.set(limits, vcpus, board.accelerated);
     }
 
     /** Makes disk writes wait, and drops packets, while the VM does not have a permit. */

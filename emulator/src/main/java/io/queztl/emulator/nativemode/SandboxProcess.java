@@ -1,0 +1,165 @@
+package io.queztl.emulator.nativemode;
+
+import io.queztl.emulator.mmu.RawMemory;
+import io.queztl.linux.ChildProcesses;
+import java.lang.foreign.MemorySegment;
+
+/**
+ * One sandboxed process, whose address space holds pages of one address space of the guest. Changes
+ * to its mappings are collected as orders, which the mapper carries out in one go.
+ */
+final class SandboxProcess {
+    private static final RawMemory HOST = RawMemory.HOST;
+
+    private final Sandbox sandbox;
+    private final Sandbox.Task mapper;
+    private final Sandbox.Task executor;
+
+    /** Its part of the control file, and where that begins. */
+    private final MemorySegment slot;
+
+    private final long slotOffset;
+
+    /** Its registers, on their way in and out. */
+    final UserRegisters registers;
+
+    final TimeReads time;
+
+    /** Where the list of orders begins, and where the next order goes. */
+    private final long orders;
+
+    private long next;
+
+    private long rounds;
+    private boolean overflowed;
+
+    private long ordersDone;
+
+    /** Takes over a process whose executor has made its first report. */
+    SandboxProcess(
+            Sandbox sandbox,
+            Sandbox.Task mapper,
+            Sandbox.Task executor,
+            MemorySegment slot,
+            long slotOffset) {
+        this.slotOffset = slotOffset;
+        this.sandbox = sandbox;
+        this.mapper = mapper;
+        this.executor = executor;
+        this.slot = slot;
+        orders = slot.address() + StubLayout.ORDERS;
+        next = orders;
+        registers = new UserRegisters(slot.asSlice(0, StubLayout.SLOT_BYTES), executor.report);
+        time = new TimeReads(slot);
+        time.clear();
+        eraseFrames();
+    }
+
+    /** Erases the registers that earlier guest code has left where later code could read them. */
+    void eraseFrames() {
+        slot.asSlice(StubLayout.STACK, StubLayout.SLOT_BYTES - StubLayout.STACK).fill((byte) 0);
+    }
+
+    /** Orders a page of guest RAM to be mapped, in place of what is there. */
+    void map(long address, long ramOffset, int rights) {
+        order(HostAbi.MMAP, address, StubLayout.PAGE, rights, ramOffset);
+    }
+
+    /**
+     * Orders a copy of a page to be mapped. It is for execution only, which hosts with protection
+     * keys enforce.
+     *
+     * @param number below {@link StubLayout#COPIES}; replaces the earlier copy with that number
+     */
+    void mapCopy(long address, int number, byte[] content) {
+        int offset = StubLayout.SLOT_BYTES + number * StubLayout.PAGE;
+        slot.asSlice(offset).copyFrom(MemorySegment.ofArray(content));
+        int rightsAndFile = HostAbi.EXECUTE | StubLayout.CONTROL_FILE << Short.SIZE;
+        order(HostAbi.MMAP, address, StubLayout.PAGE, rightsAndFile, slotOffset + offset);
+    }
+
+    /** Orders other rights for a mapped page. */
+    void protect(long address, int rights) {
+        order(HostAbi.MPROTECT, address, StubLayout.PAGE, rights, 0);
+    }
+
+    /** Orders a range to be unmapped. */
+    void unmap(long address, long bytes) {
+        order(HostAbi.MUNMAP, address, bytes, 0, 0);
+    }
+
+    /** Replaces all orders by those that unmap every page of the guest. */
+    void unmapAll() {
+        next = orders;
+        overflowed = false;
+        long behindStub = StubLayout.SLOT + StubLayout.SLOT_BYTES;
+        unmap(0, StubLayout.BASE);
+        unmap(behindStub, StubLayout.END - behindStub);
+    }
+
+    private void order(int number, long address, long bytes, int rights, long offset) {
+        long last = next - StubLayout.ORDER_BYTES;
+        if (next != orders
+                && HOST.getInt(last + StubLayout.NUMBER) == number
+                && HOST.getInt(last + StubLayout.RIGHTS) == rights) {
+            long length = HOST.getLong(last + StubLayout.LENGTH);
+            if (HOST.getLong(last + StubLayout.ADDRESS) + length == address
+                    && (number != HostAbi.MMAP
+                            || HOST.getLong(last + StubLayout.OFFSET) + length == offset)) {
+                HOST.putLong(last + StubLayout.LENGTH, length + bytes);
+                return;
+            }
+        }
+        if (next == orders + (long) StubLayout.MAX_ORDERS * StubLayout.ORDER_BYTES) {
+            boolean _ = carryOutOrders();
+        }
+        HOST.putInt(next + StubLayout.NUMBER, number);
+        HOST.putInt(next + StubLayout.RIGHTS, rights);
+        HOST.putLong(next + StubLayout.ADDRESS, address);
+        HOST.putLong(next + StubLayout.LENGTH, bytes);
+        HOST.putLong(next + StubLayout.OFFSET, offset);
+        next += StubLayout.ORDER_BYTES;
+    }
+
+    boolean hasOrders() {
+        return next != orders;
+    }
+
+    /**
+     * Has the mapper carry out the orders.
+     *
+     * @return false if the host has refused one since the last {@link #unmapAll}, usually because
+     *     of {@code vm.max_map_count}; what is mapped is unknown then
+     */
+    boolean carryOutOrders() {
+        if (hasOrders()) {
+            HOST.putInt(next + StubLayout.NUMBER, 0);
+            ordersDone += (next - orders) / StubLayout.ORDER_BYTES;
+            next = orders;
+            overflowed |= sandbox.request(mapper, ++rounds) != 0;
+        }
+        return !overflowed;
+    }
+
+    /** Returns how many orders were carried out since the last call. */
+    long takeOrdersDone() {
+        long done = ordersDone;
+        ordersDone = 0;
+        return done;
+    }
+
+    /** Starts guest code with the {@link #registers}. */
+    void start() {
+        sandbox.resume(executor, 0);
+    }
+
+    /** Waits until guest code has stopped. */
+    void await() {
+        sandbox.await(executor);
+    }
+
+    /** Stops guest code; any thread may call. */
+    void kick() {
+        ChildProcesses.signal(mapper.thread, executor.thread, Stub.KICK);
+    }
+}

@@ -1,0 +1,178 @@
+package io.queztl.emulator.nativemode;
+
+import io.queztl.emulator.cpu.Cpu;
+import io.queztl.emulator.decode.Decoder;
+import io.queztl.emulator.decode.Insn;
+import io.queztl.emulator.mmu.RawMemory;
+import java.util.BitSet;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Finds the instructions that would run natively without a trap, but with the host's results:
+ * CPUID, XGETBV, RDPID, those of PKRU, and the XSAVE family, whose format depends on the host's
+ * XCR0. A page with one of them is not executable in the sandbox, except as a {@link PatchedPages
+ * patched copy}. This serves exactness; isolation does not depend on it.
+ */
+final class SensitiveInstructions {
+    private static final int PAGE = StubLayout.PAGE;
+    private static final long ONES = 0x0101_0101_0101_0101L, HIGH_BITS = ONES << 7;
+    private static final int ESCAPE = 0x0F;
+
+    /**
+     * Decoding that starts at any byte is in step with the real instructions after a few of them.
+     * These are the distances before a match from which it is tried.
+     */
+    private static final int FAR = 64, NEAR = 29;
+
+    private static final int MAX_LENGTH = 15;
+
+    private static final RawMemory HOST = RawMemory.HOST;
+
+    private final Cpu c;
+    private final Decoder decoder;
+    private final boolean rdtsc;
+    private final long host;
+    private final byte[] window = new byte[FAR + MAX_LENGTH];
+
+    /**
+     * @param rdtsc whether RDTSC and RDTSCP are among them
+     */
+    SensitiveInstructions(Cpu c, boolean rdtsc) {
+        this.c = c;
+        this.rdtsc = rdtsc;
+        decoder = new Decoder(c.cpuid.features());
+        host = c.shared.memory.ram().address();
+    }
+
+    /** Whether a page has one, or a part of one. */
+    boolean areIn(long linear, long ramOffset) {
+        long page = host + ramOffset;
+        long time = ONES * (rdtsc ? 0x31 : 0xA2);
+        // Eight positions at a time; each test leaves the high bit of a byte that is 0.
+        for (int at = 0; at < PAGE - Long.BYTES; at += Long.BYTES) {
+            long first = HOST.getLong(page + at) ^ ONES * ESCAPE;
+            long second = HOST.getLong(page + at + 1);
+            long hits =
+                    zeros(first | second ^ ONES)
+                            | zeros(first | second ^ ONES * 0xA2)
+                            | zeros(first | second ^ ONES * 0xAE)
+                            | zeros(first | second ^ ONES * 0xC7)
+                            | zeros(first | second ^ time);
+            if ((hits & HIGH_BITS) != 0 && beginsIn(page, at, at + Long.BYTES)) {
+                return true;
+            }
+        }
+        return beginsIn(page, PAGE - Long.BYTES, PAGE - 2) || crossesBorder(linear, page);
+    }
+
+    private boolean crossesBorder(long linear, long page) {
+        return crosses(neighbour(linear - PAGE), page) || crosses(page, neighbour(linear + PAGE));
+    }
+
+    /**
+     * Finds the bytes that a copy of a page must replace by INT3. It is unknown where instructions
+     * begin, so these are the sensitive opcodes, and each byte at which an instruction would begin
+     * that has a replaced byte. Every instruction then either traps, or is intact.
+     *
+     * @param content the page's bytes
+     * @return null if an instruction from another page could have one of them
+     */
+    @Nullable BitSet traps(long linear, long ramOffset, byte[] content) {
+        long page = host + ramOffset;
+        BitSet traps = new BitSet(PAGE);
+        int next = Integer.MAX_VALUE;
+        for (int at = PAGE - 3; at >= 0; at--) {
+            if (beginsIn(page, at, at + 1)
+                    || next - at < MAX_LENGTH && at + length(content, at) > next) {
+                traps.set(at);
+                next = at;
+            }
+        }
+        return next < MAX_LENGTH || crossesBorder(linear, page) ? null : traps;
+    }
+
+    private int length(byte[] content, int at) {
+        Insn i = decoder.decode(content, at, PAGE, Long.BYTES);
+        return i == null ? MAX_LENGTH : i.end;
+    }
+
+    private static long zeros(long bytes) {
+        return bytes - ONES & ~bytes;
+    }
+
+    private boolean beginsIn(long page, int from, int to) {
+        for (int at = from; at < to; at++) {
+            int bytes = HOST.getShort(page + at) & 0xffff | HOST.getByte(page + at + 2) << 16;
+            if (matches(bytes)
+                    && (at < NEAR
+                            || isOpcode(page, at, Math.min(at, FAR))
+                            || isOpcode(page, at, NEAR))) {
+                return true;
+            }
+        }
+        return false;
+    }
+
+    /** Whether three bytes, the first one lowest, could be such an instruction. */
+    private boolean matches(int bytes) {
+        if ((bytes & 0xff) != ESCAPE) {
+            return false;
+        }
+        int modrm = bytes >> 16 & 0xff;
+        int digit = modrm >> 3 & 7;
+        boolean memory = modrm < 0xC0;
+        return switch (bytes >> 8 & 0xff) {
+            case 0xA2 -> true;
+            case 0x31 -> rdtsc;
+            case 0x01 -> modrm == 0xD0 || modrm == 0xEE || modrm == 0xEF || rdtsc && modrm == 0xF9;
+            case 0xAE -> memory && digit >= 4 && digit <= 6;
+            case 0xC7 -> digit == (memory ? 4 : 7);
+            default -> false;
+        };
+    }
+
+    /**
+     * Whether decoding from some bytes earlier finds an opcode at an offset, and not an operand.
+     */
+    private boolean isOpcode(long page, int offset, int before) {
+        int length = Math.min(before + MAX_LENGTH, PAGE - offset + before);
+        for (int n = 0; n < length; n++) {
+            window[n] = HOST.getByte(page + offset - before + n);
+        }
+        for (int at = 0; at <= before; ) {
+            int opcode = at;
+            while (opcode < before && isPrefix(window[opcode] & 0xff)) {
+                opcode++;
+            }
+            Insn i = opcode == before ? null : decoder.decode(window, at, length, Long.BYTES);
+            if (i == null) {
+                return opcode == before;
+            }
+            at += i.end;
+        }
+        return false;
+    }
+
+    private static boolean isPrefix(int value) {
+        return (value & 0xF0) == 0x40
+                || (value & 0xFC) == 0x64
+                || (value & 0xE7) == 0x26
+                || (value & 0xFE) == 0xF2;
+    }
+
+    /** Returns the host's address of a page of the guest, or 0. */
+    private long neighbour(long linear) {
+        long physical = c.mem.probe(linear);
+        long page = physical == -1 ? -1 : c.shared.memory.secondStage().ramPage(physical);
+        return page < 0 ? 0 : host + page;
+    }
+
+    /** If one of the two pages is absent, the check of that page finds the instruction later. */
+    private boolean crosses(long first, long second) {
+        if (first == 0 || second == 0) {
+            return false;
+        }
+        int bytes = HOST.getShort(first + PAGE - 2) & 0xffff | HOST.getShort(second) << 16;
+        return matches(bytes) || matches(bytes >> 8);
+    }
+}

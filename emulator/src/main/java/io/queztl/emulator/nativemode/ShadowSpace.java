@@ -1,0 +1,376 @@
+package io.queztl.emulator.nativemode;
+
+import io.queztl.emulator.cpu.Cpu;
+import io.queztl.machine.memory.SecondStage;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Keeps the mappings of a sandboxed process in step with one address space of the guest.
+ *
+ * <p>The process is a TLB of one vCPU: it gets pages on demand, and may keep them until the guest
+ * flushes them. A flush only marks what to compare with the guest's page tables before guest code
+ * starts again, so pages that have not changed stay mapped.
+ */
+final class ShadowSpace {
+    /**
+     * Beside the host's rights: the page would be executable but for {@link SensitiveInstructions}.
+     */
+    static final int SENSITIVE = 8;
+
+    /** Beside the host's rights: one of the {@link PatchedPages} is mapped in place of the page. */
+    private static final int PATCHED = 16;
+
+    /**
+     * Visits to a sensitive page after which it is patched. Most such code runs once, at a
+     * program's start.
+     */
+    private static final int VISITS = 32;
+
+    /** {@link #root} of a space that belongs to no address space. */
+    static final long UNUSED = -1;
+
+    /** A fault maps what is present of the aligned block of so many pages. */
+    private static final int AROUND = 32;
+
+    /**
+     * So many times a page that the guest may write and execute changes from one to the other, and
+     * is searched for sensitive instructions; later ones get both rights. JIT compilers generate
+     * their CPUID code first, and patch the rest all the time.
+     */
+    private static final int SWITCHES = 64;
+
+    /** Hosts do not let processes map lower addresses. */
+    private static final long LOWEST = 64 << 10;
+
+    /** Bounds the heap that a guest can make a vCPU use: 4.6 KiB each. */
+    private static final int MAX_TABLES = 8192;
+
+    private static final int CHAINS = 256;
+    private static final int FILTER_BITS = 1 << 18;
+    private static final int HOST_RIGHTS = HostAbi.READ | HostAbi.WRITE | HostAbi.EXECUTE;
+
+    final SandboxProcess process;
+    private final GuestTables guest;
+    private final SecondStage stage;
+    private final SensitiveInstructions sensitive;
+    private final PatchedPages patched;
+
+    private final @Nullable ShadowTable[] chains = new ShadowTable[CHAINS];
+    private final List<ShadowTable> tables = new ArrayList<>();
+    private final List<ShadowTable> flushed = new ArrayList<>();
+
+    /** Has the bit of each guest-physical page that is writable here, and maybe others. */
+    private final long[] writable = new long[FILTER_BITS / Long.SIZE];
+
+    /** The address of the guest's top-level page table. */
+    long root = UNUSED;
+
+    /** The PCID with which the guest has used it last. */
+    int context;
+
+    /** When it was used last, by a count of stretches. */
+    long lastUse;
+
+    /** The guest has flushed all of it. */
+    boolean stale;
+
+    /** A page that may be writable here has got translated code. */
+    private boolean hasNewCode;
+
+    /** A page of 1 GiB was mapped, whose flush concerns more than one table. */
+    private boolean hasHugePage;
+
+    private int switches;
+
+    ShadowSpace(Cpu c, SandboxProcess process, GuestTables guest, SensitiveInstructions sensitive) {
+        this.process = process;
+        this.guest = guest;
+        this.sensitive = sensitive;
+        stage = c.shared.memory.secondStage();
+        patched = new PatchedPages(c, process, sensitive, this::unmapCopy);
+    }
+
+    /** Unmaps everything, for another address space. */
+    void clear() {
+        Arrays.fill(chains, null);
+        Arrays.fill(writable, 0);
+        tables.clear();
+        flushed.clear();
+        patched.clear();
+        stale = false;
+        hasNewCode = false;
+        hasHugePage = false;
+        switches = 0;
+        process.unmapAll();
+        process.time.clear();
+        process.eraseFrames();
+    }
+
+    // ---- flushes
+
+    /** INVLPG. */
+    void flushPage(long linear) {
+        stale |= hasHugePage;
+        ShadowTable t = stale ? null : find(linear);
+        if (t != null && !t.flushed) {
+            t.flushed = true;
+            flushed.add(t);
+        }
+    }
+
+    /** Writes to a guest-physical page must go through the interpreter from now on. */
+    void flushWrites(long physical) {
+        int bit = filterBit(physical);
+        hasNewCode |= (writable[bit / Long.SIZE] >>> bit & 1) != 0;
+    }
+
+    private static int filterBit(long physical) {
+        return (int) (physical >>> 12) & FILTER_BITS - 1;
+    }
+
+    /**
+     * Orders the changes that the flushes call for; the guest must be in this address space.
+     *
+     * @return false if no page is left, as when another process has got the same root
+     */
+    boolean synchronize() {
+        patched.dropOutdated();
+        boolean hadPages = !tables.isEmpty();
+        List<ShadowTable> suspect = stale ? tables : flushed;
+        boolean emptied = false;
+        for (int n = 0; n < suspect.size(); n++) {
+            ShadowTable t = suspect.get(n);
+            compare(t);
+            emptied |= t.count == 0;
+        }
+        if (stale) {
+            process.eraseFrames();
+        }
+        flushed.clear();
+        stale = false;
+        if (emptied) {
+            dropEmptyTables();
+        }
+        if (hasNewCode) {
+            protectCode();
+        }
+        return !hadPages || !tables.isEmpty();
+    }
+
+    private void compare(ShadowTable t) {
+        t.flushed = false;
+        guest.seek(t.base);
+        if (t.large != 0 && t.large == guest.large()) {
+            return;
+        }
+        t.large = guest.large();
+        long[] pages = t.pages;
+        // One order unmaps a run of pages together with the holes between them.
+        long unmappedUpTo = 0;
+        for (int index = 0; index < pages.length; index++) {
+            if (pages[index] == 0) {
+                continue;
+            }
+            long now = guest.page(index);
+            if (now == 0) {
+                long from = unmappedUpTo == 0 ? t.address(index) : unmappedUpTo;
+                unmappedUpTo = t.address(index + 1);
+                process.unmap(from, unmappedUpTo - from);
+                forget(t, index);
+            } else {
+                unmappedUpTo = 0;
+                if (now != pages[index]) {
+                    update(t, index, now, HostAbi.READ);
+                }
+            }
+        }
+    }
+
+    private void protectCode() {
+        hasNewCode = false;
+        Arrays.fill(writable, 0);
+        for (ShadowTable t : tables) {
+            for (int index = 0; index < GuestTables.ENTRIES; index++) {
+                if ((t.rights[index] & HostAbi.WRITE) == 0) {
+                    continue;
+                }
+                long physical = t.pages[index] & GuestTables.ADDRESS;
+                if (stage.writeIsSlow(physical)) {
+                    t.rights[index] &= ~HostAbi.WRITE;
+                    process.protect(t.address(index), t.rights[index] & HOST_RIGHTS);
+                } else {
+                    noteWritable(physical);
+                }
+            }
+        }
+    }
+
+    private void noteWritable(long physical) {
+        int bit = filterBit(physical);
+        writable[bit / Long.SIZE] |= 1L << bit;
+    }
+
+    // ---- faults
+
+    /**
+     * Orders the page at an address to be mapped, with its neighbours.
+     *
+     * @param access the right that guest code needs
+     * @return the page's rights, or 0 if it cannot be mapped
+     */
+    int map(long linear, int access) {
+        if (linear < LOWEST
+                || linear >= StubLayout.END
+                || linear >>> 30 == StubLayout.BASE >>> 30) {
+            return 0;
+        }
+        guest.seek(linear);
+        int wanted = ShadowTable.index(linear);
+        long page = guest.page(wanted);
+        if (page == 0) {
+            return 0;
+        }
+        ShadowTable t = obtain(linear);
+        if (t.pages[wanted] == page && access != HostAbi.WRITE) {
+            if ((t.rights[wanted] & SENSITIVE) != 0 && access == HostAbi.EXECUTE) {
+                return visit(t, wanted);
+            }
+            if ((t.rights[wanted] & PATCHED) != 0) {
+                return t.rights[wanted];
+            }
+        }
+        t.large = guest.large();
+        hasHugePage |= guest.isHuge();
+        int length = t.large == 0 ? AROUND : GuestTables.ENTRIES;
+        int first = wanted & -length;
+        for (int index = first; index < first + length; index++) {
+            long now = index == wanted ? page : guest.page(index);
+            if (index == wanted) {
+                update(t, index, now, access);
+            } else if (now != t.pages[index]
+                    && now != 0
+                    && t.address(index) >= LOWEST
+                    && t.address(index) < StubLayout.END) {
+                update(t, index, now, HostAbi.READ);
+            }
+        }
+        return t.rights[wanted];
+    }
+
+    private int visit(ShadowTable t, int index) {
+        if (++t.visits[index] == VISITS
+                && patched.add(t.address(index), t.pages[index] & GuestTables.ADDRESS)) {
+            t.rights[index] = HostAbi.EXECUTE | PATCHED;
+        }
+        return t.rights[index];
+    }
+
+    private void unmapCopy(long address) {
+        ShadowTable t = find(address);
+        int index = ShadowTable.index(address);
+        if (t != null && (t.rights[index] & PATCHED) != 0) {
+            process.unmap(address, StubLayout.PAGE);
+            forget(t, index);
+        }
+    }
+
+    /** Whether the sandbox has INT3 at an address in place of the guest's byte. */
+    boolean hasTrap(long linear) {
+        ShadowTable t = find(linear);
+        return t != null
+                && (t.rights[ShadowTable.index(linear)] & PATCHED) != 0
+                && patched.traps(linear);
+    }
+
+    private void update(ShadowTable t, int index, long page, int access) {
+        long address = t.address(index);
+        long physical = page & GuestTables.ADDRESS;
+        long ramOffset = stage.ramPage(physical);
+        long before = t.pages[index];
+        if (ramOffset < 0) {
+            if (before != 0) {
+                process.unmap(address, StubLayout.PAGE);
+                forget(t, index);
+            }
+            return;
+        }
+        int rights = rights(address, page, ramOffset, access);
+        if (before == 0
+                || (before & GuestTables.ADDRESS) != physical
+                || (t.rights[index] & PATCHED) != 0) {
+            process.map(address, ramOffset, rights & HOST_RIGHTS);
+        } else if (((rights ^ t.rights[index]) & HOST_RIGHTS) != 0) {
+            process.protect(address, rights & HOST_RIGHTS);
+        }
+        if ((rights & HostAbi.WRITE) != 0) {
+            noteWritable(physical);
+        }
+        t.count += before == 0 ? 1 : 0;
+        t.pages[index] = page;
+        t.rights[index] = (byte) rights;
+        t.visits[index] = 0;
+    }
+
+    private int rights(long address, long page, long ramOffset, int access) {
+        boolean writes =
+                (page & GuestTables.WRITABLE) != 0
+                        && !stage.writeIsSlow(page & GuestTables.ADDRESS);
+        int rights = writes ? HostAbi.READ | HostAbi.WRITE : HostAbi.READ;
+        if ((page & GuestTables.NO_EXECUTE) != 0) {
+            return rights;
+        }
+        if (writes && switches < SWITCHES) {
+            if (access != HostAbi.EXECUTE) {
+                return rights;
+            }
+            switches++;
+            rights = HostAbi.READ;
+        }
+        return rights | (sensitive.areIn(address, ramOffset) ? SENSITIVE : HostAbi.EXECUTE);
+    }
+
+    private static void forget(ShadowTable t, int index) {
+        t.pages[index] = 0;
+        t.rights[index] = 0;
+        t.count--;
+    }
+
+    // ---- tables
+
+    private static int chain(long linear) {
+        return (int) (linear >>> 21 ^ linear >>> 29) & CHAINS - 1;
+    }
+
+    private @Nullable ShadowTable find(long linear) {
+        ShadowTable t = chains[chain(linear)];
+        while (t != null && t.base != (linear & -ShadowTable.BYTES)) {
+            t = t.next;
+        }
+        return t;
+    }
+
+    private ShadowTable obtain(long linear) {
+        ShadowTable t = find(linear);
+        if (t == null) {
+            if (tables.size() == MAX_TABLES) {
+                clear();
+            }
+            t = new ShadowTable(linear & -ShadowTable.BYTES, chains[chain(linear)]);
+            chains[chain(linear)] = t;
+            tables.add(t);
+        }
+        return t;
+    }
+
+    private void dropEmptyTables() {
+        tables.removeIf(t -> t.count == 0);
+        Arrays.fill(chains, null);
+        for (ShadowTable t : tables) {
+            t.next = chains[chain(t.base)];
+            chains[chain(t.base)] = t;
+        }
+    }
+}
