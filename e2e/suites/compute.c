@@ -1,12 +1,13 @@
 /*
  * Keeps an OpenCL device busy until the file /stop exists, and checks every result: see GpuTest.
  * Each round uploads numbers, has a kernel advance a random number generator from each of them, and
- * reads them back.
+ * reads them back. An argument chooses the device by a part of its name.
  */
 #define CL_TARGET_OPENCL_VERSION 120
 #include <CL/cl.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 #include <unistd.h>
 
 enum { ITEMS = 1 << 18, STEPS = 4000 };
@@ -25,16 +26,20 @@ static void check(cl_int status, const char *what)
     if (status) printf("%s has failed: %d\n", what, status), exit(1);
 }
 
-int main(void)
+int main(int count, char **words)
 {
-    cl_platform_id platform;
+    cl_platform_id platforms[8];
+    cl_uint found;
     cl_device_id device;
     cl_int status;
     char name[256];
     setvbuf(stdout, NULL, _IOLBF, 0);
-    check(clGetPlatformIDs(1, &platform, NULL), "platform");
-    check(clGetDeviceIDs(platform, CL_DEVICE_TYPE_GPU, 1, &device, NULL), "device");
-    check(clGetDeviceInfo(device, CL_DEVICE_NAME, sizeof name, name, NULL), "name");
+    check(clGetPlatformIDs(8, platforms, &found), "platform");
+    do {
+        check(!found--, "the search for the device");
+        check(clGetDeviceIDs(platforms[found], CL_DEVICE_TYPE_GPU, 1, &device, NULL), "device");
+        check(clGetDeviceInfo(device, CL_DEVICE_NAME, sizeof name, name, NULL), "name");
+    } while (count > 1 && !strstr(name, words[1]));
     puts(name);
     cl_context context = clCreateContext(NULL, 1, &device, NULL, NULL, NULL);
     cl_command_queue queue = clCreateCommandQueue(context, device, 0, NULL);

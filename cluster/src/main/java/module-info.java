@@ -20,6 +20,7 @@ module io.queztl.cluster {
     exports io.queztl.cluster.checkpoint;
     exports io.queztl.cluster.content;
     exports io.queztl.cluster.failover;
+    exports io.queztl.cluster.gpu;
     exports io.queztl.cluster.group;
     exports io.queztl.cluster.member;
     exports io.queztl.cluster.migration;

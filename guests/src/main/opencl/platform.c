@@ -6,6 +6,9 @@
 struct _cl_platform_id the_platform = {{&dispatch, PLATFORM, 1, 1, NULL}};
 struct _cl_device_id the_device = {{&dispatch, DEVICE, 1, 1, NULL}};
 
+/* The host changes the number in the copies of this library for further devices. */
+static const volatile char mark[] = "queztl device 00";
+
 /* The reply to HELLO; empty if the VM has no GPU. */
 static struct bytes properties;
 
@@ -16,6 +19,7 @@ static int connected(void)
     if (!tried++ && transport_open()) {
         struct bytes fields = request(HELLO);
         put32(&fields, PROTOCOL_VERSION);
+        put32(&fields, (mark[14] - '0') * 10 + mark[15] - '0');
         if (ask(&fields, &properties)) clear(&properties);
     }
     return properties.size > 0;

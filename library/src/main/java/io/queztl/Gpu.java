@@ -20,6 +20,11 @@ public final class Gpu {
         return new Gpu(new GpuConfig(GpuConfig.Backend.HOST, 0, 0));
     }
 
+    /** Returns a device for each node of the cluster: its simulator. */
+    public static Gpu cluster() {
+        return new Gpu(new GpuConfig(GpuConfig.Backend.CLUSTER, 0, 0));
+    }
+
     /**
      * Limits the device memory.
      *

@@ -6,6 +6,7 @@ import io.queztl.api.Node;
 import io.queztl.api.cluster.MigrationService;
 import io.queztl.cluster.checkpoint.CheckpointPart;
 import io.queztl.cluster.failover.FailoverPart;
+import io.queztl.cluster.gpu.GpuPart;
 import io.queztl.cluster.group.GroupLeader;
 import io.queztl.cluster.group.GroupPart;
 import io.queztl.cluster.member.Cluster;
@@ -54,6 +55,7 @@ record Parts(Node node, MigrationService migrations, GroupService groups, List<C
         MigrationPart migration = new MigrationPart(cluster);
         all.add(migration);
         all.add(new RebalancePart(cluster));
+        all.add(new GpuPart(cluster));
 
         GroupPart groups = new GroupPart(cluster, view::registry);
         all.add(groups);

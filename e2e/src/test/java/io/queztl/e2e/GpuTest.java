@@ -14,13 +14,12 @@ import org.junit.jupiter.api.Test;
 /** A guest computes on its GPU, also while it is saved, forked and migrated. */
 class GpuTest extends TwoHostsFixture {
     private static final Path LIBRARIES = Path.of("/usr/lib/x86_64-linux-gnu");
-    private static final String START =
-            "/p/ld-linux-x86-64.so.2 --library-path /p /p/compute >/out 2>&1 &";
+    static final String COMPUTE = "/p/ld-linux-x86-64.so.2 --library-path /p /p/compute";
 
     /**
-     * Starts {@code e2e/suites/compute.c} in an image, with the host's C library and ICD loader.
+     * Returns a folder with {@code e2e/suites/compute.c} compiled, and the libraries that it needs.
      */
-    private void startComputing(String... options) throws Exception {
+    static Path program(Path folder) throws Exception {
         Prerequisites.require(
                 Files.exists(LIBRARIES.resolve("libOpenCL.so")),
                 "ocl-icd-opencl-dev is not installed");
@@ -38,13 +37,15 @@ class GpuTest extends TwoHostsFixture {
         for (String name : List.of("ld-linux-x86-64.so.2", "libc.so.6", "libOpenCL.so.1")) {
             Files.copy(LIBRARIES.resolve(name), files.resolve(name));
         }
-        a.cli.done(
-                Stream.of(List.of("run", "-d"), List.of(options))
-                        .flatMap(List::stream)
-                        .toArray(String[]::new));
         assertThat(gcc.waitFor()).isZero();
-        a.cli.done("cp", files.toString(), "vm:/p");
-        a.exec("vm", START);
+        return files;
+    }
+
+    private void startComputing(String... options) throws Exception {
+        a.cli.done(
+                Stream.concat(Stream.of("run", "-d"), Stream.of(options)).toArray(String[]::new));
+        a.cli.done("cp", program(folder).toString(), "vm:/p");
+        a.exec("vm", ": >/out; " + COMPUTE + " >/out 2>&1 &");
         awaitRound(a, "vm");
     }
 

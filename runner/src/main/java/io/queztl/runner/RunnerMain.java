@@ -14,6 +14,7 @@ import io.queztl.base.process.Privileges;
 import io.queztl.base.process.QueztlProgram;
 import io.queztl.images.disk.Images;
 import io.queztl.linux.DescriptorSocket;
+import io.queztl.runner.gpu.GpuLender;
 import io.queztl.runner.migration.MigrationControl;
 import io.queztl.runner.migration.SourceVm;
 import io.queztl.store.snapshot.CloneSpec;
@@ -51,7 +52,11 @@ public final class RunnerMain {
     /** Runs the VM, and exits with its status. There are no arguments. */
     public static void main(String[] arguments) {
         CrashHandler.install();
-        System.exit(run(new Home(System.getenv()), new StandardOutput()));
+        Home home = new Home(System.getenv());
+        System.exit(
+                System.getProperty(QueztlProgram.LENDER) != null
+                        ? GpuLender.run(home, System.in, System.out)
+                        : run(home, new StandardOutput()));
     }
 
     private static int run(Home home, EventChannel channel) {

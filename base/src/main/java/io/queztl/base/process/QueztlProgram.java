@@ -21,6 +21,9 @@ public final class QueztlProgram {
     /** The system property of a runner that is started before its migration is known. */
     public static final String STANDBY = "queztl.standby";
 
+    /** The system property of a runner that runs the kernels of another node's guest. */
+    public static final String LENDER = "queztl.lender";
+
     private static final String MAIN = "io.queztl.cli.Main";
     private static final String RUNNER = "io.queztl.runner.RunnerMain";
 
@@ -68,6 +71,13 @@ public final class QueztlProgram {
     /** Returns a runner, which reads a launch request from its standard input. */
     public static ProcessBuilder runner(Home home) {
         return builder(home, RUNNER_IN_MAIN_MODULE, RUNNER);
+    }
+
+    /** Returns a runner without a VM, which lends the GPU's simulator to another node. */
+    public static ProcessBuilder gpuLender(Home home) {
+        ProcessBuilder builder = runner(home);
+        builder.command().add(1, "-D" + LENDER + "=true");
+        return builder;
     }
 
     /** Returns a runner that warms up for a migration until it receives a launch request. */

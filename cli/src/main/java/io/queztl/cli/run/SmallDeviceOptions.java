@@ -57,7 +57,7 @@ final class SmallDeviceOptions {
             paramLabel = "BACKEND",
             preprocessor = ValueAfterEquals.class,
             description =
-                    "an OpenCL GPU: the simulator, or with --gpu=host the host's; limits follow, as in --gpu=simulator,memory=512M,time=50%%")
+                    "an OpenCL GPU: the simulator, or --gpu=host or =cluster; limits follow, as in --gpu=simulator,memory=512M,time=50%%")
     private @Nullable String gpu;
 
     @Option(names = "--gpus", paramLabel = "all", description = "--gpu, as Docker spells it")

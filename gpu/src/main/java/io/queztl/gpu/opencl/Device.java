@@ -1,6 +1,5 @@
 package io.queztl.gpu.opencl;
 
-import io.queztl.gpu.Launch;
 import io.queztl.gpu.clang.Build;
 import io.queztl.gpu.clang.Clang;
 import io.queztl.gpu.clang.Source;
@@ -61,12 +60,26 @@ interface Device extends AutoCloseable {
         void unload();
     }
 
-    /**
-     * A launch of a kernel.
-     *
-     * @param groups what {@link Launch#run} returns once it is complete
-     */
-    record Execution(Launch launch, long groups) {}
+    /** A launch of a kernel. One that cannot be suspended counts as one work-group. */
+    interface Execution {
+        /** Runs the work-groups from a number on; returns the first that has not run. */
+        long run(long firstGroup);
+
+        default long groups() {
+            return 1;
+        }
+
+        /** Makes {@link #run} return once the work-groups that have begun are complete. */
+        default void suspend() {}
+
+        /** Makes {@link #run} return at once. */
+        default void stop() {}
+
+        /** Takes what the kernel has printed. */
+        default byte[] takeOutput() {
+            return new byte[0];
+        }
+    }
 
     /** The work-items of a launch; local sizes of 0 leave the choice to the device. */
     record Range(long[] offset, long[] global, long[] local) {}

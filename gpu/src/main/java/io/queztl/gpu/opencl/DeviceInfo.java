@@ -96,6 +96,8 @@ final class DeviceInfo {
             1049 PRINTF_BUFFER_SIZE 8 {printed}
             """;
 
+    private static final int NAME = 0x102b;
+
     private final SortedMap<Integer, byte[]> values = new TreeMap<>();
     private final List<Integer> ofHardware = new ArrayList<>();
 
@@ -146,6 +148,12 @@ final class DeviceInfo {
     /** Replaces the properties of the hardware by another device's. */
     DeviceInfo describing(IntFunction<byte[]> device) {
         ofHardware.forEach(number -> values.put(number, device.apply(number)));
+        return this;
+    }
+
+    /** Adds a node to the simulator's name. */
+    DeviceInfo on(String node) {
+        values.put(NAME, encode("text", List.of("Queztl GPU simulator on", node)));
         return this;
     }
 

@@ -4,7 +4,6 @@ import static io.queztl.gpu.opencl.HostCalls.array;
 import static java.lang.foreign.ValueLayout.JAVA_BYTE;
 import static java.lang.foreign.ValueLayout.JAVA_INT;
 
-import io.queztl.gpu.Launch;
 import io.queztl.gpu.clang.BuildOptions;
 import io.queztl.gpu.opencl.Device.Binding;
 import io.queztl.gpu.opencl.Device.Function;
@@ -176,29 +175,13 @@ final class HostModule implements Device.Module {
         return functions;
     }
 
-    /** A driver can neither suspend nor stop a kernel, so a launch counts as one work-group. */
+    /** A driver can neither suspend nor stop a kernel. */
     @Override
     public Device.Execution launch(int kernel, Device.Range range, List<Binding> arguments) {
-        return new Device.Execution(
-                new Launch() {
-                    @Override
-                    public long run(long firstGroup) {
-                        execute(kernels[kernel], range, arguments);
-                        return 1;
-                    }
-
-                    @Override
-                    public void suspend() {}
-
-                    @Override
-                    public void stop() {}
-
-                    @Override
-                    public byte[] takeOutput() {
-                        return new byte[0];
-                    }
-                },
-                1);
+        return _ -> {
+            execute(kernels[kernel], range, arguments);
+            return 1;
+        };
     }
 
     private void execute(long kernel, Device.Range range, List<Binding> arguments) {

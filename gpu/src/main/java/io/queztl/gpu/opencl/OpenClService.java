@@ -1,6 +1,5 @@
 package io.queztl.gpu.opencl;
 
-import io.queztl.gpu.Launch;
 import io.queztl.gpu.clang.Clang;
 import io.queztl.gpu.device.GpuException;
 import io.queztl.gpu.device.Limits;
@@ -32,7 +31,7 @@ import org.jspecify.annotations.Nullable;
  */
 public final class OpenClService implements ComputeService {
     /** The most sessions at a time. */
-    static final int MAX_SESSIONS = 64;
+    static final int MAX_SESSIONS = 256;
 
     /** For messages, programs and the descriptions of buffers. */
     private static final long HEAP_BYTES = 192 << 20;
@@ -43,7 +42,8 @@ public final class OpenClService implements ComputeService {
             CompletableFuture.delayedExecutor(SLICE_MILLIS, TimeUnit.MILLISECONDS, Runnable::run);
 
     private final Device device;
-    private final Clang clang;
+    private final Lenders lenders;
+    private final @Nullable Clang clang;
     private final Requests requests;
     private final Budget memory;
     private final Budget heap = new Budget(HEAP_BYTES, Status.OUT_OF_HOST_MEMORY);
@@ -76,11 +76,17 @@ public final class OpenClService implements ComputeService {
      */
     public record Allowance(long memoryBytes, int timePercent) {}
 
-    OpenClService(Device device, Clang clang, Allowance allowance, Runnable whenClosed) {
+    private OpenClService(
+            Device device,
+            @Nullable Clang clang,
+            Lenders lenders,
+            Allowance allowance,
+            Runnable whenClosed) {
         this.device = device;
+        this.lenders = lenders;
         this.clang = clang;
         this.whenClosed = whenClosed;
-        requests = new Requests(device, clang);
+        requests = new Requests(clang);
         memory = new Budget(allowance.memoryBytes, Status.ALLOCATION_FAILURE);
         timePercent = allowance.timePercent;
     }
@@ -93,9 +99,13 @@ public final class OpenClService implements ComputeService {
      * @param whenClosed runs last when the service is closed
      */
     public static OpenClService ofSimulator(
-            Clang clang, Allowance allowance, int threads, Runnable whenClosed) {
+            Clang clang, Allowance allowance, int threads, Lenders lenders, Runnable whenClosed) {
         return new OpenClService(
-                new SimulatedDevice(allowance.memoryBytes, threads), clang, allowance, whenClosed);
+                new SimulatedDevice(allowance.memoryBytes, threads),
+                clang,
+                lenders,
+                allowance,
+                whenClosed);
     }
 
     /**
@@ -111,11 +121,25 @@ public final class OpenClService implements ComputeService {
             throws IOException {
         try {
             return new OpenClService(
-                    HostDevice.open(allowance.memoryBytes, allowCpu), clang, allowance, whenClosed);
+                    HostDevice.open(allowance.memoryBytes, allowCpu),
+                    clang,
+                    Lenders.NONE,
+                    allowance,
+                    whenClosed);
         } catch (IOException e) {
             clang.close();
             throw e;
         }
+    }
+
+    /** Serves the simulator, without a compiler, to another node's service. */
+    public static OpenClService toLend(long memoryBytes, int threads) {
+        return new OpenClService(
+                new SimulatedDevice(memoryBytes, threads),
+                null,
+                Lenders.NONE,
+                new Allowance(memoryBytes, 100),
+                () -> {});
     }
 
     // ---- for devices
@@ -135,7 +159,7 @@ public final class OpenClService implements ComputeService {
 
     private Session add(int number) {
         Refusal.require(number > 0 && !sessions.containsKey(number), Status.INVALID_VALUE);
-        Session session = new Session(number, new Resources(device, memory, heap), heap);
+        Session session = new Session(number, new Resources(device, lenders, memory, heap), heap);
         sessions.put(number, session);
         lastSession = number;
         return session;
@@ -297,9 +321,7 @@ public final class OpenClService implements ComputeService {
 
     /** Runs a kernel until it is complete or suspended; returns null in the second case. */
     private @Nullable Message slice(Session session) {
-        Device.Execution execution =
-                Requests.launch(new Fields(session.message), session.resources);
-        Launch launch = execution.launch();
+        Device.Execution launch = Requests.launch(new Fields(session.message), session.resources);
         synchronized (this) {
             if (session.ended || !holders.isEmpty()) {
                 return null;
@@ -310,7 +332,7 @@ public final class OpenClService implements ComputeService {
             AFTER_SLICE.execute(launch::suspend);
         }
         long start = System.nanoTime();
-        long next = launch.run(Math.min(session.group, execution.groups()));
+        long next = launch.run(Math.min(session.group, launch.groups()));
         long end = System.nanoTime();
         byte[] more = launch.takeOutput();
         synchronized (this) {
@@ -325,7 +347,7 @@ public final class OpenClService implements ComputeService {
             System.arraycopy(more, 0, session.printed, before, session.printed.length - before);
             session.nanos += end - start;
             session.group = next;
-            if (next < execution.groups()) {
+            if (next < launch.groups()) {
                 return null;
             }
             kernels++;
@@ -405,7 +427,9 @@ public final class OpenClService implements ComputeService {
             endAll();
         }
         workers.shutdown();
-        clang.close();
+        if (clang != null) {
+            clang.close();
+        }
         try {
             // The memory of a kernel that does not stop stays mapped.
             if (awaitRest(CLOSE_NANOS)) {

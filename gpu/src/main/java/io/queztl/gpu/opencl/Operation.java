@@ -2,8 +2,8 @@ package io.queztl.gpu.opencl;
 
 /** The requests, in the order of their numbers from 1 on (docs/formats/compute.md). */
 enum Operation {
-    HELLO(Place.CALLER),
-    ALLOCATE(Place.CALLER),
+    HELLO(Place.DEVICE),
+    ALLOCATE(Place.DEVICE),
     FREE(Place.CALLER),
     WRITE(Place.CALLER),
     READ(Place.CALLER),

@@ -11,6 +11,7 @@ import java.util.List;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.function.Function;
+import org.jspecify.annotations.Nullable;
 
 /** Decodes requests, checks them, and carries them out on a device. */
 final class Requests {
@@ -20,23 +21,26 @@ final class Requests {
     private static final int MAX_PATTERN = 128;
     private static final int MAX_PATH = 4096;
     private static final int MAX_OBJECTS = 1024;
-    private static final int POINTER = 0, LOCAL = 1, VALUE = 2;
+    static final int POINTER = 0, LOCAL = 1, VALUE = 2;
 
-    private final Device device;
-    private final Clang clang;
+    private final @Nullable Clang clang;
 
-    Requests(Device device, Clang clang) {
-        this.device = device;
+    /**
+     * @param clang null for a lender, which gets executables only
+     */
+    Requests(@Nullable Clang clang) {
         this.clang = clang;
     }
 
     /** Serves any request but RUN, which has {@link #launch}. */
     Message serve(Operation operation, Fields in, Session session) {
         Resources resources = session.resources;
+        Device device = resources.device();
         switch (operation) {
             case HELLO -> {
                 Refusal.require(in.int32() == PROTOCOL_VERSION, Status.INVALID_OPERATION);
-                return device.info().reply();
+                resources.choose(in.int32());
+                return resources.device().info().reply();
             }
             case ALLOCATE -> {
                 int handle = resources.nextHandle();
@@ -53,10 +57,10 @@ final class Requests {
                     copy(resources, in.int32(), in.int64(), in.int32(), in.int64(), in.int64());
             case FILL -> fill(resources, in.int32(), in.int64(), in.int64(), in.block());
             case COMPILE -> {
-                return reply(device.compile(clang, source(in)), Binary.OBJECT);
+                return reply(device, device.compile(clang(), source(in)), Binary.OBJECT);
             }
             case LINK -> {
-                return link(in);
+                return link(device, in);
             }
             case LOAD -> {
                 return load(resources, in.block());
@@ -65,6 +69,13 @@ final class Requests {
             case RUN -> throw new IllegalArgumentException("a launch has no reply yet");
         }
         return Message.success();
+    }
+
+    private Clang clang() {
+        if (clang == null) {
+            throw new Refusal(Status.INVALID_OPERATION, "");
+        }
+        return clang;
     }
 
     private static long beginTransfer(Session session, int handle, long offset, long size) {
@@ -133,7 +144,7 @@ final class Requests {
         }
     }
 
-    private Message link(Fields in) {
+    private Message link(Device device, Fields in) {
         boolean library = options(in, BuildOptions::createsLibrary);
         List<byte[]> objects = new ArrayList<>();
         for (int left = in.count(MAX_OBJECTS); left > 0; left--) {
@@ -143,10 +154,12 @@ final class Requests {
         }
         Refusal.require(!objects.isEmpty(), Status.INVALID_VALUE);
         return reply(
-                device.link(clang, objects, library), library ? Binary.LIBRARY : Binary.EXECUTABLE);
+                device,
+                device.link(clang(), objects, library),
+                library ? Binary.LIBRARY : Binary.EXECUTABLE);
     }
 
-    private Message reply(Build build, int type) {
+    private static Message reply(Device device, Build build, int type) {
         if (build.hasFailed()) {
             throw new Refusal(Status.BUILD_FAILURE, build.log());
         }
@@ -160,10 +173,10 @@ final class Requests {
         return reply;
     }
 
-    private Message load(Resources resources, byte[] binary) {
+    private static Message load(Resources resources, byte[] binary) {
         int handle = resources.nextHandle();
         resources.addProgram(
-                handle, Binary.read(binary, device.format(), Binary.EXECUTABLE).code());
+                handle, Binary.read(binary, resources.device().format(), Binary.EXECUTABLE).code());
         try {
             List<Device.Function> functions = resources.module(handle).functions();
             Message reply = Message.success().text("").int32(handle).int32(functions.size());

@@ -1,5 +1,6 @@
 package io.queztl.gpu.opencl;
 
+import java.io.IOException;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -14,7 +15,8 @@ final class Resources {
     /** The heap that an object counts for, which limits their number. */
     private static final int OBJECT_BYTES = 1024;
 
-    private final Device device;
+    private final Device local;
+    private final Lenders lenders;
     private final Budget memory;
     private final Budget heap;
     private final SortedMap<Integer, Device.Buffer> buffers = new TreeMap<>();
@@ -23,12 +25,42 @@ final class Resources {
     /** A restored program is loaded at its next use. */
     private final Map<Integer, Device.Module> modules = new HashMap<>();
 
+    private Device device;
     private int last;
 
-    Resources(Device device, Budget memory, Budget heap) {
+    Resources(Device device, Lenders lenders, Budget memory, Budget heap) {
         this.device = device;
+        local = device;
+        this.lenders = lenders;
         this.memory = memory;
         this.heap = heap;
+    }
+
+    Device device() {
+        return device;
+    }
+
+    /** The node whose device the session uses; empty for the VM's own. */
+    String node() {
+        return device instanceof RemoteDevice remote ? remote.node : "";
+    }
+
+    /** Chooses the device by its number, before anything is on it. */
+    void choose(int number) {
+        try {
+            List<String> nodes = number == 0 ? List.of() : lenders.nodes();
+            Refusal.require(number >= 0 && number <= nodes.size(), Status.INVALID_VALUE);
+            choose(number == 0 ? "" : nodes.get(number - 1));
+        } catch (IOException e) {
+            throw new Refusal(Status.OUT_OF_RESOURCES, String.valueOf(e.getMessage()));
+        }
+    }
+
+    void choose(String node) {
+        Refusal.require(
+                device == local && buffers.isEmpty() && executables.isEmpty(),
+                Status.INVALID_OPERATION);
+        device = node.isEmpty() ? local : new RemoteDevice(node, local, lenders);
     }
 
     /** Returns a handle that is not in use. */
@@ -119,6 +151,9 @@ final class Resources {
     }
 
     void freeAll() {
+        if (device != local) {
+            device.close();
+        }
         List.copyOf(buffers.keySet()).forEach(this::free);
         List.copyOf(executables.keySet()).forEach(this::removeProgram);
     }

@@ -44,12 +44,12 @@ final class SavedSessions {
         try {
             for (Session session : sessions) {
                 out.writeInt(session.number);
+                out.writeUTF(session.resources.node());
                 writeResources(session.resources, out);
                 writeStream(session, out);
             }
         } catch (Refusal e) {
-            throw new IOException(
-                    "the GPU's memory cannot be read (OpenCL error %d)".formatted(e.status), e);
+            throw new IOException("the GPU's memory cannot be read: " + e.getMessage(), e);
         }
         out.flush();
         out.writeInt((int) checksum.getValue());
@@ -116,6 +116,7 @@ final class SavedSessions {
             check(in.readInt() == format);
             for (int left = upTo(OpenClService.MAX_SESSIONS, in); left > 0; left--) {
                 Session session = add.apply(in.readInt());
+                session.resources.choose(in.readUTF());
                 readResources(session.resources, in);
                 readStream(session, in);
             }
@@ -123,7 +124,12 @@ final class SavedSessions {
         } catch (EOFException e) {
             throw new IOException("the GPU's state is cut short", e);
         } catch (Refusal e) {
-            throw new IOException("the GPU's state is damaged, or too large for this GPU", e);
+            String reason = String.valueOf(e.getMessage());
+            throw new IOException(
+                    reason.isEmpty()
+                            ? "the GPU's state is damaged, or too large for this GPU"
+                            : reason,
+                    e);
         }
     }
 

@@ -1,6 +1,5 @@
 package io.queztl.gpu.opencl;
 
-import io.queztl.gpu.Launch;
 import java.lang.foreign.MemorySegment;
 import java.nio.ByteBuffer;
 import org.jspecify.annotations.Nullable;
@@ -59,7 +58,7 @@ final class Session {
     /** A worker is using the resources. */
     boolean onDevice;
 
-    @Nullable Launch launch;
+    Device.@Nullable Execution launch;
 
     Session(int number, Resources resources, Budget heap) {
         this.number = number;

@@ -1,6 +1,7 @@
 package io.queztl.gpu.opencl;
 
 import io.queztl.gpu.Kernel;
+import io.queztl.gpu.Launch;
 import io.queztl.gpu.Program;
 import io.queztl.gpu.Simulator;
 import io.queztl.gpu.clang.Build;
@@ -146,7 +147,7 @@ final class SimulatedDevice implements Device {
             long[] local =
                     range.local()[0] == 0 ? NdRange.chooseLocal(range.global()) : range.local();
             NdRange items = new NdRange(range.offset(), range.global(), local);
-            return new Execution(
+            return new Running(
                     program.kernels()
                             .get(kernel)
                             .launch(items, arguments.stream().map(SimulatedDevice::pass).toList()),
@@ -156,6 +157,28 @@ final class SimulatedDevice implements Device {
         @Override
         public void unload() {
             program.close();
+        }
+    }
+
+    private record Running(Launch launch, long groups) implements Execution {
+        @Override
+        public long run(long firstGroup) {
+            return launch.run(firstGroup);
+        }
+
+        @Override
+        public void suspend() {
+            launch.suspend();
+        }
+
+        @Override
+        public void stop() {
+            launch.stop();
+        }
+
+        @Override
+        public byte[] takeOutput() {
+            return launch.takeOutput();
         }
     }
 

@@ -4,10 +4,10 @@ import io.queztl.gpu.clang.Clang;
 import io.queztl.gpu.clang.Toolchain;
 import io.queztl.testkit.Prerequisites;
 import java.io.IOException;
-import java.lang.foreign.MemorySegment;
+import java.io.UncheckedIOException;
 import java.net.StandardProtocolFamily;
 import java.net.UnixDomainSocketAddress;
-import java.nio.ByteBuffer;
+import java.nio.channels.Channels;
 import java.nio.channels.ServerSocketChannel;
 import java.nio.channels.SocketChannel;
 import java.nio.charset.StandardCharsets;
@@ -16,7 +16,6 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
-import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
@@ -27,7 +26,6 @@ final class TestGpu implements AutoCloseable {
     static final Path DRIVER =
             Path.of("../guests/src/main/resources/io/queztl/guests/stock/opencl.so")
                     .toAbsolutePath();
-    private static final int PIECE = 64 << 10;
 
     final OpenClService service;
     private final Path folder;
@@ -56,7 +54,11 @@ final class TestGpu implements AutoCloseable {
 
     static OpenClService simulator(Path folder, long memory, int timePercent) throws IOException {
         return OpenClService.ofSimulator(
-                clang(folder), new OpenClService.Allowance(memory, timePercent), 2, () -> {});
+                clang(folder),
+                new OpenClService.Allowance(memory, timePercent),
+                2,
+                Lenders.NONE,
+                () -> {});
     }
 
     private void accept() {
@@ -71,34 +73,11 @@ final class TestGpu implements AutoCloseable {
     }
 
     private void serve(SocketChannel program) {
-        int session = service.open();
-        Semaphore ready = new Semaphore(0);
-        service.listen(session, ready::release);
-        Thread replies = Thread.ofPlatform().daemon().start(() -> reply(session, ready, program));
         try (program) {
-            for (ByteBuffer bytes = ByteBuffer.allocate(PIECE); program.read(bytes.clear()) > 0; ) {
-                // The driver sends nothing while it waits for a reply, so all is taken.
-                service.send(session, MemorySegment.ofBuffer(bytes.flip()));
-            }
+            SessionPump.serve(
+                    service, Channels.newInputStream(program), Channels.newOutputStream(program));
         } catch (IOException e) {
-            // The program has ended.
-        }
-        service.end(session);
-        replies.interrupt();
-    }
-
-    private void reply(int session, Semaphore ready, SocketChannel program) {
-        byte[] bytes = new byte[PIECE];
-        try {
-            for (long count;
-                    (count = service.receive(session, MemorySegment.ofArray(bytes))) >= 0; ) {
-                if (count == 0) {
-                    ready.acquire();
-                }
-                program.write(ByteBuffer.wrap(bytes, 0, (int) count));
-            }
-        } catch (IOException | InterruptedException e) {
-            // The program has ended.
+            throw new UncheckedIOException(e);
         }
     }
 

@@ -74,7 +74,7 @@ public final class DebianGuest {
         } else {
             FirstBootArchive.write(initrd, debian.firstBoot(), shares, terminal);
         }
-        devices.addGpuDriver(initrd);
+        devices.addGpuDriver(home, initrd);
         Path kernel;
         int number;
         if (own != null) {

@@ -12,6 +12,7 @@ import io.queztl.guests.stock.OpenClDriver;
 import io.queztl.guests.stock.ShareScript;
 import io.queztl.guests.stock.StockGuest;
 import io.queztl.guests.stock.StockModules;
+import io.queztl.runner.gpu.GpuServices;
 import io.queztl.vmm.config.AgentConfig;
 import io.queztl.vmm.config.BalloonConfig;
 import io.queztl.vmm.config.ConsoleConfig;
@@ -204,10 +205,10 @@ public record GuestDevices(
     }
 
     /** Adds the OpenCL driver to an uncompressed initramfs if the VM has a GPU. */
-    void addGpuDriver(Path initramfs) throws IOException {
+    void addGpuDriver(Home home, Path initramfs) throws IOException {
         for (DeviceConfig device : all) {
-            if (device instanceof GpuConfig) {
-                OpenClDriver.appendTo(initramfs);
+            if (device instanceof GpuConfig gpu) {
+                OpenClDriver.appendTo(initramfs, GpuServices.devices(gpu, home));
             }
         }
     }

@@ -132,7 +132,7 @@ public final class ImageGuest {
                         size,
                         image.linux().verbose());
         RootInitramfs.write(initrd, guest, modules, devices.prebooted() ? null : own);
-        devices.addGpuDriver(initrd);
+        devices.addGpuDriver(home, initrd);
         settings = devices.prebooted() ? own : null;
         return config.withKernel(guest.kernel())
                 .withInitrd(initrd)

@@ -7,6 +7,7 @@ import io.queztl.base.files.Home;
 import io.queztl.base.files.WorkFolder;
 import io.queztl.gpu.clang.Clang;
 import io.queztl.gpu.clang.Toolchain;
+import io.queztl.gpu.opencl.Lenders;
 import io.queztl.gpu.opencl.OpenClService;
 import io.queztl.guests.stock.LlvmPackages;
 import io.queztl.machine.compute.ComputeService;
@@ -27,6 +28,7 @@ public final class GpuServices {
      */
     public static ComputeService open(GpuConfig gpu, Home home, Consumer<String> progress) {
         CacheFolder cache = CacheFolder.of(home);
+        Lenders lenders = lenders(gpu, home);
         Toolchain tools = toolchain(home, cache, progress);
         OpenClService.Allowance allowance =
                 new OpenClService.Allowance(gpu.memoryBytes(), gpu.timePercent());
@@ -36,11 +38,12 @@ public final class GpuServices {
             Clang clang = new Clang(tools, folder, cache.folder("opencl"));
             Runnable clean = () -> CacheFolder.delete(folder);
             return switch (gpu.backend()) {
-                case SIMULATOR ->
+                case SIMULATOR, CLUSTER ->
                         OpenClService.ofSimulator(
                                 clang,
                                 allowance,
                                 Runtime.getRuntime().availableProcessors(),
+                                lenders,
                                 clean);
                 case HOST -> OpenClService.ofHost(clang, allowance, false, clean);
             };
@@ -53,6 +56,17 @@ public final class GpuServices {
                     "cannot give the VM a GPU: %s.".formatted(CacheFolder.reason(e)),
                     e);
         }
+    }
+
+    private static Lenders lenders(GpuConfig gpu, Home home) {
+        return gpu.backend() == GpuConfig.Backend.CLUSTER
+                ? new ClusterLenders(home, gpu)
+                : Lenders.NONE;
+    }
+
+    /** How many devices a guest that boots now has. */
+    public static int devices(GpuConfig gpu, Home home) throws IOException {
+        return 1 + lenders(gpu, home).nodes().size();
     }
 
     private static Toolchain toolchain(Home home, CacheFolder cache, Consumer<String> progress) {

@@ -103,7 +103,12 @@ public final class HostAccess {
         checked(
                 GpuConfig.class,
                 "backend memoryBytes timePercent",
-                gpu -> gpu.backend() == GpuConfig.Backend.HOST ? "the host's GPU" : null);
+                gpu ->
+                        switch (gpu.backend()) {
+                            case SIMULATOR -> null;
+                            case HOST -> "the host's GPU";
+                            case CLUSTER -> "the GPUs of other nodes";
+                        });
         checked(
                 DisplayConfig.class,
                 "viewer width height port",

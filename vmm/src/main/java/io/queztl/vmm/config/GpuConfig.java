@@ -1,5 +1,7 @@
 package io.queztl.vmm.config;
 
+import java.util.Locale;
+
 /**
  * A GPU for OpenCL programs.
  *
@@ -13,7 +15,7 @@ public record GpuConfig(Backend backend, long memoryBytes, int timePercent)
     public static final long DEFAULT_MEMORY = 1L << 30;
 
     /** How {@link #parse} wants it. */
-    public static final String SYNTAX = "simulator|host[,memory=SIZE][,time=PERCENT]";
+    public static final String SYNTAX = "simulator|host|cluster[,memory=SIZE][,time=PERCENT]";
 
     /** The simulator with the default limits. */
     public static final GpuConfig DEFAULT = new GpuConfig(Backend.SIMULATOR, 0, 0);
@@ -26,7 +28,9 @@ public record GpuConfig(Backend backend, long memoryBytes, int timePercent)
         /** Queztl's simulator, on the host's CPUs. */
         SIMULATOR,
         /** The host's OpenCL driver. */
-        HOST
+        HOST,
+        /** The simulators of all nodes of the cluster, a device for each. */
+        CLUSTER
     }
 
     /** Checks the limits. */
@@ -59,8 +63,8 @@ public record GpuConfig(Backend backend, long memoryBytes, int timePercent)
         long memory = 0;
         int percent = 0;
         for (String part : text.split(",", -1)) {
-            if (part.equals("simulator") || part.equals("host")) {
-                backend = part.equals("host") ? Backend.HOST : Backend.SIMULATOR;
+            if (part.matches("simulator|host|cluster")) {
+                backend = Backend.valueOf(part.toUpperCase(Locale.ROOT));
             } else if (part.startsWith("memory=")) {
                 memory = MemorySize.parse(part.substring("memory=".length()));
             } else if (part.matches("time=[1-9]\\d{0,5}%?")) {

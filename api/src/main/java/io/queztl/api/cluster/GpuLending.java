@@ -1,0 +1,24 @@
+package io.queztl.api.cluster;
+
+import io.queztl.api.migration.ListenRange;
+import java.io.IOException;
+import java.util.List;
+
+/** A member's service for VMs with {@code --gpu=cluster}, whose runners call their own node's. */
+public interface GpuLending {
+    /**
+     * A process that serves one session of the simulator, and ends with it.
+     *
+     * @param key the encoded identity of both ends of its TLS connection
+     */
+    record Loan(String host, int port, String key) {}
+
+    /** What such a process reads from its standard input; it prints its port. */
+    record Terms(ListenRange range, String key, long memoryBytes) {}
+
+    /** Returns the names of the other members, in order. */
+    List<String> lenders();
+
+    /** Has a member start a process with that much device memory. */
+    Loan borrow(String node, long memoryBytes) throws IOException;
+}

@@ -1,0 +1,72 @@
+package io.queztl.runner.gpu;
+
+import io.queztl.api.cluster.GpuLending;
+import io.queztl.api.rpc.RpcClient;
+import io.queztl.api.rpc.RpcConnection;
+import io.queztl.base.CommandException;
+import io.queztl.base.files.Home;
+import io.queztl.base.tls.Identity;
+import io.queztl.base.tls.MutualTls;
+import io.queztl.base.tls.TlsConnection;
+import io.queztl.gpu.opencl.Lenders;
+import io.queztl.store.cluster.MemberFile;
+import io.queztl.vmm.config.GpuConfig;
+import java.io.IOException;
+import java.net.InetSocketAddress;
+import java.time.Duration;
+import java.util.List;
+
+/** Reaches the other members' simulators, with the help of this node's daemon. */
+public final class ClusterLenders implements Lenders {
+    private static final Duration TIMEOUT = Duration.ofSeconds(30);
+
+    private final Home home;
+    private final long memoryBytes;
+    private final MemberFile member;
+
+    /**
+     * Prepares it for a VM's GPU.
+     *
+     * @throws CommandException if the node is in no cluster
+     */
+    public ClusterLenders(Home home, GpuConfig gpu) {
+        MemberFile own = MemberFile.read(home);
+        if (own == null) {
+            throw MemberFile.notAMember();
+        }
+        this.home = home;
+        member = own;
+        memoryBytes = gpu.memoryBytes();
+    }
+
+    private RpcClient daemon() {
+        MutualTls tls = MutualTls.shared(Identity.decode(member.key()));
+        return new RpcClient(
+                home,
+                "this node's daemon",
+                limit -> RpcConnection.over(tls.connect(member.address().rpc(), limit)));
+    }
+
+    @Override
+    public List<String> nodes() throws IOException {
+        try (RpcClient daemon = daemon()) {
+            return daemon.proxy(GpuLending.class, TIMEOUT).lenders();
+        } catch (CommandException e) {
+            throw new IOException(e.getMessage(), e);
+        }
+    }
+
+    @Override
+    public Link connect(String node) throws IOException {
+        try (RpcClient daemon = daemon()) {
+            GpuLending.Loan loan =
+                    daemon.proxy(GpuLending.class, TIMEOUT).borrow(node, memoryBytes);
+            TlsConnection tls =
+                    MutualTls.shared(Identity.decode(loan.key()))
+                            .connect(new InetSocketAddress(loan.host(), loan.port()), TIMEOUT);
+            return new Link(tls.tcp(), tls.in(), tls.out());
+        } catch (CommandException e) {
+            throw new IOException(e.getMessage(), e);
+        }
+    }
+}
