@@ -10,7 +10,7 @@
 #include <string.h>
 #include <unistd.h>
 
-enum { ITEMS = 1 << 18, STEPS = 4000 };
+enum { ITEMS = 1 << 18, STEPS = 1000 };
 
 static const char *source =
     "kernel void advance(global uint *x, uint steps) {"

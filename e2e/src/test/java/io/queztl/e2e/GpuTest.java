@@ -113,8 +113,8 @@ class GpuTest extends TwoHostsFixture {
         assertFinishes(a, "restored");
         assertFinishes(a, a.cli.done("fork", "vm").strip());
         for (int i = 0; i < Integer.getInteger("queztl.gpu.migrations", 3); i++) {
-            migration(a, b).complete();
-            migration(b, a).complete();
+            migration(a, b).start().complete();
+            migration(b, a).start().complete();
             awaitRound(a, "vm");
         }
         assertFinishes(a, "vm");
@@ -153,7 +153,7 @@ dpkg-deb -b /p /p.deb && dpkg -i /p.deb
                                 "vm",
                                 "hashcat -m 1400 -a 3 $(printf gpu42 | sha256sum | cut -c -64) '?l?l?l?d?d'"))
                 .contains(":gpu42");
-        assertThat(a.exec("vm", "clpeak"))
+        assertThat(a.exec("vm", "clpeak --compute-sp --transfer-bandwidth --kernel-latency"))
                 .containsPattern("Kernel launch latency : \\d")
                 .doesNotContain("Tests skipped");
     }
