@@ -103,7 +103,12 @@ class OpenClDriverTest {
     @LongTest
     void clpeak_finishes() throws Exception {
         try (TestGpu gpu = simulator()) {
-            TestGpu.Output output = gpu.run("/usr/bin/clpeak");
+            TestGpu.Output output =
+                    gpu.run(
+                            "/usr/bin/clpeak",
+                            "--compute-sp",
+                            "--transfer-bandwidth",
+                            "--kernel-latency");
             System.out.println(output.text());
             assertThat(output.text())
                     .containsPattern("Kernel launch latency : \\d")
