@@ -198,6 +198,30 @@ final class Browser implements AutoCloseable {
         send(session, "Input.dispatchKeyEvent", enter);
     }
 
+    /**
+     * Presses and releases keys as a keyboard does: small letters, digits, space, minus and Enter.
+     */
+    void pressKeys(String text) throws Exception {
+        for (char c : text.toCharArray()) {
+            String code =
+                    switch (c) {
+                        case '\n' -> "Enter";
+                        case ' ' -> "Space";
+                        case '-' -> "Minus";
+                        default ->
+                                Character.isDigit(c)
+                                        ? "Digit" + c
+                                        : "Key" + Character.toUpperCase(c);
+                    };
+            for (String type : List.of("keyDown", "keyUp")) {
+                send(
+                        session,
+                        "Input.dispatchKeyEvent",
+                        Map.of("type", type, "code", code, "key", c == '\n' ? code : "" + c));
+            }
+        }
+    }
+
     /** Gives the page a window of so many CSS pixels. */
     void resize(int width, int height) throws Exception {
         send(

@@ -93,21 +93,28 @@ final class GrubDisk {
         Path disk = folder.resolve("grub.raw");
         Path initrd = folder.resolve("initrd");
         writeInitrd(initrd, stock.busybox());
-        write(disk);
+        write(disk, CONFIGURATION);
         copy(disk + PARTITION_START, stock.kernel(), "::/vmlinuz");
         copy(disk + PARTITION_START, initrd, "::/initrd");
         return disk;
     }
 
+    /** Returns a disk whose GRUB waits in a menu on the firmware's console. */
+    static Path withMenu(Path folder) throws IOException, InterruptedException {
+        Path disk = folder.resolve("grub.raw");
+        write(disk, "menuentry 'The only entry' {\n echo chosen\n}\n");
+        return disk;
+    }
+
     /** Writes everything of GRUB's. */
-    private static void write(Path disk) throws IOException, InterruptedException {
+    private static void write(Path disk, String menu) throws IOException, InterruptedException {
         Path folder = disk.resolveSibling(".").normalize();
         Path core = folder.resolve("core.img");
         Path efi = folder.resolve("bootx64.efi");
         Path early = folder.resolve("early.cfg");
         Path configuration = folder.resolve("grub.cfg");
         Files.writeString(early, "set prefix=" + PREFIX + "\nnormal\n");
-        Files.writeString(configuration, CONFIGURATION);
+        Files.writeString(configuration, menu);
         image("i386-pc", core, early, "biosdisk");
         image("x86_64-efi", efi, early, "test");
         writeSectors(disk, core);
