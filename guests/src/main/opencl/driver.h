@@ -184,4 +184,9 @@ int transport_send(const void *fields, size_t field_bytes, const void *data, siz
 /* Receives exactly the next bytes of the reply. */
 int transport_receive(void *to, size_t bytes);
 
+/* The same through the VirtIO GPU. */
+int drm_open(void);
+int drm_send(const void *fields, size_t field_bytes, const void *data, size_t data_bytes);
+int drm_receive(void *to, size_t bytes);
+
 #endif

@@ -1,4 +1,7 @@
-/* The stream to the host: vsock, or the Unix socket that QUEZTL_GPU_SOCKET names. */
+/*
+ * The stream to the host: the Unix socket that QUEZTL_GPU_SOCKET names, else the VirtIO GPU if this
+ * process may use one, else vsock.
+ */
 #include "driver.h"
 
 #include <errno.h>
@@ -12,7 +15,7 @@
 #define COMPUTE_PORT 0x51475055
 #define CONNECT_SECONDS 60
 
-static int stream = -1;
+static int stream = -1, through_gpu;
 
 static int connect_to(const void *address, socklen_t size)
 {
@@ -38,6 +41,8 @@ int transport_open(void)
         strcpy(local.sun_path, path);
         return connect_to(&local, sizeof local);
     }
+    through_gpu = drm_open();
+    if (through_gpu) return 1;
     struct sockaddr_vm host = {
         .svm_family = AF_VSOCK, .svm_cid = VMADDR_CID_HOST, .svm_port = COMPUTE_PORT};
     return connect_to(&host, sizeof host);
@@ -55,11 +60,13 @@ static int send_all(const char *from, size_t bytes)
 
 int transport_send(const void *fields, size_t field_bytes, const void *data, size_t data_bytes)
 {
+    if (through_gpu) return drm_send(fields, field_bytes, data, data_bytes);
     return send_all(fields, field_bytes) && send_all(data, data_bytes);
 }
 
 int transport_receive(void *to, size_t bytes)
 {
+    if (through_gpu) return drm_receive(to, bytes);
     while (bytes) {
         ssize_t done = recv(stream, to, bytes, 0);
         if (done == 0 || (done < 0 && errno != EINTR)) return 0;

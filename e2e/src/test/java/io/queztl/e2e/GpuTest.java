@@ -103,6 +103,7 @@ class GpuTest extends TwoHostsFixture {
     @LongTest
     void withAScreen_isSavedForkedAndMigrated() throws Exception {
         startComputing("--name", "vm", "--gpu=time=30", image(), "sleep", "9999");
+        assertThat(a.exec("vm", "ls -l /proc/[0-9]*/fd; true")).contains("/dev/dri/renderD128");
         saveForkAndMigrate();
     }
 

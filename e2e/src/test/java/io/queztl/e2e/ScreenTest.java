@@ -129,8 +129,12 @@ class ScreenTest {
         try (VncViewer viewer = viewer("again")) {
             viewer.askForSize(1000, 700);
             await(
-                    "the new mode",
-                    () -> sh("again", "head -n 1 /sys/class/drm/*/modes").equals("1000x700"));
+                    "the smaller size",
+                    () -> node.call("again", new Operation.Display()).width() == 1000);
+            viewer.askForSize(1500, 900);
+            await(
+                    "all of the text console",
+                    () -> node.call("again", new Operation.Display()).width() == 1280);
         }
     }
 
@@ -241,7 +245,9 @@ class ScreenTest {
                 "vm",
                 "apt-get update && DEBIAN_FRONTEND=noninteractive apt-get install -y --no-install-recommends "
                         + DESKTOP);
-        sh("vm", "systemd-run xinit /bin/sh -c 'xterm -geometry 60x20+20+20 & twm' -- :0 vt2");
+        sh(
+                "vm",
+                "systemd-run xinit /bin/sh -c 'xterm -geometry 60x20+20+20 & LANG=C twm' -- :0 vt2");
         String x = "DISPLAY=:0 ";
         sh(
                 "vm",

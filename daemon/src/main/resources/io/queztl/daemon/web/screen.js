@@ -29,6 +29,7 @@ export function screen(path, gone) {
   };
   gone.addEventListener('abort', () => { clearTimeout(retry); viewer.disconnect(); });
   connect();
+  viewer.addEventListener('connect', () => place.scrollIntoView({block: 'nearest'}));
   return h('div', {},
     h('div', {class: 'display-bar'}, status,
       h('label', {}, fit, ' Ask the guest to fit the window'),

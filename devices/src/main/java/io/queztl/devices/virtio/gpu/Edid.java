@@ -1,5 +1,6 @@
 package io.queztl.devices.virtio.gpu;
 
+import io.queztl.devices.screen.Area;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 
@@ -53,8 +54,15 @@ final class Edid {
 
     private Edid() {}
 
-    /** Returns the block for a size of at most 3840 by 2400 pixels, whose clock still fits. */
-    static byte[] of(int width, int height) {
+    /**
+     * Returns the block, for sizes of at most 3840 by 2400 pixels, whose clock still fits.
+     *
+     * @param initial stays on offer: Linux's text console cannot grow, and would otherwise fall
+     *     back to a smaller mode that cuts it off
+     */
+    static byte[] of(Area preferred, Area initial) {
+        int width = preferred.width();
+        int height = preferred.height();
         ByteBuffer out = Request.fields(BYTES);
         out.putLong(HEADER).put(MANUFACTURER).putShort((short) 1).putInt(0);
         put(out, 0, YEAR, 1, 4, INPUT, millimetres(width) / 10, millimetres(height) / 10);
@@ -65,12 +73,10 @@ final class Edid {
             put(out, mode[0] / 8 - 31, mode[1] << 6);
         }
         timing(out, width, height);
+        timing(out, initial.width(), initial.height());
         put(out, 0, 0, 0, NAME, 0);
         out.put("Queztl\n      ".getBytes(StandardCharsets.US_ASCII));
-        for (int i = 0; i < 2; i++) {
-            put(out, 0, 0, 0, UNUSED);
-            out.put(new byte[14]);
-        }
+        put(out, 0, 0, 0, UNUSED);
         int sum = 0;
         for (byte each : out.array()) {
             sum += each;

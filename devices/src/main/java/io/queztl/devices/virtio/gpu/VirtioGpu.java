@@ -41,6 +41,7 @@ public final class VirtioGpu extends VirtioDevice implements Snapshottable<Virti
     /** Guards changes of the events. */
     private final Object events = new Object();
 
+    private final Area initial;
     private volatile Area preferred;
 
     /**
@@ -62,7 +63,8 @@ public final class VirtioGpu extends VirtioDevice implements Snapshottable<Virti
         chain = new DescriptorChain(memory);
         resources = new Resources(memory);
         scanout = new Scanout(screen, resources);
-        preferred = bounded(screen.area());
+        initial = bounded(screen.area());
+        preferred = initial;
         setConfig(GpuLayout.SCANOUTS, 4, 1);
         setConfig(GpuLayout.CAPSETS, 4, compute == null ? 0 : 1);
         contexts =
@@ -166,9 +168,8 @@ public final class VirtioGpu extends VirtioDevice implements Snapshottable<Virti
             }
             case GpuLayout.GET_EDID -> {
                 checkScanout(request.int32());
-                Area size = preferred;
                 ByteBuffer edid = Request.fields(GpuLayout.EDID_BYTES);
-                edid.putLong(Edid.BYTES).put(Edid.of(size.width(), size.height()));
+                edid.putLong(Edid.BYTES).put(Edid.of(preferred, initial));
                 request.respond(GpuLayout.OK_EDID, edid);
             }
             case GpuLayout.GET_CAPSET_INFO -> {
