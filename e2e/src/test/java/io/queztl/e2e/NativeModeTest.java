@@ -61,7 +61,7 @@ class NativeModeTest {
 
     private static long counter(OwnFolders cli, String vm, String name) throws Exception {
         Matcher value =
-                Pattern.compile("\"native\":\\{[^}]*\"" + name + "\":(\\d+)")
+                Pattern.compile("\"" + name + "\":(\\d+)")
                         .matcher(cli.done("stats", "--json", vm).replaceAll("\\s", ""));
         assertThat(value.find()).isTrue();
         return Long.parseLong(value.group(1));
@@ -145,6 +145,7 @@ class NativeModeTest {
         cli.done("stop", "--force", "vm");
         cli.done("restore", "-d", "--name", "restored", "busy");
         awaitNativeRounds(cli, "restored");
+        assertThat(counter(cli, "restored", "stored")).as("regions from the first VM").isPositive();
     }
 
     /** Waits until the guest has run natively for some of its checked rounds. */

@@ -8,6 +8,7 @@ import io.queztl.emulator.cpu.Shared;
 import io.queztl.emulator.decode.InstructionTable;
 import io.queztl.emulator.instrumentation.Instrumentation;
 import io.queztl.emulator.interpret.JvmCompilers;
+import io.queztl.emulator.interpret.StoredCode;
 import io.queztl.emulator.machinecode.HostCode;
 import io.queztl.emulator.nativemode.HostCosts;
 import io.queztl.emulator.nativemode.NativeMode;
@@ -20,6 +21,7 @@ import io.queztl.machine.cpu.VmCpus;
 import io.queztl.machine.cpu.VmParameters;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Objects;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
@@ -44,6 +46,7 @@ public final class SoftwareAccelerator implements Accelerator {
     private final Instrumentation sight;
     private volatile @Nullable SoftwareVcpu checked;
     private volatile List<SoftwareVcpu> made = List.of();
+    private volatile @Nullable TranslatedCode translated;
 
     /** Runs guest code as {@link ExecutionMode#byDefault} says. */
     public SoftwareAccelerator() {
@@ -78,6 +81,7 @@ public final class SoftwareAccelerator implements Accelerator {
                 .daemon()
                 .name("queztl-prepare")
                 .start(() -> {
+                    JvmCompilers.applyLimit();
                     InstructionTable.get();
                     HostCode.prepare();
                 });
@@ -120,6 +124,11 @@ public final class SoftwareAccelerator implements Accelerator {
     public void dropCold() {
         made.stream().findFirst().ifPresent(v -> v.interpreter().dropCold());
         made.forEach(v -> v.interpreter().forgetDead());
+    }
+
+    /** The machine code of the VM; null if it has none, or if that is being checked or dumped. */
+    public @Nullable TranslatedCode translatedCode() {
+        return translated;
     }
 
     /** See {@link io.queztl.machine.cpu.SpareCpu}. */
@@ -189,6 +198,14 @@ public final class SoftwareAccelerator implements Accelerator {
             vcpus.add(vcpu);
         }
         made = vcpus;
+        HostCode code = shared.hostCode;
+        boolean plain = check == Check.NONE && sight.dump() == null;
+        translated =
+                code != null && plain
+                        ? new TranslatedCode(
+                                new StoredCode(
+                                        Objects.requireNonNull(shared.exclusive.cpu(0)), code))
+                        : null;
         return new SoftwareCpus(vcpus, apics, p.memory().secondStage(), sight);
     }
 }

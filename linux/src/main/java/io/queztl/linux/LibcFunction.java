@@ -12,7 +12,7 @@ import java.lang.invoke.MethodHandle;
  *
  * <p>All of them have one shape: so many arguments come in registers, and who takes fewer or
  * narrower ones does not see the rest. Each other shape of a call costs a start of the JVM some 15
- * ms; functions with variable arguments have one of their own.
+ * ms; functions with variable arguments have one of their own, except on x86-64.
  *
  * <p>Pointers are given as addresses. The caller sees to it that the memory lives as long as the
  * call.
@@ -50,6 +50,10 @@ record LibcFunction(String name, MethodHandle handle, boolean narrow, int number
 
     /** One with variable arguments that returns an {@code int}, such as {@code ioctl}. */
     static LibcFunction variadic(String name) {
+        if (System.getProperty("os.arch", "").equals("amd64")) {
+            // Integers are passed alike there, and another shape would slow every start.
+            return ofInt(name);
+        }
         MethodHandle handle = Libc.withErrno(name, SHAPE, Linker.Option.firstVariadicArg(1));
         return new LibcFunction(name, handle, true, NO_NUMBER);
     }

@@ -27,6 +27,7 @@ import io.queztl.runner.control.Snapshotter;
 import io.queztl.runner.control.TerminalControl;
 import io.queztl.runner.cpu.IdleMemory;
 import io.queztl.runner.cpu.SelectedAccelerator;
+import io.queztl.runner.cpu.TranslationCache;
 import io.queztl.runner.migration.IncomingMigration;
 import io.queztl.runner.migration.MigrationControl;
 import io.queztl.runner.migration.SourceVm;
@@ -73,6 +74,7 @@ final class GuestRun {
     private final @Nullable GuestAgent lastingAgent;
 
     private final GuestStreams streams;
+    private final TranslationCache translations;
     private final @Nullable ScreenService screen;
     private @Nullable CommandWatch commandWatch;
 
@@ -96,6 +98,7 @@ final class GuestRun {
         spec = context.spec();
         stdio = context.stdio();
         vm = built.vm();
+        translations = new TranslationCache(context.home(), built.accelerator());
         prebooted = PrebootedGuest.of(built, spec, stdio, context.lock() != null);
         handedOff =
                 prebooted == null ? CompletableFuture.completedFuture(null) : prebooted.handedOff();
@@ -162,6 +165,7 @@ final class GuestRun {
             memory.interrupt();
         }
         vm.finish();
+        translations.finish(!(outcome instanceof Outcome.PoweredOff));
         return ending(outcome, pipedStatus);
     }
 
@@ -175,6 +179,10 @@ final class GuestRun {
     private void start(@Nullable HealthProbes probes, boolean dropPrivileges) {
         // Before any input is consumed or the VM is announced: a snapshot may be damaged.
         restore();
+        if (built.phase() != BuiltVm.Phase.PAUSED) {
+            vm.restore();
+            translations.load();
+        }
         attach(probes);
         String name = socket.name();
         if (name != null) {
@@ -262,7 +270,8 @@ final class GuestRun {
                         stdio.piped(),
                         built.config(),
                         vm,
-                        built.origin());
+                        built.origin(),
+                        translations::keep);
         ControlService service =
                 new ControlService(
                         running,

@@ -17,6 +17,9 @@ public final class Counters {
     /** Instructions of user mode that were interpreted or translated, and those decoded. */
     public long userInstructions, userDecoded;
 
+    /** Pages whose machine code an earlier process had translated. */
+    public long storedRegions;
+
     /** SYSCALL instructions. */
     public long systemCalls;
 

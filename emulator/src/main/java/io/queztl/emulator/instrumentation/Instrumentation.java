@@ -171,6 +171,7 @@ public final class Instrumentation {
         blocks.put("decoded", sum(counters, c -> c.decodedBlocks));
         blocks.put("instructions", sum(counters, c -> c.decodedInstructions));
         regions(section(all, "regions"));
+        section(all, "regions").put("stored", sum(counters, c -> c.storedRegions));
         Map<String, Number> tlb = section(all, "tlb");
         tlb.put("readFills", sum(cpus, c -> c.counters.fills[0] + c.mem.refills()[0]));
         tlb.put("writeFills", sum(cpus, c -> c.counters.fills[1] + c.mem.refills()[1]));

@@ -6,7 +6,9 @@ import io.queztl.emulator.decode.Decoder;
 import io.queztl.emulator.decode.Insn;
 import io.queztl.emulator.instrumentation.InvalidationReason;
 import io.queztl.emulator.machinecode.CodePageMap;
+import io.queztl.emulator.machinecode.Frame;
 import io.queztl.emulator.machinecode.HostCode;
+import io.queztl.emulator.machinecode.HostRegion;
 import io.queztl.machine.memory.GuestMemory;
 import io.queztl.machine.memory.SecondStage;
 import java.lang.foreign.MemorySegment;
@@ -51,6 +53,35 @@ public final class CodeCache {
         Workspace(Decoder decoder) {
             this.decoder = decoder;
         }
+
+        /** Makes a decoded instruction part of a block, at an offset from its start. */
+        private static void place(Insn i, int at) {
+            int length = i.end;
+            i.offset = (short) at;
+            i.end = (short) (at + length);
+            if (i.base == Cpu.BLOCK_RIP) {
+                i.displacement += i.end;
+            }
+            Executors.bind(i);
+        }
+
+        /** Decodes the block at an offset of a page, as far as it lies in that page. */
+        Insn[] decodeWithin(byte[] page, int offset, int codeSize) {
+            int count = 0;
+            for (int at = 0; count < insns.length && offset + at < page.length; ) {
+                Insn i = decoder.decode(page, offset + at, page.length, codeSize);
+                if (i == null) {
+                    break;
+                }
+                place(i, at);
+                insns[count++] = i;
+                at = i.end;
+                if (i.row.end) {
+                    break;
+                }
+            }
+            return Arrays.copyOf(insns, count);
+        }
     }
 
     private final Shared shared;
@@ -65,6 +96,9 @@ public final class CodeCache {
 
     /** Makes machine code of the host of blocks, or null. */
     final @Nullable HotMachineCode hotMachineCode;
+
+    /** Set before any vCPU runs, if the VM has stored translations. */
+    @Nullable StoredCode storedCode;
 
     /** For {@link Shared} only. */
     public CodeCache(Shared shared) {
@@ -114,14 +148,16 @@ public final class CodeCache {
         int before = translated.get();
         synchronized (page) {
             page.generation++;
-            if (!page.isEmpty() && page.isFree(physical, bytes)) {
+            if (page.stored == null && !page.isEmpty() && page.isFree(physical, bytes)) {
                 return false;
             }
+            dropStored(page, InvalidationReason.WRITTEN);
             long end = physical + bytes;
             page.removeIf(b -> forget(b, dropIfWritten(b, physical, end)));
             page.tails.removeIf(b -> dropIfWritten(b, physical, end));
             page.markAgain();
             if (page.isEmpty()) {
+                page.sought = false;
                 unwatch(physical);
             }
         }
@@ -230,13 +266,7 @@ public final class CodeCache {
             if (i == null) {
                 throw c.gp(0);
             }
-            int length = i.end;
-            i.offset = (short) at;
-            i.end = (short) (at + length);
-            if (i.base == Cpu.BLOCK_RIP) {
-                i.displacement += i.end;
-            }
-            Executors.bind(i);
+            Workspace.place(i, at);
             list[count++] = i;
             at = i.end;
             if (i.row.end || at >= first) {
@@ -248,11 +278,54 @@ public final class CodeCache {
         if (!keep || page == null || !add(b, page, generation, second, secondGeneration)) {
             b.valid = false; // run once
         } else {
+            if (storedCode != null && codeSize == 8 && secondPage < 0) {
+                useStored(c, storedCode, page, generation, b);
+            }
             c.counters.decodedBlocks++;
             c.counters.decodedInstructions += b.decoded.length;
             c.counters.userDecoded += c.cpl == 3 ? b.decoded.length : 0;
         }
         return b;
+    }
+
+    /**
+     * Gives a new block its entry in the page's stored region, which the page's first block looks
+     * up.
+     */
+    private void useStored(Cpu c, StoredCode stored, CodePage page, long generation, Block b) {
+        HostRegion region;
+        synchronized (page) {
+            if (page.generation != generation || page.dropped) {
+                return;
+            }
+            if (!page.sought) {
+                page.sought = true;
+                page.stored = stored.find(c, page.physical);
+            }
+            region = page.stored;
+        }
+        Frame frame = c.mem.frame();
+        if (region != null && region.valid() && frame != null) {
+            region.announce(frame, page.physical);
+            int part = region.part((int) (b.physical() - page.physical));
+            if (part >= 0) {
+                b.host = new HostEntry(region, part);
+            }
+        }
+    }
+
+    private void dropStored(CodePage page, InvalidationReason reason) {
+        HostRegion region = page.stored;
+        if (region != null) {
+            page.stored = null;
+            region.invalidate(shared.sight, reason);
+            translated.incrementAndGet();
+        }
+    }
+
+    /** The pages with blocks at this moment. */
+    List<CodePage> pages() {
+        return pages.all();
     }
 
     private void read(long physical, byte[] target, int start, int bytes) {
@@ -337,14 +410,16 @@ public final class CodeCache {
         }
     }
 
-    /** Drops everything. */
+    /** Drops everything, because the CPU has other features now. */
     synchronized void dropAll() {
+        storedCode = null;
         pages.all().forEach(this::drop);
     }
 
     private void drop(CodePage page) {
         synchronized (page) {
             page.dropped = true;
+            dropStored(page, InvalidationReason.TRIMMED);
             page.forEach(b -> invalidate(b, InvalidationReason.TRIMMED));
             page.removeIf(b -> forget(b, true));
             page.tails.forEach(b -> invalidate(b, InvalidationReason.TRIMMED));

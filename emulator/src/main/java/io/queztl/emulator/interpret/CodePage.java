@@ -1,5 +1,6 @@
 package io.queztl.emulator.interpret;
 
+import io.queztl.emulator.machinecode.HostRegion;
 import io.queztl.machine.memory.SecondStage;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -25,6 +26,13 @@ final class CodePage {
     /** Changes when the page is written. */
     volatile long generation;
 
+    /**
+     * Its region from {@link StoredCode}, which any write invalidates; whether one was looked for.
+     */
+    @Nullable HostRegion stored;
+
+    boolean sought;
+
     /** No longer among the {@link CodePages}. */
     volatile boolean dropped;
 
@@ -39,6 +47,10 @@ final class CodePage {
     CodePage(long physical, long rank) {
         this.rank = rank;
         this.physical = physical;
+    }
+
+    boolean isOfUser() {
+        return rank < 0;
     }
 
     boolean isEmpty() {

@@ -50,10 +50,14 @@ public final class JvmCompilers {
         return System.getProperty("queztl.training") != null;
     }
 
-    /** C1 is alone from now on: to be called as soon as a process is to have a VM. */
+    /** C1 is to be alone from now on: to be called as soon as a process is to have a VM. */
     public static synchronized void begin() {
-        if (!isRecorded()) {
-            alone = true;
+        alone = !isRecorded();
+    }
+
+    /** Gives {@link #begin} its effect. This takes some 40 ms, so another thread should do it. */
+    public static synchronized void applyLimit() {
+        if (alone) {
             HotSpot.limit(HotSpot.COUNTING);
         }
     }

@@ -360,7 +360,10 @@ public final class Frame {
      * two most recent entries.
      */
     void code(long physical, long code) {
-        long key = codeSize == 4 ? ~physical : physical;
+        codeByKey(codeSize == 4 ? ~physical : physical, code);
+    }
+
+    void codeByKey(long key, long code) {
         long at = address + CODE + 2L * place(key, PHYSICAL_HASH);
         if (HOST.getLong(at) != key) {
             HOST.putLong(at + 16, HOST.getLong(at));

@@ -17,6 +17,7 @@ import java.nio.file.Path;
 import java.util.Arrays;
 import java.util.EnumSet;
 import java.util.List;
+import java.util.Objects;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
@@ -32,7 +33,7 @@ public final class HostCode {
     private static final int SIZE = 192 << 20;
 
     /** More than a region of as many instructions as there can be takes. */
-    private static final int RESERVE = 1 << 20;
+    static final int RESERVE = 1 << 20;
 
     /**
      * Code behind so many bytes is in huge pages: python alone runs through more small ones than
@@ -51,12 +52,15 @@ public final class HostCode {
     private final RegionWriter writer;
 
     /** Regions by number. */
-    private volatile HostRegion[] regions = new HostRegion[1024];
+    private volatile @Nullable HostRegion[] regions = new HostRegion[1024];
 
     private int count;
     private int used;
 
     private final Routines routines;
+
+    /** The first numbers and bytes belong to a {@link RegionArchive}. */
+    private boolean reserved;
 
     /** Where the first region is. */
     private final int start;
@@ -130,7 +134,8 @@ public final class HostCode {
 
     /** Drops all regions; no vCPU may run machine code meanwhile. */
     public synchronized void empty(Instrumentation sight) {
-        HostRegion[] old = regions;
+        @Nullable HostRegion[] old = regions;
+        reserved = false;
         int length = count;
         regions = new HostRegion[1024];
         count = 0;
@@ -139,7 +144,7 @@ public final class HostCode {
         int instructions = 0;
         for (int k = 0; k < length; k++) {
             HostRegion r = old[k];
-            if (r.valid()) {
+            if (r != null && r.valid()) {
                 valid++;
                 instructions += r.size();
                 r.invalidate(sight, InvalidationReason.EVICTED);
@@ -184,6 +189,51 @@ public final class HostCode {
         return r;
     }
 
+    // ---- archives
+
+    static Set<Feature> hostFeatures() {
+        return HOST;
+    }
+
+    /** What machine code depends on besides the guest's features and the build. */
+    public static String describeHost() {
+        return HOST.toString();
+    }
+
+    int start() {
+        return start;
+    }
+
+    RegionWriter newWriter() {
+        return new RegionWriter(HOST, routines, false);
+    }
+
+    /** Sets the first region numbers and a range of positions aside; false if they are taken. */
+    synchronized boolean reserve(int numbers, int from, int to) {
+        if (count != 0 || from != start || to > bytes.byteSize() / 2) {
+            return false;
+        }
+        regions = new HostRegion[Math.max(regions.length, 2 * numbers)];
+        count = numbers;
+        used = to;
+        reserved = true;
+        // Few of its pages may ever be loaded.
+        Mmap.avoidHugePages(bytes.asSlice(0, to & -4096));
+        return true;
+    }
+
+    /** Copies a region into the reserved range; false if all code has been dropped since. */
+    synchronized boolean install(HostRegion r, int position, byte[] source, int offset) {
+        if (reserved) {
+            r.address = address + position;
+            MemorySegment.copy(source, offset, bytes, ValueLayout.JAVA_BYTE, position, r.bytes);
+            regions[r.number] = r;
+        }
+        return reserved;
+    }
+
+    // ---- changes
+
     /** Redirects a region's entries to the interpreter. */
     synchronized void close(HostRegion r) {
         if (!holds(r)) {
@@ -209,14 +259,16 @@ public final class HostCode {
     }
 
     HostRegion region(int number) {
-        return regions[number];
+        return Objects.requireNonNull(regions[number]);
     }
 
     /**
-     * Has the host keep the first regions in huge pages, too: they are the kernel's hottest code.
+     * Has the host keep all regions in huge pages; the first ones are the kernel's hottest code.
      */
-    public void useHugePages() {
-        Mmap.collapse(bytes.asSlice(0, Math.min(SMALL + HUGE_PAGE, bytes.byteSize()) & -4096));
+    public synchronized void useHugePages() {
+        Mmap.collapse(
+                bytes.asSlice(
+                        0, Math.min(Math.max(SMALL, used) + HUGE_PAGE, bytes.byteSize()) & -4096));
     }
 
     /** Runs machine code as the frame says, until it leaves. */

@@ -132,7 +132,7 @@ public final class HostCpu {
             HostRegion r = code.region(HOST.getInt(exit));
             int number = Draft.number(word);
             base = HOST.getLong(a + Frame.BASE);
-            Insn i = r.insns[number];
+            Insn i = r.insn(number);
             long block = base + r.distance[number] & mask;
             if ((loaded & Frame.X87) != 0) {
                 x87Ran(f, r, number, block);

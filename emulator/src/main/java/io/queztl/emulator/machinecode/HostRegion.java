@@ -4,6 +4,9 @@ import io.queztl.emulator.bytecode.Translated;
 import io.queztl.emulator.decode.Insn;
 import io.queztl.emulator.instrumentation.Instrumentation;
 import io.queztl.emulator.instrumentation.InvalidationReason;
+import java.util.Arrays;
+import java.util.function.IntFunction;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The machine code for some basic blocks of one guest page, with the data needed to switch to the
@@ -12,8 +15,14 @@ import io.queztl.emulator.instrumentation.InvalidationReason;
 public final class HostRegion implements Translated {
     final int number;
 
-    /** All instructions, in the order of the parts. */
+    /** All instructions, in the order of the parts; see {@link #insn}. */
     final Insn[] insns;
+
+    /** For a region from an archive: decodes the part at a distance. */
+    @Nullable IntFunction<Insn[]> decoder;
+
+    /** The frame that was told of its entries last. */
+    private @Nullable Frame announcedTo;
 
     /** For each instruction the distance of its part from the region's page, in bytes. */
     final int[] distance;
@@ -90,6 +99,38 @@ public final class HostRegion implements Translated {
     int x87Segment(int last) {
         int k = x87Memory(last);
         return k == 0 ? 0 : insns[k - 1].segment + 1;
+    }
+
+    /** Returns an instruction. Those of a region from an archive are decoded when first needed. */
+    Insn insn(int number) {
+        IntFunction<Insn[]> lazily = decoder;
+        return lazily == null ? insns[number] : decoded(number, lazily);
+    }
+
+    private synchronized Insn decoded(int number, IntFunction<Insn[]> lazily) {
+        if (insns[number] == null) {
+            Insn[] part = lazily.apply(distance[number]);
+            System.arraycopy(part, 0, insns, number + after[number] + 1 - part.length, part.length);
+        }
+        return insns[number];
+    }
+
+    /**
+     * For a region from an archive: returns the part at a distance from its page, or a negative
+     * number.
+     */
+    public int part(int offset) {
+        return Arrays.binarySearch(entryDistance, offset);
+    }
+
+    /** Lets the 64-bit code in a frame find all parts, for a guest-physical page with this code. */
+    public void announce(Frame frame, long page) {
+        if (announcedTo != frame) {
+            announcedTo = frame;
+            for (int part = 0; part < entries.length; part++) {
+                frame.codeByKey(page + entryDistance[part], address + entries[part]);
+            }
+        }
     }
 
     /** Length in guest instructions. */

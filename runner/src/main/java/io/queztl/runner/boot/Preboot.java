@@ -23,7 +23,7 @@ public final class Preboot {
     /** Whether a VM's guest can be pre-booted. */
     public static boolean supports(Home home, VmSpec spec) {
         return spec.inspection().isNone()
-                && spec.maximum().equals(VmSpec.Maximum.NONE)
+                && spec.maximum().isNone()
                 && switch (spec.guest()) {
                     case Guest.Stock stock ->
                             !stock.linux().verbose()

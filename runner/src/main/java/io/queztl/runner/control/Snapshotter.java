@@ -48,6 +48,7 @@ public final class Snapshotter {
     private final boolean piped;
     private final VmConfig config;
     private final VirtualMachine machine;
+    private final Runnable saved;
     private final ReentrantLock turn = new ReentrantLock();
 
     /** The manifest that a transient VM was restored from, if its snapshots need parts of it. */
@@ -65,6 +66,7 @@ public final class Snapshotter {
      * @param piped whether the agent carries the streams of the guest's command
      * @param config what the machine was built from
      * @param origin the snapshot that the VM was restored from, or null
+     * @param saved is run after each snapshot
      */
     public Snapshotter(
             Home home,
@@ -73,7 +75,9 @@ public final class Snapshotter {
             boolean piped,
             VmConfig config,
             VirtualMachine machine,
-            SnapshotStore.@Nullable Place origin) {
+            SnapshotStore.@Nullable Place origin,
+            Runnable saved) {
+        this.saved = saved;
         this.home = home;
         this.vmFolder = vmFolder;
         this.spec = spec;
@@ -135,6 +139,7 @@ public final class Snapshotter {
                                             ? Map.of()
                                             : SnapshotManifest.diskChecksums(before);
                             pausedNanos[0] = machine.save(folder, earlier);
+                            saved.run();
                             // The new snapshot is not published yet.
                             last = null;
                             // The VM runs again while the disks are read.
@@ -180,6 +185,7 @@ public final class Snapshotter {
         try {
             Path place = Path.of(folder);
             machine.save(place);
+            saved.run();
             description.write(place, Map.of(), home);
         } catch (VmException e) {
             throw new ControlException(e);

@@ -9,6 +9,7 @@ import io.queztl.base.files.CacheFolder;
 import io.queztl.base.files.Home;
 import io.queztl.emulator.ExecutionMode;
 import io.queztl.emulator.SoftwareAccelerator;
+import io.queztl.emulator.TranslatedCode;
 import io.queztl.machine.cpu.Accelerator;
 import io.queztl.machine.cpu.AcceleratorException;
 import java.io.PrintStream;
@@ -117,6 +118,11 @@ public final class SelectedAccelerator {
      */
     public static @Nullable String nativeModeProblem() {
         return SoftwareAccelerator.nativeModeProblem();
+    }
+
+    /** The VM's machine code, if the accelerator makes any. */
+    public @Nullable TranslatedCode translatedCode() {
+        return software == null ? null : software.translatedCode();
     }
 
     /** Drops the decoded form of code that ran rarely, such as that of the boot. */

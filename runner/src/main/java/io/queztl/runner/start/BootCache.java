@@ -9,6 +9,7 @@ import io.queztl.base.files.FileIdentity;
 import io.queztl.base.files.Home;
 import io.queztl.guests.debian.DebianImage;
 import io.queztl.guests.kernel.KernelCommandLine;
+import io.queztl.linux.BootClock;
 import io.queztl.linux.LinuxException;
 import io.queztl.runner.boot.GuestDevices;
 import io.queztl.runner.boot.GuestKernel;
@@ -22,9 +23,13 @@ import io.queztl.vmm.config.ShareConfig;
 import io.queztl.vmm.config.VmException;
 import io.queztl.vmm.snapshot.SavedMachine;
 import java.io.IOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Objects;
+import java.util.TreeMap;
+import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicBoolean;
 import org.jspecify.annotations.Nullable;
@@ -120,6 +125,42 @@ public final class BootCache {
                                 spec.memoryBytes());
     }
 
+    /**
+     * Verifies the checksums, unless that was done since the host's start and no file has changed.
+     */
+    private static boolean isWhole(SavedMachine machine, Path folder) {
+        Path note = folder.resolveSibling("verified");
+        StringBuilder stamp = new StringBuilder();
+        try {
+            stamp.append(BootClock.bootId());
+            for (String name :
+                    new TreeSet<>(
+                            List.of(
+                                    Objects.requireNonNullElse(
+                                            folder.toFile().list(), new String[0])))) {
+                // The checksums do not cover disks, whose links come and go.
+                if (!name.startsWith("disk")) {
+                    stamp.append('\n')
+                            .append(name)
+                            .append(
+                                    new TreeMap<>(
+                                            Files.readAttributes(
+                                                    folder.resolve(name), "unix:ino,size,ctime")));
+                }
+            }
+            if (Files.exists(note) && Files.readString(note).contentEquals(stamp)) {
+                return true;
+            }
+            if (!machine.isWhole()) {
+                return false;
+            }
+            Files.writeString(note, stamp);
+            return true;
+        } catch (IOException e) {
+            return machine.isWhole();
+        }
+    }
+
     private @Nullable String files(Guest.Linux linux, GuestDevices devices) throws IOException {
         if (spec.guest() instanceof Guest.Debian) {
             DebianImage debian = DebianImage.cached(cache);
@@ -140,7 +181,7 @@ public final class BootCache {
             SavedMachine found = SavedMachine.in(folder);
             intact =
                     CompletableFuture.supplyAsync(
-                                    found::isWhole,
+                                    () -> isWhole(found, folder),
                                     check ->
                                             Thread.ofPlatform()
                                                     .daemon()

@@ -227,8 +227,7 @@ public final class PrebootedGuest {
      */
     public void awaitCached(boolean stopped) throws InterruptedException {
         Thread running = thread;
-        Duration limit =
-                Duration.ofNanos(System.nanoTime() - started).dividedBy(CACHE_WAIT_DIVISOR);
+        Duration limit = Duration.ofNanos((System.nanoTime() - started) / CACHE_WAIT_DIVISOR);
         if (running != null && (stopped || !(running.join(limit) || awaitSync(running)))) {
             running.interrupt();
         }
