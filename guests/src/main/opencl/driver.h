@@ -134,6 +134,11 @@ cl_int answer(const void *value, size_t size, QUERY);
 cl_ulong device_number(cl_device_info name);
 cl_int check_devices(cl_uint count, const cl_device_id *devices);
 
+/* ---- programs */
+
+/* Loads a program that was made of a binary, if it is not loaded yet. */
+cl_int require_executable(cl_program program);
+
 /* ---- commands */
 
 #define WAIT_LIST cl_uint waits, const cl_event *wait_list, cl_event *event

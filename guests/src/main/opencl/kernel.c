@@ -48,7 +48,7 @@ cl_kernel clCreateKernel(cl_program program, const char *name, cl_int *error)
 {
     LOCKED;
     NEED(is(program, PROGRAM), CL_INVALID_PROGRAM);
-    NEED(program->handle, CL_INVALID_PROGRAM_EXECUTABLE);
+    NEED(!require_executable(program), CL_INVALID_PROGRAM_EXECUTABLE);
     NEED(name, CL_INVALID_VALUE);
     cl_uint i = 0;
     while (i < program->count && strcmp(program->functions[i].name, name)) i++;
@@ -61,7 +61,7 @@ cl_int clCreateKernelsInProgram(cl_program program, cl_uint room, cl_kernel *ker
 {
     LOCKED;
     REQUIRE(is(program, PROGRAM), CL_INVALID_PROGRAM);
-    REQUIRE(program->handle, CL_INVALID_PROGRAM_EXECUTABLE);
+    TRY(require_executable(program));
     REQUIRE(!kernels || room >= program->count, CL_INVALID_VALUE);
     for (cl_uint i = 0; kernels && i < program->count; i++) {
         if ((kernels[i] = create_kernel(program, &program->functions[i]))) continue;

@@ -224,6 +224,15 @@ static cl_int load(cl_program program)
     return CL_SUCCESS;
 }
 
+cl_int require_executable(cl_program program)
+{
+    /* Programs expect that a binary of an executable needs no build. */
+    if (program->status == CL_BUILD_NONE && !program->handle &&
+        type_of(program) == CL_PROGRAM_BINARY_TYPE_EXECUTABLE && load(program))
+        unload(program);
+    return program->handle ? CL_SUCCESS : CL_INVALID_PROGRAM_EXECUTABLE;
+}
+
 static cl_int begin_build(cl_program program, cl_uint count, const cl_device_id *devices,
                           const char *options, NOTIFY)
 {

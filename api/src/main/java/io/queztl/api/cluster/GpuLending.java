@@ -1,6 +1,5 @@
 package io.queztl.api.cluster;
 
-import io.queztl.api.migration.ListenRange;
 import java.io.IOException;
 import java.util.List;
 
@@ -14,7 +13,7 @@ public interface GpuLending {
     record Loan(String host, int port, String key) {}
 
     /** What such a process reads from its standard input; it prints its port. */
-    record Terms(ListenRange range, String key, long memoryBytes) {}
+    record Terms(NodeAddress node, String key, long memoryBytes) {}
 
     /** Returns the names of the other members, in order. */
     List<String> lenders();

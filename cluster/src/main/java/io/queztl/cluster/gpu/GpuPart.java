@@ -2,7 +2,6 @@ package io.queztl.cluster.gpu;
 
 import io.queztl.api.cluster.GpuLending;
 import io.queztl.api.cluster.NodeAddress;
-import io.queztl.api.migration.ListenRange;
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
 import io.queztl.base.json.Json;
@@ -53,14 +52,7 @@ public final class GpuPart implements ClusterPart, GpuLending {
             throw MemberFile.notAMember();
         }
         NodeAddress address = member.address();
-        Terms terms =
-                new Terms(
-                        new ListenRange(
-                                address.host(),
-                                address.firstMigrationPort(),
-                                address.lastMigrationPort()),
-                        Identity.generate().encode(),
-                        memoryBytes);
+        Terms terms = new Terms(address, Identity.generate().encode(), memoryBytes);
         Process lender = start();
         try (OutputStream in = lender.getOutputStream()) {
             in.write(Json.write(RecordJson.PLAIN.write(terms)).getBytes(StandardCharsets.UTF_8));

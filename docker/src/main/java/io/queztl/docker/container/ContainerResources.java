@@ -4,6 +4,7 @@ import io.queztl.api.spec.VmSpec;
 import io.queztl.docker.http.DockerException;
 import io.queztl.docker.http.Fields;
 import io.queztl.vmm.config.Limits;
+import java.util.Arrays;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -23,6 +24,8 @@ record ContainerResources(Fields host) {
     private static final long LEAST_SHARES = 2;
 
     private static final long MOST_SHARES = 262_144;
+
+    private static final List<String> GPU_CAPABILITIES = Arrays.asList("gpu", "compute", "utility");
 
     private static final int NANOS_OF_A_PERCENT = 10_000_000;
 
@@ -61,6 +64,15 @@ record ContainerResources(Fields host) {
     boolean hasGpu() throws DockerException {
         List<Fields> requests = host.objects("DeviceRequests");
         for (Fields request : requests) {
+            if (request.members().get("Capabilities") instanceof List<?> alternatives
+                    && !alternatives.isEmpty()
+                    && alternatives.stream()
+                            .noneMatch(each ->
+                                    each instanceof List<?> all
+                                            && GPU_CAPABILITIES.containsAll(all))) {
+                throw DockerException.invalid(
+                        "a container's GPU can only compute; use --gpus all.");
+            }
             if (request.number("Count") > 1
                     || !List.of("0").containsAll(request.texts("DeviceIDs"))) {
                 throw DockerException.invalid("a container has at most one GPU; use --gpus all.");

@@ -43,7 +43,8 @@ final class CacheItems {
 
     List<Item> stock(Needs needs) throws IOException {
         List<Item> items = new ArrayList<>();
-        for (Path folder : Item.entries(root, "firmware|debian(-generic)?(-[0-9a-f]{3,})?")) {
+        for (Path folder :
+                Item.entries(root, "firmware|llvm|opencl|debian(-generic)?(-[0-9a-f]{3,})?")) {
             items.addAll(
                     unlessEmpty(
                             lockedFolder(Category.STOCK, Item.nameOf(folder), needs.ofStock())));

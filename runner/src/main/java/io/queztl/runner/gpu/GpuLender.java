@@ -1,7 +1,7 @@
 package io.queztl.runner.gpu;
 
 import io.queztl.api.cluster.GpuLending;
-import io.queztl.api.migration.ListenRange;
+import io.queztl.api.cluster.NodeAddress;
 import io.queztl.base.files.Home;
 import io.queztl.base.json.Json;
 import io.queztl.base.json.RecordJson;
@@ -44,7 +44,7 @@ public final class GpuLender {
                                                             StandardCharsets.UTF_8))));
             GpuConfig gpu = new GpuConfig(GpuConfig.Backend.SIMULATOR, terms.memoryBytes(), 0);
             MutualTls tls = MutualTls.shared(Identity.decode(terms.key()));
-            try (TlsConnection borrower = accept(terms.range(), tls, out);
+            try (TlsConnection borrower = accept(terms.node(), tls, out);
                     OpenClService service =
                             OpenClService.toLend(
                                     gpu.memoryBytes(),
@@ -63,22 +63,22 @@ public final class GpuLender {
         }
     }
 
-    private static TlsConnection accept(ListenRange range, MutualTls tls, PrintStream out)
+    private static TlsConnection accept(NodeAddress node, MutualTls tls, PrintStream out)
             throws IOException {
-        try (ServerSocket listener = listen(range)) {
+        try (ServerSocket listener = listen(node)) {
             out.println(listener.getLocalPort());
             listener.setSoTimeout((int) PATIENCE.toMillis());
             return tls.accept(listener.accept(), PATIENCE);
         }
     }
 
-    private static ServerSocket listen(ListenRange range) throws IOException {
+    private static ServerSocket listen(NodeAddress node) throws IOException {
         // From the end, since migrations take the ports from the start.
-        for (int port = range.lastPort(); ; port--) {
+        for (int port = node.lastMigrationPort(); ; port--) {
             try {
-                return new ServerSocket(port, 1, InetAddress.getByName(range.host()));
+                return new ServerSocket(port, 1, InetAddress.getByName(node.host()));
             } catch (BindException e) {
-                if (port == range.firstPort()) {
+                if (port == node.firstMigrationPort()) {
                     throw e;
                 }
             }

@@ -327,7 +327,7 @@ public final class RestoredState {
         List<Path> all = new ArrayList<>();
         if (exists()) {
             try (DirectoryStream<Path> files =
-                    Files.newDirectoryStream(snapshot(), "{memory,power-on}*")) {
+                    Files.newDirectoryStream(snapshot(), "{memory,power-on,gpu}*")) {
                 files.forEach(all::add);
             }
         }
