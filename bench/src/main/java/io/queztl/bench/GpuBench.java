@@ -29,7 +29,7 @@ final class GpuBench {
     private static final DebianTree PACKAGES =
             new DebianTree(
                     "debian-gpu-1",
-                    List.of("bash", "coreutils", "pocl-opencl-icd", "util-linux"),
+                    List.of("bash", "coreutils", "ocl-icd-libopencl1", "pocl-opencl-icd", "util-linux"),
                     DebianTree.Origin.DEBIAN_12);
 
     private final Options options;
