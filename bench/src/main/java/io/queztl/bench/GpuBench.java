@@ -29,7 +29,12 @@ final class GpuBench {
     private static final DebianTree PACKAGES =
             new DebianTree(
                     "debian-gpu-1",
-                    List.of("bash", "coreutils", "ocl-icd-libopencl1", "pocl-opencl-icd", "util-linux"),
+                    List.of(
+                            "bash",
+                            "coreutils",
+                            "ocl-icd-libopencl1",
+                            "pocl-opencl-icd",
+                            "util-linux"),
                     DebianTree.Origin.DEBIAN_12);
 
     private final Options options;
@@ -125,7 +130,7 @@ final class GpuBench {
                         List.of(),
                         2,
                         2);
-        Main.progress("PoCL in a guest, which takes some minutes; --quick leaves it out");
+        Main.progress("PoCL in a guest, which takes a minute or more; --quick leaves it out");
         StringBuilder output = new StringBuilder();
         Contestant.QUEZTL.run(
                 machine,
