@@ -63,6 +63,17 @@ class LaunchTest {
     }
 
     @Test
+    void fourthDimension_hasId0AndSize1() {
+        out.statement(STORE, out.at(word, out.word(0)), out.builtIn(ModuleWriter.GLOBAL_ID, 3));
+        out.statement(STORE, out.at(word, out.word(4)), out.builtIn(ModuleWriter.GLOBAL_SIZE, 3));
+        try (TestDevice device = new TestDevice(Engine.best(), 1)) {
+            long[] twos = {2, 2, 2};
+            device.run(out.finish(), new NdRange(twos, twos, twos));
+            assertThat(words(device, 2)).containsExactly(0, 1);
+        }
+    }
+
+    @Test
     void barrier_isPassedWithoutWorkItemsThatHaveReturned() {
         int local = out.builtIn(ModuleWriter.LOCAL_ID, 0);
         int shared =

@@ -21,6 +21,9 @@ record Composites(Builder code, Integers ints, Conversions conversions, Memory m
         return switch (opcode) {
             case COMPOSITE_EXTRACT -> {
                 Value whole = in.value(0);
+                if (whole.type().kind == Kind.VECTOR) {
+                    yield component(in, code.word(in.literal(1)));
+                }
                 int start = start(whole.type(), in, 1);
                 yield Value.of(type, i -> whole.get(start + i));
             }
@@ -38,13 +41,7 @@ record Composites(Builder code, Integers ints, Conversions conversions, Memory m
             case VECTOR_SHUFFLE -> {
                 yield Value.of(type, i -> pick(in, in.literal(2 + i)));
             }
-            case VECTOR_EXTRACT_DYNAMIC -> {
-                Value vector = in.value(0);
-                require(vector.type().kind == Kind.VECTOR, "an operand is no vector");
-                yield new Value(
-                        type,
-                        List.of(choose(vector.scalars(), in.value(1, Kind.INT).get(0).low())));
-            }
+            case VECTOR_EXTRACT_DYNAMIC -> component(in, in.value(1, Kind.INT).get(0).low());
             case VECTOR_INSERT_DYNAMIC -> {
                 require(type.kind == Kind.VECTOR, "an operand is no vector");
                 Value vector = in.value(0, type);
@@ -61,6 +58,17 @@ record Composites(Builder code, Integers ints, Conversions conversions, Memory m
                 yield new Value(type, scalars);
             }
         };
+    }
+
+    private Value component(Operands in, Node index) {
+        Value vector = in.value(0);
+        require(vector.type().kind == Kind.VECTOR, "an operand is no vector");
+        List<Scalar> scalars = new ArrayList<>(vector.scalars());
+        if (vector.type().component().kind == Kind.INT) {
+            WorkItem.beyondDimensions(memory.module(), in.literal(0))
+                    .ifPresent(value -> scalars.add(ints.constant(value, vector.get(0).bits())));
+        }
+        return new Value(in.type(), List.of(choose(scalars, index)));
     }
 
     /** A component of two vectors; any will do for the index that stands for an undefined one. */
@@ -87,6 +95,9 @@ record Composites(Builder code, Integers ints, Conversions conversions, Memory m
     }
 
     private Scalar choose(List<Scalar> scalars, Node index) {
+        if (index.isConstant()) {
+            return scalars.get((int) Math.min(index.immediate, scalars.size() - 1));
+        }
         Scalar result = scalars.getLast();
         for (int i = 0; i < scalars.size() - 1; i++) {
             result = ints.select(code.op(Op.EQUAL, index, i), scalars.get(i), result);

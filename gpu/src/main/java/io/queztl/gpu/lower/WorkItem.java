@@ -7,6 +7,10 @@ import io.queztl.gpu.ir.Builder;
 import io.queztl.gpu.ir.Inputs;
 import io.queztl.gpu.ir.Node;
 import io.queztl.gpu.ir.Op;
+import io.queztl.gpu.spirv.Instruction;
+import io.queztl.gpu.spirv.Opcode;
+import io.queztl.gpu.spirv.SpirvModule;
+import java.util.OptionalInt;
 
 /**
  * The built-in variables that tell a work-item where it is. A pointer to one has the number of the
@@ -55,6 +59,21 @@ final class WorkItem {
             }
             default -> throw new GpuException("unsupported built-in variable " + variable);
         };
+    }
+
+    /** If an id is a load of a built-in variable, what OpenCL gives for a dimension above 2. */
+    static OptionalInt beyondDimensions(SpirvModule module, int id) {
+        Instruction load = module.definition(id);
+        OptionalInt variable =
+                load.opcode() == Opcode.LOAD
+                        ? module.decoration(load.operand(0), SpirvModule.Decoration.BUILT_IN)
+                        : OptionalInt.empty();
+        return variable.stream()
+                .map(number ->
+                        number == GROUP_COUNT || number == GROUP_SIZE || number == GLOBAL_SIZE
+                                ? 1
+                                : 0)
+                .findFirst();
     }
 
     static Node indexInGroup(Builder code) {
