@@ -10,6 +10,7 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.EnumMap;
 import java.util.List;
+import java.util.Locale;
 import java.util.Map;
 import java.util.Objects;
 import java.util.stream.Stream;
@@ -59,14 +60,22 @@ final class LargeBench {
         readIntoPageCache(items);
         for (int repeat = 1; repeat <= options.repeats(); repeat++) {
             for (LargeItem item : items) {
-                Main.progress(
-                        "%s, repeat %d of %d".formatted(item.name(), repeat, options.repeats()));
+                System.err.printf("%d of %d: %-15s", repeat, options.repeats(), item.name());
                 for (Map.Entry<Platform, Measurements> e : results.entrySet()) {
                     measure(e.getKey(), item, e.getValue());
+                    System.err.print(progress(e.getKey(), e.getValue().costs(item.name()), repeat));
                 }
+                System.err.println();
             }
         }
         return new LargeReport(items, results, options.repeats(), remarks);
+    }
+
+    private static String progress(Platform platform, List<Measurements.Cost> costs, int repeat) {
+        return costs.size() < repeat
+                ? "  %s did not end".formatted(platform.label())
+                : String.format(
+                        Locale.ROOT, "  %s %.2f s", platform.label(), costs.getLast().wall());
     }
 
     /** Repeats the items in one guest of Queztl, and returns what is wrong. */

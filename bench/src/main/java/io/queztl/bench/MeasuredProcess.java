@@ -5,12 +5,15 @@ import io.queztl.linux.ProcessTree;
 import java.io.BufferedReader;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayDeque;
+import java.util.Arrays;
 import java.util.Deque;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -54,7 +57,11 @@ record MeasuredProcess(String label, List<String> command, long limitSeconds) {
             String line;
             while ((line = in.readLine()) != null) {
                 double wall = (System.nanoTime() - start) / 1e9;
-                measurements.line(line, new Cost(wall, cpuSeconds(p.toHandle())), boot);
+                // Finding the descendants takes time, which must not delay the line that begins an
+                // item.
+                boolean timed =
+                        boot != null || line.contains("BENCH begin") || line.contains("BENCH end");
+                measurements.line(line, new Cost(wall, timed ? cpuSeconds(p.toHandle()) : 0), boot);
                 last.addLast(line);
                 if (last.size() > LINES_KEPT) {
                     last.removeFirst();
@@ -65,11 +72,20 @@ record MeasuredProcess(String label, List<String> command, long limitSeconds) {
             watchdog.interrupt();
             p.destroyForcibly();
             p.waitFor();
-            Runtime.getRuntime().removeShutdownHook(stopper);
+            removeHook(stopper);
         }
         if (!measurements.reachedInit()) {
             throw new IOException(
                     label + " did not reach init; it printed last:\n" + String.join("\n", last));
+        }
+    }
+
+    private static void removeHook(Thread stopper) throws InterruptedException {
+        try {
+            Runtime.getRuntime().removeShutdownHook(stopper);
+        } catch (IllegalStateException shuttingDown) {
+            // Waits for the JVM's end instead of starting the next process.
+            Thread.sleep(Long.MAX_VALUE);
         }
     }
 
