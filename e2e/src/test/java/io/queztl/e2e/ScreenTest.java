@@ -238,6 +238,8 @@ class ScreenTest {
                 "-m",
                 "1G",
                 "--gpu",
+                "--net",
+                DebianVm.network(),
                 "--display",
                 "vnc,size=800x600",
                 "debian");
