@@ -5,7 +5,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.queztl.emulator.ExecutionMode;
 import io.queztl.testkit.LongTest;
 import java.util.List;
+import java.util.function.Function;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 
@@ -26,10 +28,20 @@ class LitmusTest {
     @ParameterizedTest
     @MethodSource("modes")
     void litmusTests_seeNothingThatTsoForbids(ExecutionMode mode) throws Exception {
+        check(mode.toString(), line -> Queztl.command(mode, line));
+    }
+
+    @Test
+    void forcedNativeMode_seesNothingThatTsoForbids() throws Exception {
+        check("native", Queztl::nativeCommand);
+    }
+
+    private static void check(String mode, Function<String[], List<String>> command)
+            throws Exception {
         SuiteGuest guest = SuiteGuest.build("litmus");
         String[] line = guest.arguments("-c", "" + VCPUS, "-m", "512M", "--append", "quiet");
         List<String> lines =
-                SuiteGuest.run(Queztl.command(mode, line), "litmus." + mode + ".console", MINUTES)
+                SuiteGuest.run(command.apply(line), "litmus." + mode + ".console", MINUTES)
                         .out()
                         .lines()
                         .toList();

@@ -3,10 +3,8 @@ package io.queztl.e2e;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.queztl.base.process.ProcessText;
-import io.queztl.emulator.SoftwareAccelerator;
 import io.queztl.linux.ChildProcesses;
 import io.queztl.testkit.LongTest;
-import io.queztl.testkit.Prerequisites;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -37,11 +35,6 @@ class NativeModeTest {
     @AfterEach
     void endProcesses() {
         OwnFolders.endProcesses(folder);
-    }
-
-    private static void requireNativeMode() {
-        String problem = SoftwareAccelerator.nativeModeProblem();
-        Prerequisites.require(problem == null, "this host does not allow native mode: " + problem);
     }
 
     /** Starts the VM "vm", with the two programs in its /tmp. */
@@ -97,7 +90,7 @@ class NativeModeTest {
     }
 
     private void hostileAndFriendly(int step) throws Exception {
-        requireNativeMode();
+        Queztl.requireNativeMode();
         OwnFolders cli = cli("always");
         start(cli, "sleep 9999");
         String output =
@@ -134,7 +127,7 @@ class NativeModeTest {
 
     @Test
     void computingGuest_goesNativeByItselfBeforeAndAfterASnapshot() throws Exception {
-        requireNativeMode();
+        Queztl.requireNativeMode();
         OwnFolders cli = cli("auto");
         start(
                 cli,

@@ -5,7 +5,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.queztl.base.files.CacheFolder;
 import io.queztl.base.files.Home;
 import io.queztl.emulator.ExecutionMode;
+import io.queztl.emulator.SoftwareAccelerator;
 import io.queztl.guests.stock.StockGuest;
+import io.queztl.testkit.Prerequisites;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.InputStream;
@@ -123,6 +125,20 @@ final class Queztl {
         line.addAll(List.of("-cp", System.getProperty("java.class.path"), main.getName()));
         line.addAll(List.of(arguments));
         return line;
+    }
+
+    /**
+     * The command line of a run whose guest hands all user code to native mode; the host must allow
+     * that.
+     */
+    static List<String> nativeCommand(String... arguments) {
+        requireNativeMode();
+        return LAUNCHER.command(List.of("-Dqueztl.cpu.native=always"), arguments);
+    }
+
+    static void requireNativeMode() {
+        String problem = SoftwareAccelerator.nativeModeProblem();
+        Prerequisites.require(problem == null, "this host does not allow native mode: " + problem);
     }
 
     private static List<String> cpuOptions() {

@@ -12,11 +12,13 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.function.Function;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.Arguments;
+import org.junit.jupiter.params.provider.EnumSource;
 import org.junit.jupiter.params.provider.MethodSource;
 
 /**
@@ -80,10 +82,21 @@ class SuitesTest {
     @ParameterizedTest
     @MethodSource("suitesAndModes")
     void suite_inTheGuest_failsOnlyAsKnown(Suite suite, ExecutionMode mode) throws Exception {
+        check(suite, mode.toString(), line -> Queztl.command(mode, line));
+    }
+
+    @ParameterizedTest
+    @EnumSource(names = {"QEMU_TCG", "TESTFLOAT", "C_TORTURE"})
+    void forcedNativeMode_failsOnlyAsKnown(Suite suite) throws Exception {
+        check(suite, "native", Queztl::nativeCommand);
+    }
+
+    private static void check(Suite suite, String mode, Function<String[], List<String>> command)
+            throws Exception {
         SuiteGuest guest = SuiteGuest.build(suite.folderName);
         List<String> notBuilt = guest.values().getOrDefault("note", List.of());
         long start = System.nanoTime();
-        Report report = boot(suite, mode, guest);
+        Report report = boot(suite, mode, guest, command);
         double seconds = (System.nanoTime() - start) / 1e9;
         Map<String, String> known = knownFailures(suite);
 
@@ -109,11 +122,13 @@ class SuitesTest {
         assertThat(report.passed).hasSizeGreaterThanOrEqualTo(suite.atLeast);
     }
 
-    private static Report boot(Suite suite, ExecutionMode mode, SuiteGuest guest) throws Exception {
+    private static Report boot(
+            Suite suite, String mode, SuiteGuest guest, Function<String[], List<String>> launcher)
+            throws Exception {
         String[] options = {
             "-c", "2", "-m", "1G", "--append", "quiet log_buf_len=4M vsyscall=emulate"
         };
-        List<String> command = Queztl.command(mode, guest.arguments(options));
+        List<String> command = launcher.apply(guest.arguments(options));
         String console = suite + "." + mode + ".console";
         return Report.of(SuiteGuest.run(command, console, RUN_MINUTES).out().lines().toList());
     }

@@ -105,6 +105,13 @@ public final class SoftwareAccelerator implements Accelerator {
         JvmCompilers.all();
     }
 
+    private NativeMode nativeMode() {
+        NativeMode wanted = NativeMode.byDefault();
+        // The other modes exist to test one way of running all code.
+        boolean allowed = mode == ExecutionMode.AUTO || wanted == NativeMode.ALWAYS;
+        return allowed && check == Check.NONE ? wanted : NativeMode.OFF;
+    }
+
     /** One line of what was compared so far, or null if nothing is. */
     public @Nullable String checked() {
         SoftwareVcpu v = checked;
@@ -187,9 +194,7 @@ public final class SoftwareAccelerator implements Accelerator {
             sight.add(cpu);
             Reset.powerOn(cpu);
             cpu.waitForSipi = k != 0;
-            SoftwareVcpu vcpu =
-                    new SoftwareVcpu(
-                            cpu, check == Check.NONE ? NativeMode.byDefault() : NativeMode.OFF);
+            SoftwareVcpu vcpu = new SoftwareVcpu(cpu, nativeMode());
             if (check != Check.NONE) {
                 vcpu.interpreter().check(check == Check.ALL);
                 checked = vcpu;

@@ -33,7 +33,7 @@ public final class HotSpot {
             bind(
                     "getMethodCompilationLevel0",
                     MethodType.methodType(int.class, Executable.class, boolean.class));
-    private static final @Nullable MethodHandle LIMIT =
+    private static final @Nullable MethodHandle SET_FLAG =
             bind("setIntxVMFlag", MethodType.methodType(void.class, String.class, long.class));
 
     /**
@@ -109,9 +109,23 @@ public final class HotSpot {
      * decides on a method.
      */
     public static void limit(int level) {
+        set("TieredStopAtLevel", level);
+    }
+
+    /**
+     * Undoes the launcher's generous inlining, which only regions need, and saves a third of C2's
+     * time.
+     */
+    public static void inlineLess() {
+        set("MaxInlineSize", 35);
+        set("FreqInlineSize", 100);
+        set("InlineSmallCode", 1000);
+    }
+
+    private static void set(String flag, long value) {
         try {
-            if (LIMIT != null) {
-                LIMIT.invokeExact("TieredStopAtLevel", (long) level);
+            if (SET_FLAG != null) {
+                SET_FLAG.invokeExact(flag, value);
             }
         } catch (Throwable e) {
             throw new IllegalStateException("HotSpot's compiler", e);

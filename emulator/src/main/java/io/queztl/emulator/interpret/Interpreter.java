@@ -644,6 +644,11 @@ public final class Interpreter {
         if (c.halted) {
             return HALTED;
         }
+        if (isNative() && !singleStep && !isDebugged()) {
+            // The return from a page fault has set RF, which means nothing without breakpoints.
+            c.systemFlags &= ~Flags.RF;
+            c.unattend(Cpu.ATTENTION_DEBUG);
+        }
         // A blocked NMI stays latched in attention, so continue by single instructions.
         if ((c.attention & (Cpu.ATTENTION_DEBUG | Cpu.ATTENTION_NMI)) != 0) {
             return step();
@@ -743,13 +748,18 @@ public final class Interpreter {
             stoppedAtBreakpoint = true;
             return DEBUG;
         }
-        if ((c.systemFlags & (Flags.TF | Flags.RF)) == 0
-                && c.pendingDebug == 0
-                && !c.interruptShadow
-                && !DebugRegisters.enabled(c)) {
+        if ((c.systemFlags & Flags.RF) == 0 && !isDebugged()) {
             c.unattend(Cpu.ATTENTION_DEBUG);
         }
         return null;
+    }
+
+    /** Whether the guest's own state, apart from RF, calls for single instructions. */
+    private boolean isDebugged() {
+        return (c.systemFlags & Flags.TF) != 0
+                || c.pendingDebug != 0
+                || c.interruptShadow
+                || DebugRegisters.enabled(c);
     }
 
     private static boolean entersHandler(Insn i) {

@@ -86,6 +86,10 @@ public final class JvmCompilers {
     static void start() {
         if (!isRecorded() && STARTED.compareAndSet(false, true)) {
             quick = true;
+            if (alone) {
+                // No other VM of this process will need C2 for bytecode.
+                HotSpot.inlineLess();
+            }
             HotSpot.compile(LOOP, HotSpot.SIMPLE);
         }
     }

@@ -127,18 +127,26 @@ final class SystemOperations extends Encoder {
         return true;
     }
 
-    /** MOV of ES, DS, FS or GS to a register. */
+    /** MOV from ES, DS, FS or GS. */
     boolean readSelector(Insn i) {
         int segment = i.modrm >> 3 & 7;
-        if (i.mem
-                || i.operandSize(0) < 4
+        if (!i.mem && i.operandSize(0) < 4
                 || segment > Cpu.GS
                 || segment == Cpu.CS
                 || segment == Cpu.SS) {
             return false; // SYSCALL changes CS and SS
         }
-        a.frame(LOAD_ZERO_EXTENDED_16, 4, RAX, Frame.SELECTORS + 2 * segment);
-        d.store(i.register(0), RAX);
+        if (i.mem) {
+            d.clobber();
+            address(i);
+            d.translate(2, true, 1);
+        }
+        a.frame(LOAD_ZERO_EXTENDED_16, 4, RCX, Frame.SELECTORS + 2 * segment);
+        if (i.mem) {
+            a.memory(STORE, 2, RCX, RAX, 0);
+        } else {
+            d.store(i.register(0), RCX);
+        }
         return true;
     }
 

@@ -249,7 +249,7 @@ public final class NativeCpu implements AutoCloseable {
         if (!execute(process)) {
             return;
         }
-        long nanos = System.nanoTime() - start;
+        long nanos = process.cpuNanos(System.nanoTime() - start);
         long orders = process.takeOrdersDone();
         c.counters.nativeStretches++;
         c.counters.nativeNanos += nanos;

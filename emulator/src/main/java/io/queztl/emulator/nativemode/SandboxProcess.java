@@ -9,6 +9,9 @@ import java.lang.foreign.MemorySegment;
  * to its mappings are collected as orders, which the mapper carries out in one go.
  */
 final class SandboxProcess {
+    /** Reading the process's clock would slow shorter stretches. */
+    private static final long SHORT_NANOS = 100_000;
+
     private static final RawMemory HOST = RawMemory.HOST;
 
     private final Sandbox sandbox;
@@ -29,6 +32,11 @@ final class SandboxProcess {
     private final long orders;
 
     private long next;
+
+    /**
+     * The process's CPU time before the present stretch; estimated since its clock was last read.
+     */
+    private long countedNanos;
 
     private long rounds;
     private boolean overflowed;
@@ -136,7 +144,9 @@ final class SandboxProcess {
             HOST.putInt(next + StubLayout.NUMBER, 0);
             ordersDone += (next - orders) / StubLayout.ORDER_BYTES;
             next = orders;
+            long start = System.nanoTime();
             overflowed |= sandbox.request(mapper, ++rounds) != 0;
+            countedNanos += Math.min(System.nanoTime() - start, SHORT_NANOS);
         }
         return !overflowed;
     }
@@ -156,6 +166,23 @@ final class SandboxProcess {
     /** Waits until guest code has stopped. */
     void await() {
         sandbox.await(executor);
+    }
+
+    /**
+     * Returns how much of a stretch the process has had a CPU for. On a busy host a short stretch
+     * would otherwise look long.
+     *
+     * @param nanos how long the stretch took
+     */
+    long cpuNanos(long nanos) {
+        if (nanos < SHORT_NANOS) {
+            countedNanos += nanos;
+            return nanos;
+        }
+        long total = ChildProcesses.cpuNanos(mapper.thread);
+        long used = Math.clamp(total - countedNanos, 0, nanos);
+        countedNanos = total;
+        return used;
     }
 
     /** Stops guest code; any thread may call. */
