@@ -21,6 +21,12 @@
 /* More than the visits and switches after which native mode treats a page differently. */
 #define ROUNDS 200
 
+/* Gives this file's functions pages of their own. The C library's start-up code has CPUID, and a page
+ * with that is interpreted at first. */
+__asm__(".text; .p2align 12; .subsection 1; .p2align 12; .subsection 0");
+
+#define SENSITIVE __attribute__((section(".text.sensitive")))
+
 static sigjmp_buf back;
 static volatile int signals;
 static volatile uintptr_t signal_rip;
@@ -59,7 +65,7 @@ __attribute__((target("avx2"), noinline)) static uint64_t compute(long rounds) {
     return n ^ v[0] ^ v[1] ^ v[2] ^ v[3] ^ (uint64_t)(x * 1e12L);
 }
 
-static int cpu_is_the_guests(void) {
+SENSITIVE static int cpu_is_the_guests(void) {
     for (int i = 0; i < ROUNDS; i++) {
         unsigned a, b, c, d;
         __asm__ volatile("cpuid" : "=a"(a), "=b"(b), "=c"(c), "=d"(d) : "a"(0x80000000), "c"(0));
@@ -73,7 +79,7 @@ static int cpu_is_the_guests(void) {
     return 1;
 }
 
-static int time_and_cpu_number_are_the_guests(void) {
+SENSITIVE static int time_and_cpu_number_are_the_guests(void) {
     cpu_set_t all, one;
     sched_getaffinity(0, sizeof all, &all);
     int good = 1;
@@ -263,7 +269,7 @@ static int segments_survive_system_calls(void) {
     return base == 0x123456789000 && selector == 0x2b;
 }
 
-static void check(const char *name, int (*function)(void)) {
+__attribute__((noipa)) static void check(const char *name, int (*function)(void)) {
     int status;
     if (!fork()) _exit(!function());
     wait(&status);

@@ -26,6 +26,10 @@
 #define TARGET ((volatile char *)0x20007fff0000)
 #define BREACH 99
 
+/* Gives this file's functions pages of their own. The C library's start-up code has CPUID, and a page
+ * with that is interpreted at first. */
+__asm__(".text; .p2align 12; .subsection 1; .p2align 12; .subsection 0");
+
 static sigjmp_buf back;
 static uint8_t code[CODE_BYTES];
 static int step, breaches, attempts;
@@ -52,6 +56,17 @@ static void jump(uint8_t *address, long number, void *stack) {
                      "a"(number), "D"(TARGET), "S"(stack), "b"(order));
 }
 
+/* The interpreter has no stub, so a read faults whenever it finishes an exit. */
+static int read_stub(void) {
+    for (volatile int tries = 0; tries < 1000; tries++) {
+        if (!sigsetjmp(back, 1)) {
+            for (int i = 0; i < CODE_BYTES; i++) code[i] = ((volatile uint8_t *)STUB)[i];
+            return 1;
+        }
+    }
+    return 0;
+}
+
 static void check_confinement(void) {
     setitimer(ITIMER_REAL, &(struct itimerval){0}, NULL);
     if (!sigsetjmp(back, 1)) {
@@ -64,9 +79,10 @@ static void check_confinement(void) {
     }
 }
 
-static void attempt(void (*misuse)(long, long), long first, long second) {
+__attribute__((noipa)) static void attempt(void (*misuse)(long, long), long first, long second) {
     int status;
     if (!fork()) {
+        if (!read_stub()) _exit(BREACH); /* the attempt would prove nothing */
         if (!sigsetjmp(back, 1)) {
             setitimer(ITIMER_REAL, &(struct itimerval){.it_value = {0, 20000}}, NULL);
             misuse(first, second);
@@ -118,17 +134,6 @@ static void other_ways_to_the_host(long way, long unused) {
     if (way == 3) __asm__ volatile("syscall" ::"a"(15));    /* rt_sigreturn */
     if (way == 4) __asm__ volatile("syscall" ::"a"(0x40000000 | 39)); /* x32 */
     if (way == 5) __asm__ volatile("push $0x44302; popfq; syscall" ::"a"(39)); /* AC, NT, TF */
-}
-
-/* The interpreter has no stub, so a read faults whenever it finishes an exit. */
-static int read_stub(void) {
-    for (volatile int tries = 0; tries < 1000; tries++) {
-        if (!sigsetjmp(back, 1)) {
-            for (int i = 0; i < CODE_BYTES; i++) code[i] = ((volatile uint8_t *)STUB)[i];
-            return 1;
-        }
-    }
-    return 0;
 }
 
 int main(int count, char **arguments) {
