@@ -68,10 +68,10 @@ final class ContainerRequest {
                         .tty(config.flag("Tty"))
                         .interactive(config.flag("OpenStdin"))
                         .agent();
+        network.addTo(spec, exposed());
         if (resources.hasGpu()) {
             spec.device(GpuConfig.DEFAULT);
         }
-        network.addTo(spec, exposed());
         HealthCheckSpec health = health();
         boolean checked = HealthRequest.check(health) != null;
         return VmDefinition.of(spec.volumes(mounts.create(volumes)).build())
