@@ -44,7 +44,8 @@ class VmBuilderTest {
 
     private Object sample(Method method, Class<?> type) {
         return switch (type.getSimpleName()) {
-            case "int" -> 2;
+            case "int" -> method.getName().equals("screen") ? 640 : 2;
+            case "Gpu" -> Gpu.simulator();
             case "String" -> TEXTS.getOrDefault(method.getName(), "other");
             case "String[]" -> new String[] {"true"};
             case "Path" -> folder;
