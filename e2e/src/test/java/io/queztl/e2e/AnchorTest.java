@@ -66,6 +66,8 @@ class AnchorTest extends OwnFoldersFixture {
     void connections_surviveMigrations_andAreResetWhenTheirAnchorDies() throws Exception {
         Anchors anchors = Anchors.of(new Home(Map.of("XDG_RUNTIME_DIR", folder.toString())));
         try (ServerSocket server = new ServerSocket(0, 1, LOOPBACK)) {
+            // An interrupt does not end accept, so the class's time limit would not.
+            server.setSoTimeout(300_000);
             String script = echoScript(server.getLocalPort());
             own.done(
                     "run",
