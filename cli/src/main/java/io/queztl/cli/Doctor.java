@@ -105,7 +105,7 @@ public final class Doctor {
                 "native mode",
                 problem == null
                         ? "long stretches of user code run natively, in a sandbox"
-                        : "not available, so large programs run 2 to 5 times slower: " + problem);
+                        : "not available, so large programs run up to 5 times slower: " + problem);
     }
 
     private void kvm() {
