@@ -42,6 +42,7 @@ public final class SoftwareAccelerator implements Accelerator {
     private static final String WITH_SVM = ",+svm";
 
     private final ExecutionMode mode;
+    private final NativeMode wantedNativeMode = NativeMode.byDefault();
     private final Check check;
     private final Instrumentation sight;
     private volatile @Nullable SoftwareVcpu checked;
@@ -89,13 +90,13 @@ public final class SoftwareAccelerator implements Accelerator {
 
     /** Returns why user code cannot run natively in this process's VMs, or null if it can. */
     public static @Nullable String nativeModeProblem() {
-        if (NativeMode.byDefault() == NativeMode.OFF) {
-            return NativeMode.PROPERTY + " is off";
-        }
         try {
+            if (NativeMode.byDefault() == NativeMode.OFF) {
+                return NativeMode.PROPERTY + " is off";
+            }
             HostCosts.checkHost();
             return null;
-        } catch (UnsupportedOperationException e) {
+        } catch (UnsupportedOperationException | IllegalArgumentException e) {
             return e.getMessage();
         }
     }
@@ -106,10 +107,10 @@ public final class SoftwareAccelerator implements Accelerator {
     }
 
     private NativeMode nativeMode() {
-        NativeMode wanted = NativeMode.byDefault();
+
         // The other modes exist to test one way of running all code.
-        boolean allowed = mode == ExecutionMode.AUTO || wanted == NativeMode.ALWAYS;
-        return allowed && check == Check.NONE ? wanted : NativeMode.OFF;
+        boolean allowed = mode == ExecutionMode.AUTO || wantedNativeMode == NativeMode.ALWAYS;
+        return allowed && check == Check.NONE ? wantedNativeMode : NativeMode.OFF;
     }
 
     /** One line of what was compared so far, or null if nothing is. */

@@ -21,7 +21,7 @@ public final class HostRegion implements Translated {
     /** For a region from an archive: decodes the part at a distance. */
     @Nullable IntFunction<Insn[]> decoder;
 
-    /** The frame that was told of its entries last. */
+    /** The frame that its entries were last added to. */
     private @Nullable Frame announcedTo;
 
     /** For each instruction the distance of its part from the region's page, in bytes. */

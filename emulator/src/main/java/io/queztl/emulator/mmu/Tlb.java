@@ -52,7 +52,7 @@ final class Tlb {
 
     private final int[] largest = new int[2];
 
-    /** Is told of each new entry. */
+    /** Receives each new entry. */
     interface Mirror {
         /** Takes the arguments of {@link Tlb#set}. */
         void set(long tag, long addend, boolean isGlobal, int pageShift);

@@ -75,11 +75,17 @@ public final class SelectedAccelerator {
                 err.println("queztl: --accel auto uses the software CPU: " + reason + ".");
             }
         }
-        SoftwareAccelerator software =
-                new SoftwareAccelerator(
-                        ExecutionMode.byDefault(),
-                        check(inspection.check()),
-                        instruments.instrumentation());
+        SoftwareAccelerator software;
+        try {
+            software =
+                    new SoftwareAccelerator(
+                            ExecutionMode.byDefault(),
+                            check(inspection.check()),
+                            instruments.instrumentation());
+        } catch (IllegalArgumentException e) {
+            // A system property has an unknown value.
+            throw new CommandException(ErrorCode.INVALID_ARGUMENT, e.getMessage() + ".", e);
+        }
         return new SelectedAccelerator(software, software, instruments);
     }
 
