@@ -37,13 +37,23 @@ public final class BundledLicenses {
         }
     }
 
+    /**
+     * Returns where a file goes. A jar with web pages has one of the same name for each library.
+     */
+    private static Path target(Path folder, ZipEntry entry, String name) throws IOException {
+        String[] path = entry.getName().split("/", -1);
+        String parent = path.length > 1 ? path[path.length - 2] : "";
+        boolean ofTheJar = parent.equals("META-INF") || !parent.matches("\\w[\\w.-]*");
+        return Files.createDirectories(ofTheJar ? folder : folder.resolve(parent)).resolve(name);
+    }
+
     private static void extract(Path jar, Path folder) throws IOException {
         try (ZipFile zip = new ZipFile(jar.toFile())) {
             for (ZipEntry entry : zip.stream().toList()) {
                 String name = entry.getName().substring(entry.getName().lastIndexOf('/') + 1);
                 if (LICENSE.matcher(name).matches()) {
                     try (InputStream in = zip.getInputStream(entry)) {
-                        Files.copy(in, Files.createDirectories(folder).resolve(name));
+                        Files.copy(in, target(folder, entry, name));
                     }
                 }
             }
