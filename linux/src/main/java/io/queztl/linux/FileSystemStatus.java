@@ -1,6 +1,7 @@
 package io.queztl.linux;
 
 import java.lang.foreign.MemorySegment;
+import java.util.Set;
 
 /**
  * What {@code fstatfs(2)} says of a file system.
@@ -21,6 +22,22 @@ public record FileSystemStatus(
         long freeFiles,
         long nameLength) {
     static final int BYTES = 120;
+
+    /** The magic numbers of ext4, XFS, Btrfs, F2FS, ZFS, tmpfs and overlayfs; see statfs(2). */
+    private static final Set<Long> LOCAL =
+            Set.of(
+                    0xef53L,
+                    0x5846_5342L,
+                    0x9123_683eL,
+                    0xf2f5_2010L,
+                    0x2fc1_2fc1L,
+                    0x0102_1994L,
+                    0x794c_7630L);
+
+    /** Whether it is known to need neither a network nor another process. */
+    public boolean isLocal() {
+        return LOCAL.contains(type);
+    }
 
     static FileSystemStatus of(MemorySegment s) {
         return new FileSystemStatus(

@@ -114,6 +114,15 @@ public final class Share implements AutoCloseable {
         return folder;
     }
 
+    /** Whether the folder is on the host's own disks or in its memory, where no call hangs. */
+    public boolean isLocal() {
+        try (Entry root = folder.find("")) {
+            return root.fileSystem().isLocal();
+        } catch (LinuxException e) {
+            return false;
+        }
+    }
+
     /** The host's device of the folder itself. */
     public long home() {
         return home;

@@ -51,9 +51,26 @@ final class FuseServer {
      * @throws MalformedRingException if the chain has no header, or no room for one
      */
     boolean serve(DescriptorChain chain, ScatterList list) {
+        begin(chain);
+        return finish(chain, list);
+    }
+
+    /** As {@link #serve}, but returns false at once for a request that is likely to wait. */
+    boolean serveShort(DescriptorChain chain, ScatterList list) {
+        begin(chain);
+        return switch (request.opcode) {
+            case INIT, DESTROY, FSYNC, FSYNCDIR, SYNCFS, FALLOCATE, SETLKW -> false;
+            default -> finish(chain, list);
+        };
+    }
+
+    private void begin(DescriptorChain chain) {
         if (!request.begin(chain)) {
             throw new MalformedRingException("a request without a header");
         }
+    }
+
+    private boolean finish(DescriptorChain chain, ScatterList list) {
         if (request.opcode == FORGET
                 || request.opcode == BATCH_FORGET
                 || request.opcode == INTERRUPT) {

@@ -18,10 +18,15 @@ import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.util.Iterator;
 import java.util.List;
+import java.util.concurrent.locks.ReentrantLock;
 
 /**
  * A folder of the host for the guest: the file system device (VirtIO 1.2, section 5.11), without a
  * DAX window. One worker serves both queues with a {@link FuseServer}.
+ *
+ * <p>A guest waits for most requests one by one, and waking the worker and then the vCPU costs more
+ * than the request. So on a local file system the notifying vCPU serves short requests itself. When
+ * one of them has waited for the host's disk, the worker takes over for a while.
  */
 public final class VirtioFs extends VirtioDevice implements Snapshottable<VirtioFsState> {
     /** VirtIO device type. */
@@ -37,6 +42,15 @@ public final class VirtioFs extends VirtioDevice implements Snapshottable<Virtio
 
     private static final int TAG_BYTES = 36;
 
+    /** The most data that a vCPU moves for a request. */
+    private static final int NOW_BYTES = 64 << 10;
+
+    /** How long a vCPU serves after one notification; a request that takes longer was slow. */
+    private static final long NOW_NANOS = 2_000_000;
+
+    /** After a slow request, the worker serves for this many times its duration. */
+    private static final int SLOW_FACTOR = 10;
+
     private final Share share;
     private final FuseServer server;
     private final DescriptorChain chain;
@@ -44,6 +58,12 @@ public final class VirtioFs extends VirtioDevice implements Snapshottable<Virtio
     private final RetryTimer retry;
     private volatile boolean retryDue;
     private volatile boolean busy;
+
+    /** Guards the server. A vCPU only tries it, after the queue's lock. */
+    private final ReentrantLock serving = new ReentrantLock();
+
+    private final boolean local;
+    private volatile long slowUntil = System.nanoTime();
 
     /**
      * @param name for threads and messages
@@ -53,6 +73,7 @@ public final class VirtioFs extends VirtioDevice implements Snapshottable<Virtio
     public VirtioFs(String name, GuestMemory memory, Share share, String tag) {
         super(name, DEVICE_ID, memory, TAG_BYTES + 4, 1, QUEUE_SIZE, QUEUE_SIZE);
         this.share = share;
+        local = share.isLocal();
         server = new FuseServer(share);
         chain = new DescriptorChain(memory);
         list = new ScatterList(memory.ram());
@@ -76,7 +97,61 @@ public final class VirtioFs extends VirtioDevice implements Snapshottable<Virtio
     }
 
     @Override
+    protected boolean hasOneWorker(int queue) {
+        return !local;
+    }
+
+    @Override
+    protected boolean quick(int queue) {
+        return local && System.nanoTime() - slowUntil >= 0;
+    }
+
+    @Override
+    protected boolean processNow(int queue, Virtqueue ring) {
+        if (!serving.tryLock()) {
+            return false;
+        }
+        try {
+            return !share.filling() && server.locks.waiters.isEmpty() && serveShort(queue, ring);
+        } finally {
+            serving.unlock();
+        }
+    }
+
+    /** Serves requests until one needs the worker; true if none does. */
+    private boolean serveShort(int queue, Virtqueue ring) {
+        long start = System.nanoTime();
+        do {
+            ring.disableNotifications();
+            while (ring.pop(chain)) {
+                if (chain.readable() + chain.writable() > NOW_BYTES
+                        || !server.serveShort(chain, list)) {
+                    ring.unpop(chain);
+                    return false;
+                }
+                ring.push(chain, chain.written());
+                complete(queue, ring);
+                long now = System.nanoTime();
+                if (now - start > NOW_NANOS) {
+                    slowUntil = now + SLOW_FACTOR * (now - start);
+                    return false;
+                }
+            }
+        } while (ring.enableNotifications());
+        return true;
+    }
+
+    @Override
     protected void process(int queue, Virtqueue ring) {
+        serving.lock();
+        try {
+            serveAll(queue, ring);
+        } finally {
+            serving.unlock();
+        }
+    }
+
+    private void serveAll(int queue, Virtqueue ring) {
         if (ring.waiting() && !share.mayServe()) {
             retry.schedule();
             return;
