@@ -89,6 +89,7 @@ public final class LockStep {
     private final RegisterImage start = new RegisterImage();
     private final RegisterImage translated = new RegisterImage();
     private final RegisterImage interpreted = new RegisterImage();
+    private final VendorFlags flags;
     private final Journal ofTranslated;
     private final Journal ofInterpreted;
 
@@ -111,6 +112,7 @@ public final class LockStep {
         this.c = c;
         this.all = all;
         this.finder = finder;
+        flags = new VendorFlags(c);
         ofTranslated = new Journal(c);
         ofInterpreted = new Journal(c);
     }
@@ -164,6 +166,10 @@ public final class LockStep {
                     unsteady += n > 1 ? 1 : 0;
                     return outcome;
                 }
+                if (flags.areExported()) {
+                    skipped++;
+                    return outcome;
+                }
                 if (n == ATTEMPTS || !region.translated().valid()) {
                     throw new Difference(report(region, rip));
                 }
@@ -200,7 +206,7 @@ public final class LockStep {
             return true;
         }
         interpreted.take(c);
-        if (otherwise != null || !interpreted.same(translated)) {
+        if (otherwise != null || !interpreted.same(translated, flags.undefined())) {
             return false;
         }
         if (ofTranslated.changed(ofInterpreted) >= 0) {
@@ -231,6 +237,7 @@ public final class LockStep {
      */
     private boolean interpret(@Nullable Trail trail) {
         otherwise = null;
+        flags.clear();
         ofInterpreted.start(true);
         // Nothing may end a repeated string instruction early.
         int attention = c.unattend(-1);
@@ -282,6 +289,7 @@ public final class LockStep {
                 if (!repeatable(i)) {
                     throw NotTwice.INSTANCE;
                 }
+                flags.note(i);
                 if (trail != null) {
                     trail.before(rip + i.offset & c.ripMask, i);
                 }

@@ -16,6 +16,7 @@ final class RegisterImage {
     private record Register(String name, ToLongFunction<Cpu> get, Setter set, boolean compared) {}
 
     private static final List<Register> ALL = new ArrayList<>();
+    private static final int RFLAGS;
     private static final int INSTRUCTIONS;
 
     private static void add(String name, ToLongFunction<Cpu> get, Setter set) {
@@ -70,6 +71,7 @@ final class RegisterImage {
         state("block rip", c -> c.r[Cpu.BLOCK_RIP], (c, v) -> c.r[Cpu.BLOCK_RIP] = v);
         state("flag result", c -> c.flagResult, (c, v) -> c.flagResult = v);
         state("flag carry", c -> c.flagCarry, (c, v) -> c.flagCarry = v);
+        RFLAGS = ALL.size();
         add("rflags", c -> c.systemFlags | Flags.arithmetic(c), (c, v) -> {});
         state("system flags", c -> c.systemFlags, (c, v) -> c.systemFlags = (int) v);
         INSTRUCTIONS = ALL.size();
@@ -184,10 +186,15 @@ final class RegisterImage {
         return words[INSTRUCTIONS];
     }
 
-    /** True if the two images are indistinguishable to the guest. */
-    boolean same(RegisterImage o) {
+    /**
+     * True if the two images are indistinguishable to the guest.
+     *
+     * @param undefined bits of RFLAGS that are not compared
+     */
+    boolean same(RegisterImage o, int undefined) {
         for (int k = 0; k < words.length; k++) {
-            if (words[k] != o.words[k] && ALL.get(k).compared) {
+            long ignored = k == RFLAGS ? undefined : 0;
+            if (((words[k] ^ o.words[k]) & ~ignored) != 0 && ALL.get(k).compared) {
                 return false;
             }
         }
