@@ -264,8 +264,9 @@ class ScreenTest {
                                 sh("vm", x + "xdotool getmouselocation")
                                         .startsWith("x:%d y:%d ".formatted(at[0], at[1])));
             }
-            viewer.typeLine("echo Typed >/tmp/typed");
-            sh("vm", "until grep -s Typed /tmp/typed; do sleep 1; done");
+            // Few keys: the guest's kernel queues 64 events for a busy X server.
+            viewer.typeLine(">/K");
+            await("the file", () -> sh("vm", "ls /").lines().anyMatch("K"::equals));
             viewer.askForSize(1000, 700);
             await(
                     "the new size",

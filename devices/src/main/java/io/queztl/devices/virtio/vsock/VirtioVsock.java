@@ -350,6 +350,7 @@ public final class VirtioVsock extends VirtioDevice implements Snapshottable<Vir
     // ---- to the guest
 
     private void toGuest(Virtqueue ring) {
+        boolean stalled = !mayTake();
         do {
             ring.disableNotifications();
             while (hasPacket() && ring.pop(chain)) {
@@ -365,7 +366,10 @@ public final class VirtioVsock extends VirtioDevice implements Snapshottable<Vir
                 }
             }
         } while (ring.enableNotifications() && hasPacket());
-        kick(FROM_GUEST);
+        // Only then: the other queue kicks this one in turn, and the worker would never rest.
+        if (stalled && mayTake()) {
+            kick(FROM_GUEST);
+        }
     }
 
     private boolean hasPacket() {

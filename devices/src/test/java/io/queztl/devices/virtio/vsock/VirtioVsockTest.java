@@ -23,6 +23,7 @@ import java.util.List;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
 class VirtioVsockTest extends VirtioDeviceContract {
@@ -159,6 +160,20 @@ class VirtioVsockTest extends VirtioDeviceContract {
         assertThat(packet.operation()).isEqualTo(VsockLayout.RW);
         assertThat(packet.data()).isEqualTo("from the host");
         assertThat(packet.forwarded()).isEqualTo(14);
+    }
+
+    @Test
+    @Timeout(120)
+    void worker_withNothingToDo_waits() throws Exception {
+        connected();
+        while (Thread.getAllStackTraces().keySet().stream()
+                .anyMatch(each ->
+                        each.getName().equals("queztl-vsock")
+                                && each.getState() == Thread.State.RUNNABLE
+                                && Arrays.toString(each.getStackTrace()).contains("QueueWorker"))) {
+            Thread.sleep(10);
+        }
+        assertThat(queues[VsockLayout.TO_GUEST].poll()).isNull();
     }
 
     @Test
