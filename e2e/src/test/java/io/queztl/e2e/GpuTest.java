@@ -2,9 +2,15 @@ package io.queztl.e2e;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.queztl.Gpu;
+import io.queztl.Vm;
 import io.queztl.api.control.Operation;
 import io.queztl.testkit.LongTest;
 import io.queztl.testkit.Prerequisites;
+import java.net.URI;
+import java.net.http.HttpClient;
+import java.net.http.HttpRequest;
+import java.net.http.HttpResponse;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
@@ -119,6 +125,58 @@ class GpuTest extends TwoHostsFixture {
             awaitRound(a, "vm");
         }
         assertFinishes(a, "vm");
+    }
+
+    @Test
+    @LongTest
+    void rest_createsAVmWithAGpu_whoseTimeIsInTheMetrics() throws Exception {
+        String body =
+                """
+                {"name": "vm", "spec": {"version": 1, "memoryBytes": 268435456,
+                 "guest": {"kind": "image", "image": "%s", "command": ["sleep", "9999"]},
+                 "devices": [{"kind": "agent"}, {"kind": "gpu"}]}}
+                """
+                        .formatted(image());
+        URI console = URI.create(a.cli.done("web").strip());
+        try (HttpClient http = HttpClient.newHttpClient()) {
+            HttpRequest.Builder request =
+                    HttpRequest.newBuilder()
+                            .header("Authorization", "Bearer " + console.getFragment())
+                            .header("Content-Type", "application/json");
+            HttpResponse<String> created =
+                    http.send(
+                            request.copy()
+                                    .uri(console.resolve("/v1/vms?wait=600"))
+                                    .POST(HttpRequest.BodyPublishers.ofString(body))
+                                    .build(),
+                            HttpResponse.BodyHandlers.ofString());
+            assertThat(created.statusCode()).as(created.body()).isBetween(200, 202);
+            a.cli.done("cp", program(folder).toString(), "vm:/p");
+            assertThat(a.exec("vm", ": >/stop; " + COMPUTE)).endsWith("all right\n");
+            assertThat(
+                            http.send(
+                                            request.uri(console.resolve("/metrics")).build(),
+                                            HttpResponse.BodyHandlers.ofString())
+                                    .body())
+                    .containsPattern("queztl_vm_gpu_seconds_total\\{.*} [0.]*[1-9]")
+                    .contains("queztl_vm_gpu_memory_bytes{");
+        }
+    }
+
+    @Test
+    @LongTest
+    void library_givesAVmAGpu() throws Exception {
+        try (Vm vm =
+                Vm.builder()
+                        .image(image())
+                        .command("sleep", "900")
+                        .gpu(Gpu.simulator())
+                        .build()
+                        .boot()) {
+            vm.copyIn(program(folder), "/p");
+            assertThat(vm.exec("sh", "-c", ": >/stop; " + COMPUTE).output())
+                    .endsWith("all right\n");
+        }
     }
 
     @Test
