@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.queztl.base.files.Home;
 import io.queztl.base.process.ShellText;
 import io.queztl.cli.Cli;
+import io.queztl.testkit.LongTest;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
 import java.io.InputStream;
@@ -243,6 +244,7 @@ class AgentTest {
     /** What is short has ended before its streams are all there; nothing may mind. */
     @Test
     @Order(6)
+    @LongTest
     void exec_andCp_hundredsAtATime_neverFail() throws Exception {
         Path small = Files.writeString(folder.resolve("small"), "a little\n");
         List<CompletableFuture<List<String>>> all = new ArrayList<>();

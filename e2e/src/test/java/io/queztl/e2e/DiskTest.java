@@ -6,6 +6,7 @@ import io.queztl.images.disk.DiskImage;
 import io.queztl.images.disk.ImageFormat;
 import io.queztl.images.disk.ImageOptions;
 import io.queztl.images.disk.Images;
+import io.queztl.testkit.LongTest;
 import java.io.BufferedReader;
 import java.io.IOException;
 import java.lang.foreign.MemorySegment;
@@ -147,6 +148,7 @@ class DiskTest {
 
     @ParameterizedTest
     @CsvSource({"RAW", "QCOW2"})
+    @LongTest
     void discard_givesSpaceBack(ImageFormat format) throws Exception {
         Path file = image(format);
         String fill =

@@ -3,6 +3,7 @@ package io.queztl.e2e;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.queztl.base.json.Json;
+import io.queztl.testkit.LongTest;
 import io.queztl.testkit.Prerequisites;
 import io.queztl.testkit.oracle.DockerSchema;
 import java.net.UnixDomainSocketAddress;
@@ -65,6 +66,7 @@ class DockerApiTest extends DockerFixture {
     }
 
     @Test
+    @LongTest
     void inspect_hasEveryMemberOfTheSchema() throws Exception {
         String create =
                 "{\"Image\":\"%s\",\"Cmd\":[\"/bin/busybox\",\"sleep\",\"1000\"],\"Volumes\":{\"/v\":{}}}";

@@ -135,6 +135,7 @@ class NetworkTest extends ProcessesFixture {
 
     /** Debian's iperf3, which the guest gets on a disk, both ways at once. */
     @Test
+    @LongTest
     void tap_iperf3_hasNoErrors() throws Exception {
         Path tools = GuestProgram.installed("/usr/bin/iperf3", folder);
         try (Namespace namespace = Namespace.create()) {

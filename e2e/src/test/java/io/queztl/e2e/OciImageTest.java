@@ -562,6 +562,7 @@ class OciImageTest {
 
     /** As {@code docker run -d}, {@code logs}, {@code exec} and {@code stop}. */
     @Test
+    @LongTest
     void background_hasNameOutputAndCommands() throws Exception {
         publish();
         String image = host + "/team/app:1";

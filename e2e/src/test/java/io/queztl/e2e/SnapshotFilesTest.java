@@ -2,6 +2,7 @@ package io.queztl.e2e;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.queztl.testkit.LongTest;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Arrays;
@@ -37,6 +38,7 @@ class SnapshotFilesTest extends OwnFoldersFixture {
     }
 
     @Test
+    @LongTest
     void check_findsEveryDamagedFile() throws Exception {
         assertThat(own.done("snapshot", "check", "s")).isEmpty();
         Path saved = own.snapshot("s");

@@ -87,6 +87,7 @@ class WarmStartTest {
     }
 
     @Test
+    @LongTest
     void command_findsWhatItFindsAfterABoot() throws Exception {
         String look =
                 // What comes by two pipes has no order.
