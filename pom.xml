@@ -21,6 +21,7 @@
     <module>images</module>
     <module>devices</module>
     <module>vmm</module>
+    <module>dsm</module>
     <module>base</module>
     <module>api</module>
     <module>store</module>
@@ -63,6 +64,7 @@
       <dependency><groupId>io.queztl</groupId><artifactId>queztl-emulator</artifactId><version>${project.version}</version></dependency>
       <dependency><groupId>io.queztl</groupId><artifactId>queztl-kvm</artifactId><version>${project.version}</version></dependency>
       <dependency><groupId>io.queztl</groupId><artifactId>queztl-gpu</artifactId><version>${project.version}</version></dependency>
+      <dependency><groupId>io.queztl</groupId><artifactId>queztl-dsm</artifactId><version>${project.version}</version></dependency>
       <dependency><groupId>io.queztl</groupId><artifactId>queztl-devices</artifactId><version>${project.version}</version></dependency>
       <dependency><groupId>io.queztl</groupId><artifactId>queztl-vmm</artifactId><version>${project.version}</version></dependency>
       <dependency><groupId>io.queztl</groupId><artifactId>queztl-base</artifactId><version>${project.version}</version></dependency>

@@ -10,6 +10,7 @@
     <dependency><groupId>io.queztl</groupId><artifactId>queztl-machine</artifactId></dependency>
     <dependency><groupId>io.queztl</groupId><artifactId>queztl-emulator</artifactId></dependency>
     <dependency><groupId>io.queztl</groupId><artifactId>queztl-gpu</artifactId></dependency>
+    <dependency><groupId>io.queztl</groupId><artifactId>queztl-dsm</artifactId></dependency>
     <dependency><groupId>io.queztl</groupId><artifactId>queztl-devices</artifactId></dependency>
     <dependency><groupId>io.queztl</groupId><artifactId>queztl-vmm</artifactId></dependency>
     <dependency><groupId>io.queztl</groupId><artifactId>queztl-base</artifactId></dependency>

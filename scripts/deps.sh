@@ -72,7 +72,7 @@ musl-gcc musl-tools
 TOOLS
     [ "${1:-}" != --all ] || printf '%s\n' 'zsh zsh' 'fish fish' 'npm npm' 'dockerd docker.io' \
         'runc runc' 'iptables iptables' '/usr/lib/podman/netavark netavark' '/usr/lib/podman/aardvark-dns aardvark-dns' \
-        'clpeak clpeak' 'hashcat hashcat' 'piglit piglit' \
+        'numactl numactl' 'clpeak clpeak' 'hashcat hashcat' 'piglit piglit' '/usr/lib/x86_64-linux-gnu/libucp.so.0 libucx0' \
         'ceph-mon ceph-mon' 'ceph-osd ceph-osd' 'ceph-mgr ceph-mgr' 'rbd ceph-common' \
         '/usr/lib/x86_64-linux-gnu/qemu/block-rbd.so qemu-block-extra'
 }

@@ -82,10 +82,37 @@ void fail(const char *test, const char *format, ...)
     va_end(arguments);
 }
 
+static int readings;
+static unsigned long long latest;
+static int went_back;
+
+/* A CPU must not read an earlier time than one that another CPU has published. */
+static void read_time(int k)
+{
+    (void) k;
+    rendezvous(THREADS);
+    for (int i = 0; i < readings; i++) {
+        unsigned long long seen = __atomic_load_n(&latest, __ATOMIC_SEQ_CST);
+        __builtin_ia32_lfence();
+        unsigned long long now = __builtin_ia32_rdtsc();
+        if (now < seen)
+            __atomic_add_fetch(&went_back, 1, __ATOMIC_SEQ_CST);
+        __atomic_store_n(&latest, now, __ATOMIC_SEQ_CST);
+    }
+}
+
 int main(int argc, char **argv)
 {
     int scale = argc > 1 ? atoi(argv[1]) : 1;
-    ordering(scale * 100000);
-    atomicity(scale * 10000);
+    /* From the kernel's command line, where each round crosses a network. */
+    int divisor = getenv("litmus_divisor") ? atoi(getenv("litmus_divisor")) : 1;
+    ordering(scale * 100000 / divisor);
+    atomicity(scale * 10000 / (divisor > 10 ? 10 : divisor));
+    readings = 100000;
+    in_parallel(THREADS, read_time);
+    if (went_back != 0)
+        fail("time", "went back %d times", went_back);
+    else
+        pass("time", "%d", THREADS * readings);
     return 0;
 }

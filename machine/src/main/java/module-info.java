@@ -11,6 +11,7 @@ module io.queztl.machine {
     exports io.queztl.machine.cpu;
     exports io.queztl.machine.irq;
     exports io.queztl.machine.memory;
+    exports io.queztl.machine.node;
     exports io.queztl.machine.state;
     exports io.queztl.machine.time;
 }

@@ -11,6 +11,7 @@ module io.queztl.runner {
     requires io.queztl.gpu;
     requires io.queztl.devices;
     requires io.queztl.vmm;
+    requires io.queztl.dsm;
     requires io.queztl.base;
     requires io.queztl.api;
     requires io.queztl.store;
@@ -25,6 +26,8 @@ module io.queztl.runner {
 
     // Records that are sent as JSON.
     exports io.queztl.runner.migration to
+            io.queztl.base;
+    exports io.queztl.runner.nodes to
             io.queztl.base;
 
     // States that are saved with a machine.

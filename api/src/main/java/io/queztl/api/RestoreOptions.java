@@ -13,12 +13,23 @@ import org.jspecify.annotations.Nullable;
  *     snapshot's other ports keep their host port if it is free, and get any free one otherwise.
  * @param accelerator null for the one of the saved VM
  * @param autoRemove the VM is transient: its disks are deleted when it ends
+ * @param nodes on how many members of the cluster it runs; null for as many as the saved VM
  */
 public record RestoreOptions(
         @Nullable String name,
         List<PortForward> ports,
         @Nullable AcceleratorChoice accelerator,
-        boolean autoRemove) {
+        boolean autoRemove,
+        @Nullable Integer nodes) {
+    /** Creates the options for a VM on as many members as the saved one. */
+    public RestoreOptions(
+            @Nullable String name,
+            List<PortForward> ports,
+            @Nullable AcceleratorChoice accelerator,
+            boolean autoRemove) {
+        this(name, ports, accelerator, autoRemove, null);
+    }
+
     /** Copies the ports. */
     public RestoreOptions {
         ports = List.copyOf(ports);
@@ -31,11 +42,11 @@ public record RestoreOptions(
 
     /** Returns a copy with other ports. */
     public RestoreOptions withPorts(List<PortForward> other) {
-        return new RestoreOptions(name, other, accelerator, autoRemove);
+        return new RestoreOptions(name, other, accelerator, autoRemove, nodes);
     }
 
     /** Returns a copy for a transient or a persistent VM. */
     public RestoreOptions withAutoRemove(boolean other) {
-        return new RestoreOptions(name, ports, accelerator, other);
+        return new RestoreOptions(name, ports, accelerator, other, nodes);
     }
 }

@@ -158,6 +158,10 @@ public record VmDefinition(
      */
     public void validate() {
         placement.validate();
+        if (placement.failsOver() && spec.members() > 1) {
+            throw CommandException.usage(
+                    "--ha cannot be used with --nodes; use --restart instead.");
+        }
         if (placement.hasRules() && (autoRemove || LOCAL.equals(node))) {
             throw CommandException.usage(
                     "node labels, affinity and anti-affinity need a VM with a record in the cluster; use -d without --rm and --local.");

@@ -112,6 +112,10 @@ public final class Main {
         if (options.migrate()) {
             return migrations();
         }
+        if (options.dsm()) {
+            warnIfBusy();
+            return conclude(List.of(), DsmBench.run(options.repeats(), System.out));
+        }
         if (options.gpu()) {
             warnIfBusy();
             GpuBench bench = new GpuBench(options, folder);

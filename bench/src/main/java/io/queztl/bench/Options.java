@@ -28,6 +28,7 @@ import org.jspecify.annotations.Nullable;
  * @param exits measure what exits from KVM cost instead
  * @param migrate measure live migrations instead
  * @param gpu measure the GPU's simulator instead
+ * @param dsm measure page faults between nodes instead
  * @param soakMinutes how long to repeat the suite under Queztl; 0 to compare instead
  * @param verbose print what the guests print
  */
@@ -47,6 +48,7 @@ record Options(
         boolean exits,
         boolean migrate,
         boolean gpu,
+        boolean dsm,
         int soakMinutes,
         boolean verbose) {
     static final String USAGE =
@@ -67,6 +69,7 @@ record Options(
               --migrate         live migrations of idle and busy guests of 512 MiB and 4 GiB
               --gpu             OpenCL kernels on the GPU's simulator, beside PoCL on the host and,
                                 unless --quick, in a guest
+              --dsm             page faults between two nodes of a VM, beside bare TCP
               --only REGEX      only the items whose names it matches somewhere
               --quick           one repeat, a quarter of the work, short warm-ups; large programs
                                 only with --large
@@ -106,6 +109,7 @@ record Options(
         boolean exits = false;
         boolean migrate = false;
         boolean gpu = false;
+        boolean dsm = false;
         int soak = 0;
         boolean verbose = false;
         List<String> left = new ArrayList<>(arguments);
@@ -119,6 +123,7 @@ record Options(
                 case "--exits" -> exits = true;
                 case "--migrate" -> migrate = true;
                 case "--gpu" -> gpu = true;
+                case "--dsm" -> dsm = true;
                 case "--quick" -> quick = true;
                 case "--repeats" -> repeats = number(option, value(option, left));
                 case "--small" -> small = true;
@@ -133,9 +138,11 @@ record Options(
             }
         }
         boolean kinds =
-                Stream.of(io, rbd, restore, migrate, gpu, soak > 0).filter(chosen -> chosen).count()
+                Stream.of(io, rbd, restore, migrate, gpu, dsm, soak > 0)
+                                .filter(chosen -> chosen)
+                                .count()
                         > 1;
-        boolean programs = !(io || rbd || restore || migrate || gpu || exits);
+        boolean programs = !(io || rbd || restore || migrate || gpu || dsm || exits);
         if (!small && !large) {
             large = programs && !quick && soak == 0;
             small = true;
@@ -164,6 +171,7 @@ record Options(
                 exits,
                 migrate,
                 gpu,
+                dsm,
                 soak,
                 verbose);
     }

@@ -14,6 +14,7 @@ import io.queztl.cluster.member.ClusterPart;
 import io.queztl.cluster.migration.MigrationPart;
 import io.queztl.cluster.migration.RebalancePart;
 import io.queztl.cluster.network.NetworkPart;
+import io.queztl.cluster.nodes.NodesPart;
 import io.queztl.cluster.view.ViewPart;
 import io.queztl.node.LocalNode;
 import io.queztl.node.migration.LocalMigrations;
@@ -56,6 +57,7 @@ record Parts(Node node, MigrationService migrations, GroupService groups, List<C
         all.add(migration);
         all.add(new RebalancePart(cluster));
         all.add(new GpuPart(cluster));
+        all.add(new NodesPart(cluster));
 
         GroupPart groups = new GroupPart(cluster, view::registry);
         all.add(groups);

@@ -43,9 +43,12 @@ class BadInputTest {
                     run Extra                        | 2 | is not a valid image name
                     run --kernel @good extra         | 2 | leave kernel files, --initrd and --firmware out
                     run --kernel                     | 2 | missing required parameter
-                    run -c 0                         | 2 | a VM must have 1 to 64 vCPUs, not 0
-                    run -c -1                        | 2 | a VM must have 1 to 64 vCPUs, not -1
-                    run -c 65                        | 2 | a VM must have 1 to 64 vCPUs, not 65
+                    run -c 0                         | 2 | a VM must have 1 to 254 vCPUs, not 0
+                    run -c -1                        | 2 | a VM must have 1 to 254 vCPUs, not -1
+                    run -c 255                       | 2 | a VM must have 1 to 254 vCPUs, not 255
+                    run --numa 3 -c 4                | 2 | 4 vCPUs cannot be divided equally among 3 nodes
+                    run --nodes 2 --accel kvm        | 2 | need the software CPU
+                    run --nodes 2 --exec true        | 2 | --nodes needs a cluster
                     run -c 99999999999               | 2 | invalid value for option '--cpus'
                     run -c two                       | 2 | invalid value for option '--cpus'
                     run -m 1K                        | 2 | 1K of memory is too little

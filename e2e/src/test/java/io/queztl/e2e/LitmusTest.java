@@ -4,7 +4,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.queztl.emulator.ExecutionMode;
 import io.queztl.testkit.LongTest;
+import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.function.Function;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
@@ -18,8 +20,9 @@ import org.junit.jupiter.params.provider.MethodSource;
 @LongTest
 class LitmusTest {
     private static final int VCPUS = 4;
-    private static final int TESTS = 89;
+    private static final int TESTS = 90;
     private static final int MINUTES = 30;
+    private static final List<String> QUIET = List.of("--append", "quiet");
 
     static Stream<ExecutionMode> modes() {
         return Modes.wanted();
@@ -28,18 +31,54 @@ class LitmusTest {
     @ParameterizedTest
     @MethodSource("modes")
     void litmusTests_seeNothingThatTsoForbids(ExecutionMode mode) throws Exception {
-        check(mode.toString(), line -> Queztl.command(mode, line));
+        check(mode.toString(), QUIET, line -> Queztl.command(mode, line));
     }
 
     @Test
     void forcedNativeMode_seesNothingThatTsoForbids() throws Exception {
-        check("native", Queztl::nativeCommand);
+        check("native", QUIET, Queztl::nativeCommand);
     }
 
-    private static void check(String mode, Function<String[], List<String>> command)
+    /** Frames are delayed at random, which reorders the connections, and the clocks are skewed. */
+    @Test
+    void acrossNodes_seesNothingThatTsoForbids() throws Exception {
+        Map<String, String> faults =
+                Map.of(
+                        "QUEZTL_JAVA_OPTIONS",
+                        "-Dqueztl.dsm.jitterMicros=200 -Dqueztl.dsm.skewPercent=5");
+        try (TestCluster cluster = TestCluster.start(VCPUS, faults)) {
+            List<String> options =
+                    List.of(
+                            "--nodes",
+                            "" + VCPUS,
+                            "--transport",
+                            "tcp",
+                            "--append",
+                            "quiet litmus_divisor=200");
+            check(
+                    "nodes",
+                    options,
+                    line -> {
+                        // The launcher of a demo node needs the cluster's folders.
+                        ProcessBuilder node = cluster.node(1).builder(line);
+                        List<String> command = new ArrayList<>(List.of("/usr/bin/env"));
+                        Stream.of("XDG_RUNTIME_DIR", "XDG_DATA_HOME")
+                                .forEach(name ->
+                                        command.add(name + "=" + node.environment().get(name)));
+                        command.addAll(node.command());
+                        return command;
+                    });
+        }
+    }
+
+    private static void check(
+            String mode, List<String> options, Function<String[], List<String>> command)
             throws Exception {
         SuiteGuest guest = SuiteGuest.build("litmus");
-        String[] line = guest.arguments("-c", "" + VCPUS, "-m", "512M", "--append", "quiet");
+        String[] line =
+                guest.arguments(
+                        Stream.concat(Stream.of("-c", "" + VCPUS, "-m", "512M"), options.stream())
+                                .toArray(String[]::new));
         List<String> lines =
                 SuiteGuest.run(command.apply(line), "litmus." + mode + ".console", MINUTES)
                         .out()

@@ -10,15 +10,18 @@ import io.queztl.emulator.instrumentation.Instrumentation;
 import io.queztl.emulator.interpret.JvmCompilers;
 import io.queztl.emulator.interpret.StoredCode;
 import io.queztl.emulator.machinecode.HostCode;
+import io.queztl.emulator.mmu.RemotePages;
 import io.queztl.emulator.nativemode.HostCosts;
 import io.queztl.emulator.nativemode.NativeMode;
 import io.queztl.emulator.ops.Reset;
 import io.queztl.machine.cpu.Accelerator;
 import io.queztl.machine.cpu.CpuModel;
 import io.queztl.machine.cpu.Feature;
+import io.queztl.machine.cpu.Topology;
 import io.queztl.machine.cpu.Vcpu;
 import io.queztl.machine.cpu.VmCpus;
 import io.queztl.machine.cpu.VmParameters;
+import io.queztl.machine.node.OtherNodes;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
@@ -185,17 +188,27 @@ public final class SoftwareAccelerator implements Accelerator {
         if (check != Check.NONE && count != 1) {
             throw new IllegalArgumentException("only a VM with one vCPU can be checked");
         }
-        Shared shared = new Shared(p.memory(), p.mmio(), count, mode, sight, check != Check.NONE);
-        ApicSystem apics = new ApicSystem(count, p.timers());
+        Topology topology = p.topology();
+        OtherNodes peers = p.peers();
+        Shared shared =
+                new Shared(p.memory(), p.mmio(), topology, mode, sight, check != Check.NONE);
+        if (peers != null) {
+            // Each remote page passes through Java code, whose ciphers need C2.
+            JvmCompilers.all();
+        }
+        ApicSystem apics = new ApicSystem(topology, peers, p.timers());
+        int first = peers == null ? 0 : peers.self() * topology.cpusPerNode();
         List<SoftwareVcpu> vcpus = new ArrayList<>();
-        for (int k = 0; k < count; k++) {
+        for (int k = 0; k < apics.localApics().size(); k++) {
             LocalApic apic = apics.localApics().get(k);
-            Cpu cpu = new Cpu(k, shared, p.ports(), apic, p.timers().clock(), model);
+            Cpu cpu = new Cpu(first + k, shared, p.ports(), apic, p.timers().clock(), model);
+            cpu.remote = peers == null ? null : new RemotePages(cpu, peers);
             shared.exclusive.register(cpu);
             sight.add(cpu);
             Reset.powerOn(cpu);
-            cpu.waitForSipi = k != 0;
-            SoftwareVcpu vcpu = new SoftwareVcpu(cpu, nativeMode());
+            // A sandboxed process would keep pages that another node has claimed.
+            SoftwareVcpu vcpu =
+                    new SoftwareVcpu(cpu, peers == null ? nativeMode() : NativeMode.OFF);
             if (check != Check.NONE) {
                 vcpu.interpreter().check(check == Check.ALL);
                 checked = vcpu;
@@ -205,7 +218,7 @@ public final class SoftwareAccelerator implements Accelerator {
         }
         made = vcpus;
         HostCode code = shared.hostCode;
-        boolean plain = check == Check.NONE && sight.dump() == null;
+        boolean plain = check == Check.NONE && sight.dump() == null && peers == null;
         translated =
                 code != null && plain
                         ? new TranslatedCode(

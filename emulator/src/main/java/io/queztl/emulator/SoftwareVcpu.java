@@ -142,6 +142,11 @@ final class SoftwareVcpu implements Vcpu, VcpuSignals {
     }
 
     @Override
+    public void unhalt() {
+        Hypercalls.kick(cpu);
+    }
+
+    @Override
     public void nmi() {
         signal(Cpu.ATTENTION_NMI);
     }

@@ -104,6 +104,9 @@ final class KvmAccelerator implements Accelerator {
         if (!cpuid.features().containsAll(parameters.cpuModel().features())) {
             throw new IllegalArgumentException("KVM lacks features of " + parameters.cpuModel());
         }
+        if (parameters.nodes() != 1) {
+            throw new IllegalArgumentException("KVM runs no VM with NUMA nodes");
+        }
         Handles handles = new Handles();
         try (DeviceFile kvm = DeviceFile.open(DEVICE)) {
             boolean large = parameters.memory().ramBytes() >= ringsFrom;

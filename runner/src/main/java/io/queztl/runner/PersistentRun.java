@@ -89,6 +89,7 @@ final class PersistentRun {
             case Outcome.Crashed _ -> "crashed";
             case Outcome.NoRoom _ -> "no room for a disk";
             case Outcome.DiskLost _ -> "lost a disk";
+            case Outcome.NodeLost _ -> "lost a node";
             case Outcome.Migrated _ -> "migrated";
             case Outcome.MigrationFailed _ -> "post-copy failed";
             case Outcome.Failed _ -> "error in Queztl";

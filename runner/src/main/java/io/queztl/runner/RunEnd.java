@@ -47,6 +47,11 @@ public final class RunEnd {
                             ErrorCode.HOST_FAILURE,
                             "the VM has ended because %s; the writes that had completed are on the disk."
                                     .formatted(d.reason()));
+            case Outcome.NodeLost lost ->
+                    io.fail(
+                            ErrorCode.HOST_FAILURE,
+                            "the VM has ended because %s; its disks have the writes that had completed. Start it again, or restore a snapshot."
+                                    .formatted(lost.reason()));
             case Outcome.Migrated _ -> ExitStatus.OK;
             case Outcome.MigrationFailed f ->
                     io.fail(

@@ -17,6 +17,7 @@ import io.queztl.linux.DescriptorSocket;
 import io.queztl.runner.gpu.GpuLender;
 import io.queztl.runner.migration.MigrationControl;
 import io.queztl.runner.migration.SourceVm;
+import io.queztl.runner.nodes.NodeProcess;
 import io.queztl.store.snapshot.CloneSpec;
 import io.queztl.store.snapshot.RestoredState;
 import io.queztl.store.snapshot.SnapshotManifest;
@@ -53,6 +54,9 @@ public final class RunnerMain {
     public static void main(String[] arguments) {
         CrashHandler.install();
         Home home = new Home(System.getenv());
+        if (System.getProperty(QueztlProgram.VM_NODE) != null) {
+            System.exit(NodeProcess.run(home, System.in, System.out));
+        }
         System.exit(
                 System.getProperty(QueztlProgram.LENDER) != null
                         ? GpuLender.run(home, System.in, System.out)

@@ -3,6 +3,7 @@ package io.queztl.api.control;
 import io.queztl.api.migration.MigrationStatus;
 import io.queztl.api.migration.RunnerDescription;
 import io.queztl.api.migration.SendRequest;
+import io.queztl.machine.node.NodeActivity;
 import java.util.List;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
@@ -137,6 +138,21 @@ public sealed interface Operation<R extends Record> {
      * @param ways one entry per device and direction
      */
     record TrafficState(List<Long> boundsNanos, List<Way> ways) {}
+
+    /**
+     * Asks a distributed VM what its nodes are doing.
+     *
+     * @param millis how far back the faults on hot pages count
+     */
+    record Nodes(long millis) implements Operation<NodesState> {
+        @Override
+        public Class<NodesState> result() {
+            return NodesState.class;
+        }
+    }
+
+    /** The counters of each node of a distributed VM, the first node first. */
+    record NodesState(List<NodeActivity> nodes) {}
 
     /**
      * The traffic of one device in one direction.

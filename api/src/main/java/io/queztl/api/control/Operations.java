@@ -18,6 +18,7 @@ public final class Operations {
         all.put("info", Operation.Info.class);
         all.put("stats", Operation.Statistics.class);
         all.put("traffic", Operation.Traffic.class);
+        all.put("nodes", Operation.Nodes.class);
         all.put("stop", Operation.Stop.class);
         all.put("pause", Operation.Pause.class);
         all.put("resume", Operation.Resume.class);

@@ -40,6 +40,8 @@ import org.jspecify.annotations.Nullable;
  * @param inspection tracing, GDB and counters
  * @param limits the limits on its use of the host
  * @param maximum the size up to which the running VM can grow
+ * @param nodes null for a guest with one NUMA node
+ * @param timeScale how many seconds of the host one second of the guest takes; null for one
  */
 public record VmSpec(
         @Nullable String name,
@@ -56,7 +58,9 @@ public record VmSpec(
         boolean restarts,
         DebugOptions inspection,
         Limits limits,
-        Maximum maximum) {
+        Maximum maximum,
+        @Nullable NodeLayout nodes,
+        @Nullable Integer timeScale) {
     /**
      * The CPUs and memory up to which a running guest can grow.
      *
@@ -103,7 +107,9 @@ public record VmSpec(
                 restarts,
                 inspection,
                 Limits.NONE,
-                Maximum.NONE);
+                Maximum.NONE,
+                null,
+                null);
     }
 
     /** Returns a builder for a VM that boots {@code guest}. */
@@ -137,6 +143,29 @@ public record VmSpec(
         }
         checkMounts(guest, devices, mounts);
         checkMaximum(guest, cpus, memoryBytes, devices, maximum);
+        if (timeScale != null && (timeScale < 1 || timeScale > VmConfig.MAX_TIME_SCALE)) {
+            throw usage(
+                    "--time-scale takes 1 to %d, not %d."
+                            .formatted(VmConfig.MAX_TIME_SCALE, timeScale));
+        }
+        if (accelerator == AcceleratorChoice.KVM && (nodes != null || timeScale != null)) {
+            throw usage(
+                    "--nodes, --numa and --time-scale need the software CPU, because KVM can neither wait for a remote page nor slow the clock; omit '--accel kvm'.");
+        }
+        if (nodes != null) {
+            nodes.check(guest, cpus, memoryBytes, maximum);
+            nodes.checkDistributed(devices, cpuModel, restarts, inspection, limits);
+        }
+    }
+
+    /** Whether the guest has NUMA nodes or slowed time, which need the software CPU and a boot. */
+    public boolean isScaled() {
+        return nodes != null || timeScale != null;
+    }
+
+    /** Returns on how many members of a cluster the VM runs. */
+    public int members() {
+        return nodes == null || nodes.transport() == null ? 1 : nodes.count();
     }
 
     private static void checkMaximum(

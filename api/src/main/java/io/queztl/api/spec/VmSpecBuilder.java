@@ -48,6 +48,8 @@ public final class VmSpecBuilder {
     private DebugOptions debug = DebugOptions.NONE;
     private Limits limits = Limits.NONE;
     private VmSpec.Maximum maximum = VmSpec.Maximum.NONE;
+    private @Nullable NodeLayout nodes;
+    private @Nullable Integer timeScale;
 
     VmSpecBuilder(Guest guest) {
         this.guest = guest;
@@ -69,6 +71,8 @@ public final class VmSpecBuilder {
         debug = spec.inspection();
         limits = spec.limits();
         maximum = spec.maximum();
+        nodes = spec.nodes();
+        timeScale = spec.timeScale();
     }
 
     /** Sets the VM's name; null for any free name. */
@@ -146,6 +150,18 @@ public final class VmSpecBuilder {
     /** Sets the CPUs and memory up to which the running VM can grow. */
     public VmSpecBuilder maximum(VmSpec.Maximum value) {
         maximum = value;
+        return this;
+    }
+
+    /** Sets the guest's NUMA nodes; null for one. */
+    public VmSpecBuilder nodes(@Nullable NodeLayout value) {
+        nodes = value;
+        return this;
+    }
+
+    /** Sets how many seconds of the host one second of the guest takes. */
+    public VmSpecBuilder timeScale(int value) {
+        timeScale = value == 1 ? null : value;
         return this;
     }
 
@@ -290,6 +306,8 @@ public final class VmSpecBuilder {
                 restarts,
                 debug,
                 limits,
-                maximum);
+                maximum,
+                nodes,
+                timeScale);
     }
 }

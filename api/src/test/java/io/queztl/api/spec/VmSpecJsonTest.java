@@ -151,7 +151,9 @@ class VmSpecJsonTest {
                         new DebugOptions.Counters(
                                 "json", "-", Path.of("map"), "all", Path.of("regions"))),
                 new Limits(150, 1 << 20, 1000, 5 << 20, 512),
-                new VmSpec.Maximum(guest instanceof Guest.Firmware ? 1 : 8, 1L << 33));
+                new VmSpec.Maximum(guest instanceof Guest.Firmware ? 1 : 8, 1L << 33),
+                null,
+                null);
     }
 
     private static VmSpec read(String text) {

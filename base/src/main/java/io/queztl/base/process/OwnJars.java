@@ -38,6 +38,7 @@ record OwnJars(List<Path> runner, List<Path> daemon, @Nullable Path hotspot) {
                     "io.queztl.emulator.SoftwareAccelerator",
                     "io.queztl.kvm.KvmVcpu",
                     "io.queztl.gpu.Simulator",
+                    "io.queztl.dsm.NodePlan",
                     "io.queztl.machine.cpu.Accelerator",
                     "io.queztl.linux.LinuxException",
                     "org.jspecify.annotations.Nullable",

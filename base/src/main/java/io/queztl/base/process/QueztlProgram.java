@@ -24,6 +24,9 @@ public final class QueztlProgram {
     /** The system property of a runner that runs the kernels of another node's guest. */
     public static final String LENDER = "queztl.lender";
 
+    /** The system property of a runner that is one node of another member's VM. */
+    public static final String VM_NODE = "queztl.vmNode";
+
     private static final String MAIN = "io.queztl.cli.Main";
     private static final String RUNNER = "io.queztl.runner.RunnerMain";
 
@@ -77,6 +80,13 @@ public final class QueztlProgram {
     public static ProcessBuilder gpuLender(Home home) {
         ProcessBuilder builder = runner(home);
         builder.command().add(1, "-D" + LENDER + "=true");
+        return builder;
+    }
+
+    /** Returns a runner without a VM of its own, which becomes a node of another member's VM. */
+    public static ProcessBuilder vmNode(Home home) {
+        ProcessBuilder builder = runner(home);
+        builder.command().add(1, "-D" + VM_NODE + "=true");
         return builder;
     }
 

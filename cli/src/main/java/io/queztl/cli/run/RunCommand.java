@@ -287,6 +287,7 @@ public final class RunCommand implements Callable<Integer> {
     @Mixin private LabelOptions labels = new LabelOptions();
 
     @Mixin private PlacementOptions placement = new PlacementOptions();
+    @Mixin private NodeOptions nodes = new NodeOptions();
     @Mixin private DeviceOptions devices = new DeviceOptions();
 
     @Mixin private InstrumentationOptions instrumentation = new InstrumentationOptions();
@@ -421,8 +422,10 @@ public final class RunCommand implements Callable<Integer> {
         SpecResolver resolver = new SpecResolver(home);
         return VmSpec.builder(guest())
                 .name(control.name())
-                .cpus(cpus.count())
-                .memoryBytes(MemorySize.parse(memory))
+                .cpus(cpus.count() * perNode("--cpus"))
+                .memoryBytes(MemorySize.parse(memory) * perNode("--memory"))
+                .nodes(nodes.layout())
+                .timeScale(nodes.timeScale())
                 .cpuModel(cpuModel)
                 .accelerator(AcceleratorChoice.parse(accelerator))
                 .devices(withScreenOfGpu(devices.configs(resolver)))
@@ -444,6 +447,11 @@ public final class RunCommand implements Callable<Integer> {
                         new VmSpec.Maximum(
                                 maxCpus, maxMemory == null ? 0 : MemorySize.parse(maxMemory)))
                 .build();
+    }
+
+    /** Returns the factor of an option's value: its default is for each node. */
+    private int perNode(String option) {
+        return nodes.count() == 1 || typed().contains(option) ? 1 : nodes.count();
     }
 
     /** A GPU has a screen. Its secret address is printed unasked only for a user at a terminal. */

@@ -106,6 +106,7 @@ public final class RunHelp {
         groups.put(
                 "Resource limits and network access",
                 List.of("--limit", "--cpu-shares", "--max-cpus", "--max-memory", "--allow"));
+        groups.put("Large guests", List.of("--nodes", "--transport", "--numa", "--time-scale"));
         groups.put(
                 "Kernels",
                 List.of(

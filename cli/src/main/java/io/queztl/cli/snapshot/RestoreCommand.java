@@ -68,6 +68,13 @@ public final class RestoreCommand implements Callable<Integer> {
     private @Nullable String accelerator;
 
     @Option(
+            names = "--nodes",
+            paramLabel = "N",
+            description =
+                    "run a guest with NUMA nodes on 1 member of the cluster, or on one for each node (default: as the saved VM)")
+    private @Nullable Integer nodes;
+
+    @Option(
             names = "--into",
             paramLabel = "NAME",
             description =
@@ -91,14 +98,19 @@ public final class RestoreCommand implements Callable<Integer> {
                         name,
                         PublishedPorts.parse(ports),
                         accelerator == null ? null : AcceleratorChoice.parse(accelerator),
-                        autoRemove);
+                        autoRemove,
+                        nodes);
         return new RestoreRun(snapshot, options, detached).run(home, io);
     }
 
     private int rollBack(String vm) throws IOException, InterruptedException {
-        if (name != null || autoRemove || !ports.isEmpty() || accelerator != null) {
+        if (name != null
+                || autoRemove
+                || !ports.isEmpty()
+                || accelerator != null
+                || nodes != null) {
             throw CommandException.usage(
-                    "--into keeps the VM's definition; leave out --name, --rm, --publish and --accel.");
+                    "--into keeps the VM's definition; leave out --name, --rm, --publish, --nodes and --accel.");
         }
         io.lines().println(Nodes.of(home).snapshots().rollback(snapshot, vm, io.err()::println));
         return ExitStatus.OK;

@@ -24,7 +24,7 @@ import org.jspecify.annotations.Nullable;
 
 /** Samples the load of all running VMs, for {@code top} and {@code stats}. */
 final class LoadView {
-    private static final String CLEAR = "\033[H\033[J";
+    static final String CLEAR = "\033[H\033[J";
 
     private final Node node;
     private final boolean traffic;

@@ -18,9 +18,11 @@ public record Demand(int cpus, long memoryBytes, boolean kvm) {
         return new Demand(cpus + other.cpus, memoryBytes + other.memoryBytes, kvm || other.kvm);
     }
 
-    /** Returns the demand of a VM. */
+    /** Returns the demand of a VM; of a distributed one, that of its first node. */
     public static Demand of(VmSpec spec) {
         return new Demand(
-                spec.cpus(), spec.memoryBytes(), spec.accelerator() == AcceleratorChoice.KVM);
+                spec.cpus() / spec.members(),
+                spec.memoryBytes() / spec.members(),
+                spec.accelerator() == AcceleratorChoice.KVM);
     }
 }

@@ -77,7 +77,7 @@ async function create() {
     field('Image', input('image', {placeholder: 'alpine:3.20, debian; empty for the stock guest', autofocus: true}), true),
     field('Name', input('name', {placeholder: 'generated', pattern: '[A-Za-z0-9][A-Za-z0-9_.\\-]{0,62}'})),
     field('Command', input('command', {placeholder: "the image's default"})),
-    field('CPUs', input('cpus', {type: 'number', min: 1, max: 64, value: 1})),
+    field('CPUs', input('cpus', {type: 'number', min: 1, max: 254, value: 1})),
     field('Memory', input('memory', {value: '512M', required: true})),
     field('Published ports, such as 8080:80', input('ports', {placeholder: '8080:80 2222:22'})),
     field('Restart policy', h('select', {name: 'restart'},

@@ -35,6 +35,10 @@ public final class DescriptorChain {
     private long[] offset = new long[16];
     private long[] length = new long[16];
     private int count;
+
+    /** How many segments are pinned to this node; see {@link #release}. */
+    private int pinned;
+
     private int firstWritable;
     private long readable;
     private long writable;
@@ -59,6 +63,7 @@ public final class DescriptorChain {
     // ---- built by the queue
 
     void clear() {
+        release();
         count = 0;
         firstWritable = 0;
         readable = 0;
@@ -89,6 +94,10 @@ public final class DescriptorChain {
         guest[count] = address;
         offset[count] = bytes == 0 ? 0 : memory.offset(address, bytes);
         length[count] = bytes;
+        if (memory.isDistributed()) {
+            memory.pin(offset[count], bytes);
+            pinned++;
+        }
         count++;
         if (deviceWritable) {
             writable += bytes;
@@ -96,6 +105,13 @@ public final class DescriptorChain {
             firstWritable = count;
             readable += bytes;
             writeSegment = count;
+        }
+    }
+
+    /** Lets the buffers leave this node: the device has returned the chain, or put it aside. */
+    void release() {
+        for (; pinned > 0; pinned--) {
+            memory.unpin(offset[pinned - 1], length[pinned - 1]);
         }
     }
 

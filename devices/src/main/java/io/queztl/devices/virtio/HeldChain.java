@@ -19,6 +19,7 @@ public record HeldChain(int id, int slots, long request, long reply) {
         if (chain.segmentBytes(last) != chain.writable()) {
             throw new MalformedRingException("a scattered reply buffer for a blocking request");
         }
+        chain.release();
         return new HeldChain(
                 chain.id, chain.slots, chain.segmentAddress(0), chain.segmentAddress(last));
     }

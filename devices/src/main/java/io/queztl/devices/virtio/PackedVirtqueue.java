@@ -72,8 +72,8 @@ final class PackedVirtqueue extends Virtqueue {
         int slots = 0;
         while (true) {
             long at = descriptors + (long) slot * DESCRIPTOR;
-            long address = ram.get(GuestMemory.I64, at);
-            long rest = ram.get(GuestMemory.I64, at + 8);
+            long address = load64(at);
+            long rest = load64(at + 8);
             int flags = (int) (rest >>> 48);
             slots++;
             slot = slot + 1 == size ? 0 : slot + 1;
@@ -108,6 +108,7 @@ final class PackedVirtqueue extends Virtqueue {
 
     @Override
     public void unpop(DescriptorChain chain) {
+        chain.release();
         nextAvailable -= chain.slots;
         if (nextAvailable < 0) {
             nextAvailable += size;
@@ -117,9 +118,12 @@ final class PackedVirtqueue extends Virtqueue {
 
     @Override
     public void push(DescriptorChain chain, long written) {
+        chain.release();
         long at = (long) nextUsed * DESCRIPTOR + 8;
+        memory.pin(descriptors + at, 6);
         ram.set(GuestMemory.I32, descriptors + at, (int) Math.min(written, 0xffff_ffffL));
         ram.set(GuestMemory.I16, descriptors + at + 4, (short) chain.id);
+        memory.unpin(descriptors + at, 6);
         memory.written(descriptorsAddress + at, 6);
         int flags = (usedWrap ? AVAILABLE | USED : 0) | (written > 0 ? WRITE : 0);
         if (pendingSlot < 0) {

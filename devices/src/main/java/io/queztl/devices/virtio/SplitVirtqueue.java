@@ -70,8 +70,8 @@ final class SplitVirtqueue extends Virtqueue {
                 throw new MalformedRingException("descriptor %d of %d".formatted(index, size));
             }
             long at = descriptors + (long) index * DESCRIPTOR;
-            long address = ram.get(GuestMemory.I64, at);
-            long rest = ram.get(GuestMemory.I64, at + 8);
+            long address = load64(at);
+            long rest = load64(at + 8);
             int flags = (int) (rest >>> 32) & 0xffff;
             if ((flags & INDIRECT) != 0) {
                 if ((flags & NEXT) != 0) {
@@ -91,14 +91,17 @@ final class SplitVirtqueue extends Virtqueue {
 
     @Override
     public void unpop(DescriptorChain chain) {
+        chain.release();
         nextAvailable = nextAvailable - 1 & 0xffff;
     }
 
     @Override
     public void push(DescriptorChain chain, long written) {
+        chain.release();
         long element = 4 + 8L * (nextUsed & size - 1);
         long value = chain.id | Math.min(written, 0xffff_ffffL) << 32;
-        ram.set(GuestMemory.I64, used + element, value);
+        ram.set(GuestMemory.I64, memory.pin(used + element, 8), value);
+        memory.unpin(used + element, 8);
         memory.written(usedAddress + element, 8);
         nextUsed = nextUsed + 1 & 0xffff;
     }

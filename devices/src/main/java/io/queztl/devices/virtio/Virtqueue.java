@@ -125,11 +125,21 @@ public abstract sealed class Virtqueue permits SplitVirtqueue, PackedVirtqueue {
     }
 
     final int load(long offset) {
-        return (short) SHORT.getAcquire(ram, offset) & 0xffff;
+        int value = (short) SHORT.getAcquire(ram, memory.pin(offset, 2)) & 0xffff;
+        memory.unpin(offset, 2);
+        return value;
+    }
+
+    /** Reads half of a descriptor. */
+    final long load64(long offset) {
+        long value = ram.get(GuestMemory.I64, memory.pin(offset, 8));
+        memory.unpin(offset, 8);
+        return value;
     }
 
     final void store(long offset, long address, int value) {
-        SHORT.setRelease(ram, offset, (short) value);
+        SHORT.setRelease(ram, memory.pin(offset, 2), (short) value);
+        memory.unpin(offset, 2);
         // Dirty bits, and code that the page may hold.
         memory.written(address, 2);
     }
@@ -154,8 +164,8 @@ public abstract sealed class Virtqueue permits SplitVirtqueue, PackedVirtqueue {
         int index = 0;
         for (int n = 0; n < entries; n++) {
             long at = base + (long) index * DESCRIPTOR;
-            long address = ram.get(GuestMemory.I64, at);
-            long rest = ram.get(GuestMemory.I64, at + 8);
+            long address = load64(at);
+            long rest = load64(at + 8);
             int flags = (int) (rest >>> (chained ? 32 : 48)) & 0xffff;
             if ((flags & INDIRECT) != 0) {
                 throw new MalformedRingException("an indirect descriptor in an indirect table");

@@ -1,8 +1,10 @@
 package io.queztl.emulator.apic;
 
+import io.queztl.machine.cpu.Topology;
 import io.queztl.machine.irq.ExternalInterrupts;
 import io.queztl.machine.irq.LocalApics;
 import io.queztl.machine.irq.LocalApicsState;
+import io.queztl.machine.node.OtherNodes;
 import io.queztl.machine.time.Timers;
 import java.util.Arrays;
 import java.util.List;
@@ -14,7 +16,13 @@ import org.jspecify.annotations.Nullable;
  * message-signalled interrupts and the I/O APIC's messages (SDM volume 3, 11.6 and 11.11).
  */
 public final class ApicSystem implements LocalApics {
+    private final Topology topology;
+
+    /** Those of this process, and the index of the first one's vCPU. */
     private final LocalApic[] apics;
+
+    private final int first;
+    private final @Nullable RemoteApics remote;
     private volatile IntConsumer endOfInterrupt = vector -> {};
 
     /** Where the search for the least busy APIC starts; a race only makes it less fair. */
@@ -25,9 +33,38 @@ public final class ApicSystem implements LocalApics {
      * @param timers run the APIC timers
      */
     public ApicSystem(int cpus, Timers timers) {
-        apics = new LocalApic[cpus];
-        for (int i = 0; i < cpus; i++) {
-            apics[i] = new LocalApic(i, this, timers);
+        this(new Topology(cpus, 1), null, timers);
+    }
+
+    /**
+     * Creates the APICs of a VM with NUMA nodes.
+     *
+     * @param peers if not null, only this node's APICs are made, and the others get messages
+     */
+    public ApicSystem(Topology topology, @Nullable OtherNodes peers, Timers timers) {
+        this.topology = topology;
+        apics = new LocalApic[peers == null ? topology.cpus() : topology.cpusPerNode()];
+        first = peers == null ? 0 : peers.self() * apics.length;
+        for (int i = 0; i < apics.length; i++) {
+            apics[i] = new LocalApic(topology.apicId(first + i), this, timers);
+        }
+        if (peers == null) {
+            remote = null;
+        } else {
+            remote = new RemoteApics(this, topology, peers);
+            peers.onInterrupt(remote::receive);
+        }
+    }
+
+    /** Returns the APIC with an id, if it is in this process. */
+    @Nullable LocalApic withId(int id) {
+        int at = (topology.nodes() == 1 ? id : topology.indexOf(id)) - first;
+        return at >= 0 && at < apics.length ? apics[at] : null;
+    }
+
+    void unhalt(int apicId) {
+        if (remote != null) {
+            remote.unhalt(apicId);
         }
     }
 
@@ -61,10 +98,15 @@ public final class ApicSystem implements LocalApics {
         for (LocalApic apic : apics) {
             apic.lint1();
         }
+        if (remote != null) {
+            remote.lint1();
+        }
     }
 
     void endOfInterrupt(int vector) {
-        endOfInterrupt.accept(vector);
+        if (remote == null || !remote.endOfInterrupt(vector)) {
+            endOfInterrupt.accept(vector);
+        }
     }
 
     @Override
@@ -112,35 +154,47 @@ public final class ApicSystem implements LocalApics {
                     source.accept(mode, vector, false);
                 }
             }
-            case 2 -> {
-                for (LocalApic apic : apics) {
-                    apic.accept(mode, vector, false);
-                }
+            case 2 -> broadcast(null, mode, vector);
+            default -> broadcast(source, mode, vector);
+        }
+    }
+
+    private void broadcast(@Nullable LocalApic except, int mode, int vector) {
+        for (LocalApic apic : apics) {
+            if (apic != except) {
+                apic.accept(mode, vector, false);
             }
-            default -> {
-                for (LocalApic apic : apics) {
-                    if (apic != source) {
-                        apic.accept(mode, vector, false);
-                    }
-                }
-            }
+        }
+        if (remote != null) {
+            int each = mode == DeliveryMode.LOWEST_PRIORITY ? DeliveryMode.FIXED : mode;
+            remote.send(-1, false, each, vector, false, true);
         }
     }
 
     /**
      * Delivers a message to every APIC it names, or to the least busy for lowest-priority mode.
      *
-     * @return true if at least one accepted it
+     * @return true if at least one accepted it, or it was sent to another node
      */
     private boolean deliver(
+            int destination, boolean logical, int mode, int vector, boolean level, boolean wide) {
+        boolean accepted = deliverHere(destination, logical, mode, vector, level, wide);
+        if (remote == null || accepted && mode == DeliveryMode.LOWEST_PRIORITY) {
+            return accepted;
+        }
+        return remote.send(destination, logical, mode, vector, level, wide) || accepted;
+    }
+
+    /** Delivers a message to the APICs of this process only. */
+    boolean deliverHere(
             int destination, boolean logical, int mode, int vector, boolean level, boolean wide) {
         if (mode == DeliveryMode.LOWEST_PRIORITY) {
             LocalApic best = leastBusy(destination, logical, wide);
             return best != null && best.accept(mode, vector, level);
         }
         if (!logical && destination != (wide ? -1 : 0xff)) {
-            return Integer.compareUnsigned(destination, apics.length) < 0
-                    && apics[destination].accept(mode, vector, level);
+            LocalApic apic = withId(destination);
+            return apic != null && apic.accept(mode, vector, level);
         }
         boolean accepted = false;
         for (LocalApic apic : apics) {

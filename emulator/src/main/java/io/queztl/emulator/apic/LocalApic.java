@@ -84,7 +84,7 @@ public final class LocalApic implements LocalInterrupts, Snapshottable<LocalApic
         }
     }
 
-    /** The APIC id, which is the vCPU's index. */
+    /** The APIC id. */
     public int id() {
         return id;
     }
@@ -131,6 +131,15 @@ public final class LocalApic implements LocalInterrupts, Snapshottable<LocalApic
         synchronized (lock) {
             reset();
         }
+    }
+
+    @Override
+    public void unhaltRemote(int apicId) {
+        system.unhalt(apicId);
+    }
+
+    void unhalt() {
+        signals.unhalt();
     }
 
     // ---- what the vCPU asks

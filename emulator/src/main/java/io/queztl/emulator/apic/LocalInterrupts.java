@@ -57,4 +57,7 @@ public interface LocalInterrupts {
 
     /** Puts the local APIC into its state after INIT (the id and APIC base stay). */
     void init();
+
+    /** Ends the HLT of the vCPU with an APIC id, if that is on another node. */
+    default void unhaltRemote(int apicId) {}
 }

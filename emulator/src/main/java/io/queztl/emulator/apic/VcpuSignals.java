@@ -15,4 +15,7 @@ public interface VcpuSignals {
 
     /** SIPI: a vCPU that waits after INIT starts in real mode at {@code vector << 12}. */
     void startup(int vector);
+
+    /** A vCPU of another node ends the present or next HLT of this one. */
+    default void unhalt() {}
 }

@@ -9,6 +9,7 @@ import io.queztl.emulator.fpu.FloatStatus;
 import io.queztl.emulator.instrumentation.Counters;
 import io.queztl.emulator.instrumentation.UserMode;
 import io.queztl.emulator.mmu.Mmu;
+import io.queztl.emulator.mmu.RemotePages;
 import io.queztl.emulator.nativemode.NativeCpu;
 import io.queztl.emulator.svm.GuestMode;
 import io.queztl.machine.bus.Bus;
@@ -99,6 +100,9 @@ public final class Cpu {
      * is sure.
      */
     public static final int ATTENTION_WRITES = 2048;
+
+    /** Bit of {@link #attention}: another node has claimed a page; see {@link RemotePages}. */
+    public static final int ATTENTION_PAGES = 4096;
 
     /** General registers; see the class comment. */
     public final long[] r = new long[18];
@@ -363,6 +367,9 @@ public final class Cpu {
     /** The counters for user code, if they were requested. */
     public @Nullable UserMode userMode;
 
+    /** Null unless the VM is distributed. */
+    public @Nullable RemotePages remote;
+
     /** Runs user code natively; null if that is off. */
     public @Nullable NativeCpu nativeCpu;
 
@@ -390,13 +397,50 @@ public final class Cpu {
         this.ports = ports;
         this.interrupts = interrupts;
         this.clock = clock;
-        this.cpuid = new CpuidTable(model.cpuid(index, shared.vcpus, Msrs.TSC_HERTZ));
+        this.cpuid = new CpuidTable(model.cpuid(index, shared.topology, Msrs.TSC_HERTZ));
         this.mem = new Mmu(this);
     }
 
     /** True if CPUID reports the feature. */
     public boolean has(Feature feature) {
         return cpuid.has(feature);
+    }
+
+    /**
+     * Precedes code that may block. In a distributed VM, neither the other nodes nor this node's
+     * vCPUs must wait for this one meanwhile.
+     */
+    public void beginWait() {
+        if (remote != null) {
+            shared.exclusive.suspend(this);
+        }
+    }
+
+    /** Ends {@link #beginWait}. */
+    public void endWait() {
+        if (remote != null) {
+            shared.exclusive.resume(this);
+        }
+    }
+
+    /** Reads from a device, which may be on another node or wait for a page. */
+    public long readDevice(Bus bus, long address, int size) {
+        beginWait();
+        try {
+            return bus.read(address, size);
+        } finally {
+            endWait();
+        }
+    }
+
+    /** Writes to a device; see {@link #readDevice}. */
+    public void writeDevice(Bus bus, long address, int size, long value) {
+        beginWait();
+        try {
+            bus.write(address, size, value);
+        } finally {
+            endWait();
+        }
     }
 
     // ---- registers

@@ -1,5 +1,6 @@
 package io.queztl.emulator.cpu;
 
+import io.queztl.emulator.mmu.RemotePages;
 import java.lang.invoke.MethodHandles;
 import java.lang.invoke.VarHandle;
 import java.util.ArrayList;
@@ -20,6 +21,9 @@ import org.jspecify.annotations.Nullable;
  * guest code is one atomic operation on it. Sections queue at a lock, and the other vCPUs are not
  * released while one is queued, so many concurrent sections stop the VM only once. No section can
  * starve a vCPU, because its own vCPU cannot run its next instruction until the queue is empty.
+ *
+ * <p>In a distributed VM this concerns the vCPUs of one node. A vCPU that does not run guest code
+ * is also suspended for the other nodes, so that they can take its pages.
  */
 public final class ExclusiveSection {
     /** Bit of {@link #state}: no vCPU may start to run. Below are the running vCPUs. */
@@ -46,7 +50,10 @@ public final class ExclusiveSection {
 
     private final List<Cpu> cpus = new ArrayList<>();
 
-    /** By vCPU index: the thread that waits to run guest code. */
+    /** The index of the first vCPU. */
+    private int first;
+
+    /** By vCPU: the thread that waits to run guest code. */
     private @Nullable Thread[] waiting = new Thread[0];
 
     private volatile int state;
@@ -59,7 +66,10 @@ public final class ExclusiveSection {
 
     /** Adds a vCPU of the VM, before any runs; in order of their index. */
     public void register(Cpu cpu) {
-        if (cpu.index != cpus.size()) {
+        if (cpus.isEmpty()) {
+            first = cpu.index;
+        }
+        if (cpu.index != first + cpus.size()) {
             throw new IllegalArgumentException("vCPU " + cpu.index + " comes out of order");
         }
         cpus.add(cpu);
@@ -68,7 +78,7 @@ public final class ExclusiveSection {
 
     /** The vCPU of that index, or null. */
     public @Nullable Cpu cpu(int index) {
-        return index >= 0 && index < cpus.size() ? cpus.get(index) : null;
+        return index >= first && index < first + cpus.size() ? cpus.get(index - first) : null;
     }
 
     /** Applies an action to every vCPU; they must all be paused. */
@@ -79,7 +89,41 @@ public final class ExclusiveSection {
     /** The vCPU is about to run guest code; waits while another is alone. */
     public void enter(Cpu cpu) {
         if (cpus.size() > 1 && !tryEnter()) {
+            releasePages(cpu);
             await(cpu);
+        }
+        resumePages(cpu);
+    }
+
+    private static void releasePages(Cpu cpu) {
+        RemotePages remote = cpu.remote;
+        if (remote != null) {
+            remote.suspend();
+        }
+    }
+
+    private static void resumePages(Cpu cpu) {
+        RemotePages remote = cpu.remote;
+        if (remote != null) {
+            remote.resume();
+        }
+    }
+
+    /** As {@link #leave}, but a vCPU that is in a section of its own stays in it. */
+    void suspend(Cpu cpu) {
+        if (owner == cpu) {
+            releasePages(cpu);
+        } else {
+            leave(cpu);
+        }
+    }
+
+    /** Ends {@link #suspend}. */
+    void resume(Cpu cpu) {
+        if (owner == cpu) {
+            resumePages(cpu);
+        } else {
+            enter(cpu);
         }
     }
 
@@ -97,7 +141,7 @@ public final class ExclusiveSection {
 
     private void await(Cpu cpu) {
         // First the name, then the look: end() opens first and then looks for names.
-        WAITING.setVolatile(waiting, cpu.index, Thread.currentThread());
+        WAITING.setVolatile(waiting, cpu.index - first, Thread.currentThread());
         for (int n = 0; !tryEnter(); n++) {
             if (n < SPINS) {
                 Thread.onSpinWait();
@@ -105,11 +149,12 @@ public final class ExclusiveSection {
                 LockSupport.park(this);
             }
         }
-        WAITING.setVolatile(waiting, cpu.index, (Thread) null);
+        WAITING.setVolatile(waiting, cpu.index - first, (Thread) null);
     }
 
     /** The vCPU stopped running guest code. */
     public void leave(Cpu cpu) {
+        releasePages(cpu);
         if (cpus.size() < 2) {
             return;
         }
@@ -141,9 +186,13 @@ public final class ExclusiveSection {
         ownerThread = Thread.currentThread();
         depth = 1;
         int s = (int) STATE.getAndBitwiseOr(this, CLOSED);
-        if ((s & ~CLOSED) == 0) {
-            return;
+        if ((s & ~CLOSED) != 0) {
+            stopOthers(cpu);
         }
+        resumePages(cpu);
+    }
+
+    private void stopOthers(Cpu cpu) {
         for (Cpu other : cpus) {
             if (other != cpu) {
                 other.attend(Cpu.ATTENTION_EXCLUSIVE);
@@ -163,6 +212,7 @@ public final class ExclusiveSection {
         if (cpus.size() < 2 || --depth > 0) {
             return;
         }
+        releasePages(cpu);
         owner = null;
         ownerThread = null;
         boolean last = !turn.hasQueuedThreads();

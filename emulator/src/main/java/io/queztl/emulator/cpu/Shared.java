@@ -6,6 +6,7 @@ import io.queztl.emulator.interpret.CodeCache;
 import io.queztl.emulator.machinecode.CodePageMap;
 import io.queztl.emulator.machinecode.HostCode;
 import io.queztl.machine.bus.Bus;
+import io.queztl.machine.cpu.Topology;
 import io.queztl.machine.memory.GuestMemory;
 import org.jspecify.annotations.Nullable;
 
@@ -29,8 +30,8 @@ public final class Shared {
     /** How guest code is run. */
     public final ExecutionMode mode;
 
-    /** Number of vCPUs. */
-    public final int vcpus;
+    /** All vCPUs of the VM, on any node. */
+    public final Topology topology;
 
     /** What can be seen of all of it. */
     public final Instrumentation sight;
@@ -48,7 +49,7 @@ public final class Shared {
 
     /** Makes the shared part for {@code vcpus} vCPUs that run in a given mode. */
     public Shared(GuestMemory memory, Bus mmio, int vcpus, ExecutionMode mode) {
-        this(memory, mmio, vcpus, mode, new Instrumentation(), true);
+        this(memory, mmio, new Topology(vcpus, 1), mode, new Instrumentation(), true);
     }
 
     /**
@@ -61,14 +62,14 @@ public final class Shared {
     public Shared(
             GuestMemory memory,
             Bus mmio,
-            int vcpus,
+            Topology topology,
             ExecutionMode mode,
             Instrumentation sight,
             boolean exactFlags) {
         this(
                 memory,
                 mmio,
-                vcpus,
+                topology,
                 mode,
                 sight,
                 mode.usesHostCode() ? HostCode.ifPossible(exactFlags) : null);
@@ -78,7 +79,7 @@ public final class Shared {
     private Shared(
             GuestMemory memory,
             Bus mmio,
-            int vcpus,
+            Topology topology,
             ExecutionMode mode,
             Instrumentation sight,
             @Nullable HostCode hostCode) {
@@ -86,8 +87,8 @@ public final class Shared {
         this.mode = mode;
         this.memory = memory;
         this.mmio = mmio;
-        this.vcpus = vcpus;
-        this.smp = keepsOrder(vcpus, System.getProperty("os.arch", ""));
+        this.topology = topology;
+        this.smp = keepsOrder(topology.cpus(), System.getProperty("os.arch", ""));
         this.hostCode = hostCode;
         this.codePages = hostCode == null ? null : new CodePageMap(memory);
         this.codeCache = new CodeCache(this);
@@ -108,6 +109,11 @@ public final class Shared {
      */
     public static Shared forSingleInstructions(GuestMemory memory, Bus mmio, int vcpus) {
         return new Shared(
-                memory, mmio, vcpus, ExecutionMode.INTERPRETER, new Instrumentation(), null);
+                memory,
+                mmio,
+                new Topology(vcpus, 1),
+                ExecutionMode.INTERPRETER,
+                new Instrumentation(),
+                null);
     }
 }

@@ -9,8 +9,10 @@ import io.queztl.emulator.machinecode.CodePageMap;
 import io.queztl.emulator.machinecode.Frame;
 import io.queztl.emulator.machinecode.HostCode;
 import io.queztl.emulator.machinecode.HostRegion;
+import io.queztl.emulator.mmu.RemotePages;
 import io.queztl.machine.memory.GuestMemory;
 import io.queztl.machine.memory.SecondStage;
+import io.queztl.machine.node.PageAccess;
 import java.lang.foreign.MemorySegment;
 import java.util.Arrays;
 import java.util.Comparator;
@@ -241,7 +243,7 @@ public final class CodeCache {
         }
         int first = SecondStage.PAGE_SIZE - ((int) physical & 0xfff);
         int available = Math.min(first, buffer.length - 16);
-        read(physical, buffer, 0, available);
+        read(c, physical, buffer, 0, available);
         Insn[] list = workspace.insns;
         int count = 0;
         int at = 0;
@@ -260,7 +262,7 @@ public final class CodeCache {
                     secondGeneration = generation(second);
                     watch(c, secondPage);
                 }
-                read(secondPage, buffer, available, 15);
+                read(c, secondPage, buffer, available, 15);
                 i = decoder.decode(buffer, at, available + 15, codeSize);
             }
             if (i == null) {
@@ -328,9 +330,13 @@ public final class CodeCache {
         return pages.all();
     }
 
-    private void read(long physical, byte[] target, int start, int bytes) {
+    private void read(Cpu c, long physical, byte[] target, int start, int bytes) {
         long page = shared.memory.secondStage().ramPage(physical);
         if (page >= 0) {
+            RemotePages remote = c.remote;
+            if (remote != null) {
+                remote.need(page, false, PageAccess.NO_ADDRESS);
+            }
             MemorySegment.copy(
                     shared.memory.ram(),
                     GuestMemory.I8,
@@ -340,7 +346,7 @@ public final class CodeCache {
                     bytes);
         } else {
             for (int k = 0; k < bytes; k++) {
-                target[start + k] = (byte) shared.mmio.read(physical + k, 1);
+                target[start + k] = (byte) c.readDevice(shared.mmio, physical + k, 1);
             }
         }
     }

@@ -255,6 +255,7 @@ final class Executors {
         }
         c.shared.exclusive.begin(c);
         try {
+            mem.own(Operands.address(c, n, s, true), s);
             toMemory(c, n, f, b);
         } finally {
             c.shared.exclusive.end(c);

@@ -573,6 +573,9 @@ public final class Interpreter {
         if ((a & Cpu.ATTENTION_EXCLUSIVE) != 0) {
             c.shared.exclusive.pause(c);
         }
+        if ((a & Cpu.ATTENTION_PAGES) != 0) {
+            Objects.requireNonNull(c.remote).poll();
+        }
         if ((a & Cpu.ATTENTION_INIT) != 0) {
             c.unattend(Cpu.ATTENTION_INIT);
             Reset.init(c);

@@ -29,7 +29,7 @@ final class DeviceAccess {
         if (isLocalApic(physical)) {
             return c.interrupts.readRegister((int) physical & 0xfff, size) & Flags.mask(size);
         }
-        return c.shared.mmio.read(physical, size);
+        return c.readDevice(c.shared.mmio, physical, size);
     }
 
     void write(long physical, int size, long value) {
@@ -38,7 +38,7 @@ final class DeviceAccess {
         if (isLocalApic(physical)) {
             c.interrupts.writeRegister((int) physical & 0xfff, size, value);
         } else {
-            c.shared.mmio.write(physical, size, value);
+            c.writeDevice(c.shared.mmio, physical, size, value);
         }
     }
 }

@@ -85,6 +85,9 @@ public final class Mmu {
     /** Changes whenever a linear address may mean another physical one, or rights changed. */
     public int fetchGeneration;
 
+    /** Changes whenever pages may have left for another node; see {@link RemotePages}. */
+    public int suspensions;
+
     /** Where stores are written down before they are made, or null. */
     public @Nullable Journal journal;
 
@@ -169,6 +172,7 @@ public final class Mmu {
                 && now == own
                 && journal == null
                 && !stage.hasAbsentPages()
+                && c.remote == null
                 && !DebugRegisters.enabled(c)
                 && !countsPages();
     }
@@ -482,7 +486,7 @@ public final class Mmu {
         NestedPages pages = nested;
         long address =
                 pages == null ? physical : pages.translate(physical, PageWalker.READ, true, false);
-        return c.shared.memory.isRam(address, 8) ? c.shared.memory.read64(address) : -1;
+        return c.shared.memory.isRam(address, 8) ? walker.entry(address) : -1;
     }
 
     /** Loads the page-directory-pointer entries of PAE paging, which the CPU keeps from then on. */
@@ -511,6 +515,31 @@ public final class Mmu {
         fill(va, access, k);
         if (((va ^ last) & PAGE) != 0) {
             fill(wrap(va, size - 1) & PAGE, access, k);
+        }
+    }
+
+    /**
+     * Prepares a locked access within an exclusive section: in a distributed VM, the load and the
+     * store that follow do not wait, so no other node can come between them.
+     */
+    public void own(long va, int size) {
+        own(va, size, context);
+    }
+
+    void own(long va, int size, int k) {
+        RemotePages remote = c.remote;
+        if (remote == null) {
+            return;
+        }
+        try {
+            for (int attempt = 0, before = suspensions - 1; before != suspensions; attempt++) {
+                before = suspensions;
+                remote.insist(attempt);
+                fill(va, PageWalker.WRITE, k);
+                fill(wrap(va, size - 1), PageWalker.WRITE, k);
+            }
+        } finally {
+            remote.insist(0);
         }
     }
 
@@ -666,6 +695,10 @@ public final class Mmu {
                         k == Translations.USER || k == Translations.USER_ALIGNED,
                         k == Translations.SUPERVISOR_SMAP);
         long page = stage.ramPage(physical);
+        RemotePages remote = c.remote;
+        if (remote != null && page >= 0) {
+            remote.need(page, access == PageWalker.WRITE, va & PAGE);
+        }
         if (page >= 0 && access == PageWalker.WRITE && stage.dirtyLogging()) {
             stage.set(physical, SecondStage.TOUCHED);
         }

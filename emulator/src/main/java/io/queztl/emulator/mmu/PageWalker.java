@@ -4,6 +4,7 @@ import io.queztl.emulator.cpu.Cpu;
 import io.queztl.machine.cpu.CpuModel;
 import io.queztl.machine.memory.GuestMemory;
 import io.queztl.machine.memory.SecondStage;
+import io.queztl.machine.node.PageAccess;
 import java.lang.foreign.ValueLayout;
 import java.lang.invoke.VarHandle;
 import java.nio.ByteOrder;
@@ -308,23 +309,33 @@ final class PageWalker {
         return swap64(physical, old, wanted);
     }
 
-    private long load64(long physical) {
+    /** Returns the offset in RAM of a page table that the vCPU may access now, or -1. */
+    private long page(long physical, boolean write) {
         long page = memory.secondStage().ramPage(physical);
+        RemotePages remote = c.remote;
+        if (remote != null && page >= 0) {
+            remote.need(page, write, PageAccess.NO_ADDRESS);
+        }
+        return page;
+    }
+
+    private long load64(long physical) {
+        long page = page(physical, false);
         return page < 0
-                ? c.shared.mmio.read(physical, 8)
+                ? c.readDevice(c.shared.mmio, physical, 8)
                 : (long) LONGS.getVolatile(memory.ram(), page + (physical & 0xff8));
     }
 
     private int load32(long physical) {
-        long page = memory.secondStage().ramPage(physical);
+        long page = page(physical, false);
         return page < 0
-                ? (int) c.shared.mmio.read(physical, 4)
+                ? (int) c.readDevice(c.shared.mmio, physical, 4)
                 : (int) INTS.getVolatile(memory.ram(), page + (physical & 0xffc));
     }
 
     /** Compare-and-exchange of an entry; returns what was there. */
     private long swap64(long physical, long old, long wanted) {
-        long page = memory.secondStage().ramPage(physical);
+        long page = page(physical, true);
         if (page < 0 || (memory.secondStage().state(physical) & SecondStage.READ_ONLY) != 0) {
             return old;
         }
@@ -341,7 +352,7 @@ final class PageWalker {
     }
 
     private int swap32(long physical, int old, int wanted) {
-        long page = memory.secondStage().ramPage(physical);
+        long page = page(physical, true);
         if (page < 0 || (memory.secondStage().state(physical) & SecondStage.READ_ONLY) != 0) {
             return old;
         }

@@ -64,6 +64,7 @@ public final class SystemAccess {
         }
         c.shared.exclusive.begin(c);
         try {
+            m.own(va, 1, context());
             long old = load(va, 1);
             store(va, 1, old & ~clear | set);
             return (int) old;

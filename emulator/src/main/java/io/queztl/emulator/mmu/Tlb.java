@@ -137,10 +137,8 @@ final class Tlb {
 
     /** Drops the page at a linear address; of a large page all pieces. */
     void flushPage(long linear) {
+        flushSlot(linear);
         int x = Mmu.slot(linear);
-        if (pairs[x] == (linear & Mmu.PAGE)) {
-            drop(x >> 1);
-        }
         int half = (int) (linear >>> 63);
         if (linear < largeLow[half] || linear > largeHigh[half]) {
             return;
@@ -151,6 +149,14 @@ final class Tlb {
             if ((pairs[2 * e] ^ linear) >>> shift[e] == 0) {
                 drop(e);
             }
+        }
+    }
+
+    /** Drops the 4 KiB at a linear address, even if they are a piece of a large page. */
+    void flushSlot(long linear) {
+        int x = Mmu.slot(linear);
+        if (pairs[x] == (linear & Mmu.PAGE)) {
+            drop(x >> 1);
         }
     }
 

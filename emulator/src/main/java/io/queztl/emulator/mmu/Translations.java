@@ -177,6 +177,35 @@ final class Translations {
         }
     }
 
+    /** Drops the translations of data accesses that map to a page of RAM, given by its offset. */
+    void flushData(long page, boolean writesOnly) {
+        flushWrites(page);
+        if (!writesOnly) {
+            for (int k = 0; k < USER_ALIGNED; k++) {
+                reads[k].flushTarget(page);
+            }
+            for (Frame f : present) {
+                f.reads.flushTarget(host + page);
+            }
+        }
+    }
+
+    /** Drops the translations of data accesses to the 4 KiB at a linear address. */
+    void flushDataAt(long linear, boolean writesOnly) {
+        for (int k = 0; k < USER_ALIGNED; k++) {
+            writes[k].flushSlot(linear);
+            if (!writesOnly) {
+                reads[k].flushSlot(linear);
+            }
+        }
+        for (Frame f : present) {
+            f.writes.flushPage(linear);
+            if (!writesOnly) {
+                f.reads.flushPage(linear);
+            }
+        }
+    }
+
     /** See {@link Mmu#refills}. */
     long[] refills() {
         long[] sums = new long[3];

@@ -35,6 +35,7 @@ final class Atomics {
         }
         c.shared.exclusive.begin(c);
         try {
+            mem.own(linear, size);
             long old = mem.load(linear, size);
             mem.store(linear, size, old == expected ? update : old);
             return old;
@@ -63,6 +64,7 @@ final class Atomics {
         }
         c.shared.exclusive.begin(c);
         try {
+            mem.own(linear, size);
             long old = mem.load(linear, size);
             mem.store(linear, size, value);
             return old;
@@ -91,6 +93,7 @@ final class Atomics {
         }
         c.shared.exclusive.begin(c);
         try {
+            mem.own(linear, size);
             long old = mem.load(linear, size);
             mem.store(linear, size, old + value);
             return old;

@@ -46,7 +46,7 @@ public final class Cpuid {
             case 0xb -> {
                 // Behind the last level, too.
                 out[ECX] = out[ECX] & ~0xff | subleaf & 0xff;
-                out[EDX] = c.index;
+                out[EDX] = c.shared.topology.apicId(c.index);
             }
             case 0xd -> {
                 if (subleaf == 0 && found != null) {

@@ -26,9 +26,12 @@ public final class Hypercalls {
             return 0;
         }
         if (number == KICK_CPU) {
-            Cpu target = c.shared.exclusive.cpu((int) c.r[Cpu.RCX]);
+            int apicId = (int) c.r[Cpu.RCX];
+            Cpu target = c.shared.exclusive.cpu(c.shared.topology.indexOf(apicId));
             if (target != null) {
                 kick(target);
+            } else {
+                c.interrupts.unhaltRemote(apicId);
             }
             return 0;
         }
@@ -39,7 +42,7 @@ public final class Hypercalls {
      * Ends the vCPU's HLT or, as the vCPU may be just about to halt, its next one. It also ends a
      * wait in PAUSE.
      */
-    private static void kick(Cpu target) {
+    public static void kick(Cpu target) {
         target.unhalted = true;
         LockSupport.unpark(target.thread);
     }

@@ -21,14 +21,14 @@ public final class InOut {
         IoPermission.check(c, port, size);
         Intercepts.port(c, i, port, size, Intercepts.INPUT);
         c.counters.ports++;
-        c.reg(Cpu.RAX, size, c.ports.read(port, size));
+        c.reg(Cpu.RAX, size, c.readDevice(c.ports, port, size));
     }
 
     private static void out(Cpu c, Insn i, int port, int size) {
         IoPermission.check(c, port, size);
         Intercepts.port(c, i, port, size, 0);
         c.counters.ports++;
-        c.ports.write(port, size, c.reg(Cpu.RAX, size));
+        c.writeDevice(c.ports, port, size, c.reg(Cpu.RAX, size));
     }
 
     /** IN AL, imm8. */
@@ -82,7 +82,7 @@ public final class InOut {
         long linear = Moves.linear(c, Cpu.ES, offset, size, true);
         c.mem.checkWrite(linear, size);
         c.counters.ports++;
-        c.mem.store(linear, size, c.ports.read(port, size));
+        c.mem.store(linear, size, c.readDevice(c.ports, port, size));
         Strings.advance(c, Cpu.RDI, i.addressSize, size);
     }
 
@@ -94,7 +94,7 @@ public final class InOut {
         long offset = Moves.truncate(c.r[Cpu.RSI], i.addressSize);
         long value = c.mem.load(Moves.linear(c, i.segment, offset, size, false), size);
         c.counters.ports++;
-        c.ports.write(port, size, value);
+        c.writeDevice(c.ports, port, size, value);
         Strings.advance(c, Cpu.RSI, i.addressSize, size);
     }
 

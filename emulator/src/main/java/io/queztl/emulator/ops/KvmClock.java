@@ -49,6 +49,15 @@ final class KvmClock {
         if ((value & 1) == 0 || !memory.isRam(page, PAGE_BYTES)) {
             return;
         }
+        c.beginWait();
+        try {
+            writeTime(c, memory, page);
+        } finally {
+            c.endWait();
+        }
+    }
+
+    private static void writeTime(Cpu c, GuestMemory memory, long page) {
         int version = memory.read32(page) & ~1;
         memory.write32(page, version + 1);
         VarHandle.releaseFence();
@@ -71,6 +80,16 @@ final class KvmClock {
             return false;
         }
         c.msrs.others.put(WALL_CLOCK, address);
+        c.beginWait();
+        try {
+            writeDate(c, memory, address);
+        } finally {
+            c.endWait();
+        }
+        return true;
+    }
+
+    private static void writeDate(Cpu c, GuestMemory memory, long address) {
         int version = memory.read32(address) & ~1;
         long boot = c.clock.wallNanos() - c.clock.nanos();
         memory.write32(address, version + 1);
@@ -79,6 +98,5 @@ final class KvmClock {
         memory.write32(address + 8, (int) Math.floorMod(boot, 1_000_000_000L));
         VarHandle.releaseFence();
         memory.write32(address, version + 2);
-        return true;
     }
 }

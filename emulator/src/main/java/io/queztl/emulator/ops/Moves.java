@@ -173,6 +173,9 @@ public final class Moves {
             c.shared.exclusive.begin(c);
         }
         try {
+            if (exclusive) {
+                c.mem.own(linear, 16);
+            }
             long[] r = c.r;
             long low = c.mem.load64(linear);
             long high = c.mem.load64(linear + 8);

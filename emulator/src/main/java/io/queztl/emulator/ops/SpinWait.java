@@ -37,7 +37,9 @@ final class SpinWait {
         if (n < SPINS || n % STRIDE != 0) {
             Thread.onSpinWait();
         } else if (n < YIELDS) {
+            c.beginWait();
             Thread.yield();
+            c.endWait();
         } else {
             sleep(c);
         }

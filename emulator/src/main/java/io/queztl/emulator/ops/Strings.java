@@ -113,9 +113,10 @@ public final class Strings {
             return 0;
         }
         long a = mem.readOffset(from, size);
+        int suspensions = mem.suspensions;
         long b = mem.writeOffset(to, size);
         long code = b < 0 ? mem.writeToCode(to) : -1;
-        if (a < 0 || b < 0 && code < 0) {
+        if (a < 0 || b < 0 && code < 0 || mem.suspensions != suspensions) {
             return 0;
         }
         b = code < 0 ? b : mem.ramOffset(code);
@@ -191,8 +192,9 @@ public final class Strings {
             return 0;
         }
         long first = mem.readOffset(from, size);
+        int suspensions = mem.suspensions;
         long second = mem.readOffset(to, size);
-        if (first < 0 || second < 0) {
+        if (first < 0 || second < 0 || mem.suspensions != suspensions) {
             return 0;
         }
         long k = 0;

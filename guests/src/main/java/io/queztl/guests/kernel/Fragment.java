@@ -24,6 +24,8 @@ public enum Fragment {
     GRAPHICS,
     /** For nodes of a cluster. */
     CLUSTER,
+    /** For guests with NUMA nodes and many vCPUs. */
+    NUMA,
     /** For debugging the kernel. */
     DEBUG,
     /** Replaces {@link #CONTAINERS}, and also drops what a single program does not need. */

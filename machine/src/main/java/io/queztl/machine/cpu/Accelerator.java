@@ -45,4 +45,9 @@ public interface Accelerator {
      * @throws AcceleratorException if the host cannot run them
      */
     VmCpus create(VmParameters parameters);
+
+    /** Returns the most of a guest's RAM that this process holds. */
+    default long residentLimit(long ramBytes) {
+        return ramBytes;
+    }
 }

@@ -121,6 +121,11 @@ public record CpuModel(String name, Set<Feature> features) {
      * @param hertz the frequency of their TSC
      */
     public List<CpuidLeaf> cpuid(int index, int count, long hertz) {
-        return new CpuidLeaves(this, index, count, hertz).list();
+        return cpuid(index, new Topology(count, 1), hertz);
+    }
+
+    /** As {@link #cpuid(int, int, long)}, for a VM that may have several packages. */
+    public List<CpuidLeaf> cpuid(int index, Topology topology, long hertz) {
+        return new CpuidLeaves(this, index, topology, hertz).list();
     }
 }

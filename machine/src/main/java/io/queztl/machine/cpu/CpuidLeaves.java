@@ -48,15 +48,21 @@ final class CpuidLeaves {
     private static final int REPEATED = 0x0183_f3ff;
 
     private final CpuModel model;
-    private final int index;
-    private final int count;
+    private final int apicId;
+    private final int node;
+
+    /** The cores of a package, and the bits of the APIC id that number them. */
+    private final int count, coreBits;
+
     private final long hertz;
     private final List<CpuidLeaf> leaves = new ArrayList<>();
 
-    CpuidLeaves(CpuModel model, int index, int count, long hertz) {
+    CpuidLeaves(CpuModel model, int index, Topology topology, long hertz) {
         this.model = model;
-        this.index = index;
-        this.count = count;
+        apicId = topology.apicId(index);
+        node = topology.nodeOf(index);
+        count = topology.cpusPerNode();
+        coreBits = topology.coreBits();
         this.hertz = hertz;
     }
 
@@ -112,21 +118,16 @@ final class CpuidLeaves {
         add(
                 1,
                 SIGNATURE,
-                (index & 0xff) << 24 | Math.min(count, 255) << 16 | LINE_BYTES / 8 << 8,
+                (apicId & 0xff) << 24 | Math.min(count, 255) << 16 | LINE_BYTES / 8 << 8,
                 features(1, ECX) | HYPERVISOR_BIT,
                 basicFeatures());
         add(6, 1 << 2, 0, 0, 0); // the APIC timer never stops
         add(7, 0, features(7, EBX), features(7, ECX), features(7, EDX));
     }
 
-    /** Bits of the APIC id that number the cores. */
-    private int coreBits() {
-        return 32 - Integer.numberOfLeadingZeros(count - 1);
-    }
-
     private void topology() {
-        add(0xb, 0, 0, 1, 1 << 8, index);
-        add(0xb, 1, coreBits(), count, 2 << 8 | 1, index);
+        add(0xb, 0, 0, 1, 1 << 8, apicId);
+        add(0xb, 1, coreBits, count, 2 << 8 | 1, apicId);
     }
 
     private void stateComponents() {
@@ -190,7 +191,7 @@ final class CpuidLeaves {
                 (model.has(Feature.LA57) ? 57 : 48) << 8 | CpuModel.PHYSICAL_BITS,
                 // WBNOINVD, SSB_NO, BTC_NO; XSAVE always saves the x87 error pointers.
                 features(0x8000_0008, EBX) | 1 << 9 | 1 << 26 | 1 << 29 | 1 << 2,
-                coreBits() << 12 | count - 1,
+                coreBits << 12 | count - 1,
                 0);
         if (model.has(Feature.SVM)) {
             // Revision 1; nested paging, and the address of the next instruction.
@@ -200,7 +201,7 @@ final class CpuidLeaves {
         cache(1, 2, 1, 32, 8, 1);
         cache(2, 3, 2, 1024, 8, 1);
         cache(3, 3, 3, 16384, 16, count);
-        add(0x8000_001e, index, index & 0xff, 0, 0);
+        add(0x8000_001e, apicId, apicId & (1 << coreBits) - 1 & 0xff, node, 0);
         // LFENCE serializes, null selectors clear the base, automatic IBRS, no SRSO.
         add(0x8000_0021, 1 << 2 | 1 << 6 | 1 << 8 | 1 << 29, 0, 0, 0);
     }

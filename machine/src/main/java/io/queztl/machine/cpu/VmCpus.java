@@ -2,8 +2,10 @@ package io.queztl.machine.cpu;
 
 import io.queztl.machine.irq.LocalApics;
 import io.queztl.machine.memory.SecondStage;
+import io.queztl.machine.node.Distribution;
 import java.util.List;
 import java.util.Map;
+import org.jspecify.annotations.Nullable;
 
 /** The CPUs of one VM, with what an accelerator keeps for all of them. */
 public interface VmCpus extends AutoCloseable {
@@ -71,6 +73,11 @@ public interface VmCpus extends AutoCloseable {
      */
     default long childCpuNanos() {
         return 0;
+    }
+
+    /** Returns the VM's other nodes; null if all of it is in this process. */
+    default @Nullable Distribution distribution() {
+        return null;
     }
 
     /** Gives back what the accelerator has for this VM; no vCPU runs any more. */

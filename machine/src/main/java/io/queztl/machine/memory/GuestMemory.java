@@ -46,6 +46,7 @@ public final class GuestMemory implements AutoCloseable {
     private final List<RamRegion> regions;
     private final SecondStage secondStage;
     private final long ramBytes;
+    private volatile @Nullable Pins pins;
     private volatile CodeWatcher codeWatcher = page -> {};
     private volatile MappingWatcher mappingWatcher = (start, length) -> {};
 
@@ -209,14 +210,62 @@ public final class GuestMemory implements AutoCloseable {
         return regions.getLast().ramOffset() + regions.getLast().bytes();
     }
 
+    /** Returns the guest-physical address of an offset in RAM. */
+    public long address(long offset) {
+        RamRegion last = regions.getLast();
+        return offset < last.ramOffset()
+                ? offset
+                : last.guestPhysical() + offset - last.ramOffset();
+    }
+
+    /** Makes the memory that of one node of a distributed VM; before any device works. */
+    public void distribute(Pins owner) {
+        pins = owner;
+    }
+
+    /** Whether pages can be on other nodes. */
+    public boolean isDistributed() {
+        return pins != null;
+    }
+
+    /**
+     * Keeps a range on this node until {@link #unpin}. Code that accesses {@link #ram} by offset
+     * must do so in between.
+     *
+     * @return the offset
+     */
+    public long pin(long offset, long bytes) {
+        Pins owner = pins;
+        if (owner != null && bytes > 0) {
+            owner.pin(offset, bytes);
+        }
+        return offset;
+    }
+
+    /** Ends one {@link #pin} of the same range. */
+    public void unpin(long offset, long bytes) {
+        Pins owner = pins;
+        if (owner != null && bytes > 0) {
+            owner.unpin(offset, bytes);
+        }
+    }
+
+    private long pinAddress(long guestPhysical, long bytes) {
+        return pin(offset(guestPhysical, bytes), bytes);
+    }
+
     /** Copies from guest RAM into {@code target}. */
     public void read(long guestPhysical, byte[] target, int start, int bytes) {
-        MemorySegment.copy(ram, I8, offset(guestPhysical, bytes), target, start, bytes);
+        long at = pinAddress(guestPhysical, bytes);
+        MemorySegment.copy(ram, I8, at, target, start, bytes);
+        unpin(at, bytes);
     }
 
     /** Copies {@code source} into guest RAM. */
     public void write(long guestPhysical, byte[] source, int start, int bytes) {
-        MemorySegment.copy(source, start, ram, I8, offset(guestPhysical, bytes), bytes);
+        long at = pinAddress(guestPhysical, bytes);
+        MemorySegment.copy(source, start, ram, I8, at, bytes);
+        unpin(at, bytes);
         written(guestPhysical, bytes);
     }
 
@@ -231,7 +280,9 @@ public final class GuestMemory implements AutoCloseable {
         if (bytes >= BULK && source.isMapped() && Mmap.available()) {
             Mmap.populate(source, false);
         }
+        long at = pinAddress(guestPhysical, bytes);
         MemorySegment.copy(source, 0, prepare(guestPhysical, bytes), 0, bytes);
+        unpin(at, bytes);
         written(guestPhysical, bytes);
     }
 
@@ -246,7 +297,9 @@ public final class GuestMemory implements AutoCloseable {
 
     /** Fills a range of guest RAM with one byte. */
     public void fill(long guestPhysical, long bytes, byte value) {
-        ram.asSlice(offset(guestPhysical, bytes), bytes).fill(value);
+        long at = pinAddress(guestPhysical, bytes);
+        ram.asSlice(at, bytes).fill(value);
+        unpin(at, bytes);
         written(guestPhysical, bytes);
     }
 
@@ -270,45 +323,65 @@ public final class GuestMemory implements AutoCloseable {
 
     /** Reads 8 bits, zero-extended. */
     public int read8(long guestPhysical) {
-        return ram.get(I8, offset(guestPhysical, 1)) & 0xff;
+        long at = pinAddress(guestPhysical, 1);
+        int value = ram.get(I8, at) & 0xff;
+        unpin(at, 1);
+        return value;
     }
 
     /** Reads 16 bits, zero-extended. */
     public int read16(long guestPhysical) {
-        return ram.get(I16, offset(guestPhysical, 2)) & 0xffff;
+        long at = pinAddress(guestPhysical, 2);
+        int value = ram.get(I16, at) & 0xffff;
+        unpin(at, 2);
+        return value;
     }
 
     /** Reads 32 bits. */
     public int read32(long guestPhysical) {
-        return ram.get(I32, offset(guestPhysical, 4));
+        long at = pinAddress(guestPhysical, 4);
+        int value = ram.get(I32, at);
+        unpin(at, 4);
+        return value;
     }
 
     /** Reads 64 bits. */
     public long read64(long guestPhysical) {
-        return ram.get(I64, offset(guestPhysical, 8));
+        long at = pinAddress(guestPhysical, 8);
+        long value = ram.get(I64, at);
+        unpin(at, 8);
+        return value;
     }
 
     /** Writes 8 bits. */
     public void write8(long guestPhysical, int value) {
-        ram.set(I8, offset(guestPhysical, 1), (byte) value);
+        long at = pinAddress(guestPhysical, 1);
+        ram.set(I8, at, (byte) value);
+        unpin(at, 1);
         written(guestPhysical, 1);
     }
 
     /** Writes 16 bits. */
     public void write16(long guestPhysical, int value) {
-        ram.set(I16, offset(guestPhysical, 2), (short) value);
+        long at = pinAddress(guestPhysical, 2);
+        ram.set(I16, at, (short) value);
+        unpin(at, 2);
         written(guestPhysical, 2);
     }
 
     /** Writes 32 bits. */
     public void write32(long guestPhysical, int value) {
-        ram.set(I32, offset(guestPhysical, 4), value);
+        long at = pinAddress(guestPhysical, 4);
+        ram.set(I32, at, value);
+        unpin(at, 4);
         written(guestPhysical, 4);
     }
 
     /** Writes 64 bits. */
     public void write64(long guestPhysical, long value) {
-        ram.set(I64, offset(guestPhysical, 8), value);
+        long at = pinAddress(guestPhysical, 8);
+        ram.set(I64, at, value);
+        unpin(at, 8);
         written(guestPhysical, 8);
     }
 

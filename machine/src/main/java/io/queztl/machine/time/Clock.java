@@ -20,6 +20,11 @@ public interface Clock {
         return UNKNOWN;
     }
 
+    /** Returns how long the host must wait for a span of this clock's time to pass. */
+    default long hostNanos(long span) {
+        return span;
+    }
+
     /** True while the clock is paused. */
     default boolean paused() {
         return false;

@@ -132,7 +132,7 @@ public final class TimerThread implements Timers, AutoCloseable {
                         busy = true;
                         return first.entry;
                     }
-                    changed.awaitNanos(wait);
+                    changed.awaitNanos(clock.hostNanos(wait));
                 }
             }
         } catch (InterruptedException e) {

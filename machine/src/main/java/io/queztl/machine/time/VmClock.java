@@ -4,16 +4,61 @@ import java.time.Instant;
 import java.util.List;
 import java.util.concurrent.CopyOnWriteArrayList;
 
-/** A {@link Clock} over {@link System#nanoTime()} that can be paused. */
+/** A {@link Clock} over {@link System#nanoTime()} that can be paused, slowed and advanced. */
 public final class VmClock implements Clock {
-    private volatile long offset = System.nanoTime();
+    private volatile long offset;
     private volatile long pausedAt = -1;
     private final List<Runnable> listeners = new CopyOnWriteArrayList<>();
+
+    private final double slowdown;
+
+    /** Whether other nodes advance it, so that nothing may compute it from the host's clock. */
+    private volatile boolean follows;
+
+    /** Creates a clock that runs at the host's rate. */
+    public VmClock() {
+        this(1);
+    }
+
+    /** Creates a clock for which one second takes {@code slowdown} seconds of the host. */
+    public VmClock(double slowdown) {
+        this.slowdown = slowdown;
+        offset = host();
+    }
+
+    private long host() {
+        long now = System.nanoTime();
+        return slowdown == 1 ? now : (long) (now / slowdown);
+    }
 
     @Override
     public long nanos() {
         long p = pausedAt;
-        return p >= 0 ? p : System.nanoTime() - offset;
+        return p >= 0 ? p : host() - offset;
+    }
+
+    @Override
+    public long hostNanos(long span) {
+        return slowdown == 1 ? span : (long) Math.ceil(span * slowdown);
+    }
+
+    /** Allows {@link #advanceTo}; before any vCPU runs. */
+    public void followOthers() {
+        follows = true;
+    }
+
+    /** Sets the clock forward if it shows less than a time that another node has seen. */
+    public void advanceTo(long seen) {
+        if (nanos() >= seen) {
+            return;
+        }
+        synchronized (this) {
+            if (pausedAt >= 0) {
+                pausedAt = Math.max(pausedAt, seen);
+            } else {
+                offset = Math.min(offset, host() - seen);
+            }
+        }
     }
 
     @Override
@@ -24,7 +69,7 @@ public final class VmClock implements Clock {
 
     @Override
     public long behindHost() {
-        return pausedAt >= 0 ? UNKNOWN : offset;
+        return pausedAt >= 0 || slowdown != 1 || follows ? UNKNOWN : offset;
     }
 
     @Override
@@ -45,7 +90,7 @@ public final class VmClock implements Clock {
     /** Stops the time. */
     public synchronized void pause() {
         if (pausedAt < 0) {
-            pausedAt = System.nanoTime() - offset;
+            pausedAt = host() - offset;
         }
     }
 
@@ -55,7 +100,7 @@ public final class VmClock implements Clock {
             if (pausedAt < 0) {
                 return;
             }
-            offset = System.nanoTime() - pausedAt;
+            offset = host() - pausedAt;
             pausedAt = -1;
         }
         listeners.forEach(Runnable::run);

@@ -37,6 +37,9 @@ public final class BootFiles implements AutoCloseable {
     /** A placeholder for the kernel, so that all else is checked before anything is fetched. */
     private static final Path LATER = Path.of("kernel");
 
+    /** What Queztl's own kernel supports without the fragment {@code numa}. */
+    private static final int CPUS_WITHOUT_NUMA = 64;
+
     private final Home home;
     private final VmSpec spec;
     private final StdioMode stdio;
@@ -85,6 +88,7 @@ public final class BootFiles implements AutoCloseable {
     public VmConfig config() throws IOException {
         VmConfig bare = configWithoutFiles();
         warnOfDarkScreen();
+        warnOfFlatKernel();
         return switch (spec.guest()) {
             case Guest.Stock stock -> {
                 devices = devices.withDrivers(home, stock.linux(), progress);
@@ -113,6 +117,19 @@ public final class BootFiles implements AutoCloseable {
                     .println(
                             "queztl: warning: the screen stays black: kernel '%s' was built without the fragment 'graphics'; add --kernel stock."
                                     .formatted(own.name()));
+        }
+    }
+
+    private void warnOfFlatKernel() {
+        if ((spec.nodes() != null || spec.mostCpus() > CPUS_WITHOUT_NUMA)
+                && GuestKernel.linux(spec.guest()) instanceof Guest.Linux linux
+                && GuestKernel.custom(home, linux) instanceof OwnKernel own
+                && !own.has("CONFIG_NUMA")) {
+            stdio.io()
+                    .err()
+                    .println(
+                            "queztl: warning: the guest sees one node and at most %d vCPUs: kernel '%s' was built without the fragment 'numa'; add --kernel stock."
+                                    .formatted(CPUS_WITHOUT_NUMA, own.name()));
         }
     }
 
@@ -153,14 +170,20 @@ public final class BootFiles implements AutoCloseable {
     private VmConfig machine(VmConfig config) {
         return config.withCpus(spec.mostCpus())
                 .withMemory(spec.mostMemory())
+                .withNodes(spec.nodes() == null ? 1 : spec.nodes().count())
+                .withTimeScale(spec.timeScale() == null ? 1 : spec.timeScale())
                 .withCpuModel(spec.cpuModel())
                 .withDebugExit(spec.inspection().debugExit())
                 .withDebugConsole(spec.inspection().debugConsole())
                 .withDevices(devices.all());
     }
 
-    /** Adds to a kernel command line how many of the vCPUs the guest starts with. */
-    private String withMaxCpus(String line) {
+    /** Adds to a kernel command line what the guest must know of its vCPUs. */
+    private String withCpuOptions(String line) {
+        if (spec.nodes() != null && line.contains("console=")) {
+            // The checks of the TSC between packages take the latency of a remote page for a skew.
+            return line + " tsc=reliable";
+        }
         return spec.mostCpus() == spec.cpus() ? line : line + " maxcpus=" + spec.cpus();
     }
 
@@ -176,7 +199,7 @@ public final class BootFiles implements AutoCloseable {
                 machine(VmConfig.of(kernel == null ? LATER : kernel))
                         .withInitrd(initrd)
                         .withCommandLine(
-                                withMaxCpus(
+                                withCpuOptions(
                                         KernelCommandLine.of(
                                                 kernel,
                                                 kernel == null ? linux.append() : append(linux),
@@ -218,7 +241,7 @@ public final class BootFiles implements AutoCloseable {
     private VmConfig stockKernel(Guest.Linux linux) {
         return machine(VmConfig.of(LATER))
                 .withCommandLine(
-                        withMaxCpus(KernelCommandLine.of(null, linux.append(), linux.verbose())))
+                        withCpuOptions(KernelCommandLine.of(null, linux.append(), linux.verbose())))
                 .withUnpackInitrd(linux.unpackInitrd());
     }
 
@@ -255,7 +278,7 @@ public final class BootFiles implements AutoCloseable {
                 machine(VmConfig.of(kernel.kernel()))
                         .withInitrd(kernel.initrd())
                         .withCommandLine(
-                                withMaxCpus(
+                                withCpuOptions(
                                         KernelCommandLine.ofDisk(
                                                 kernel.options(), append(disk.linux()))))
                         .withUnpackInitrd(disk.linux().unpackInitrd());

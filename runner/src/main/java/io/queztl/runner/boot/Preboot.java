@@ -24,6 +24,7 @@ public final class Preboot {
     public static boolean supports(Home home, VmSpec spec) {
         return spec.inspection().isNone()
                 && spec.maximum().isNone()
+                && !spec.isScaled()
                 && switch (spec.guest()) {
                     case Guest.Stock stock ->
                             !stock.linux().verbose()

@@ -89,6 +89,9 @@ public final class ControlService implements ControlServer.Handler {
             case Operation.Traffic _ -> {
                 return reports.traffic();
             }
+            case Operation.Nodes nodes -> {
+                return reports.nodes(nodes.millis());
+            }
             case Operation.Display _ -> {
                 return screen().state();
             }

@@ -79,6 +79,10 @@ public final class ResourceControl {
      */
     Operation.SizeState resize(@Nullable Long cpus, @Nullable Long memoryBytes)
             throws ControlException, InterruptedException {
+        if (config.nodes() > 1 && (cpus != null || memoryBytes != null)) {
+            throw new ControlException(
+                    "a running VM with NUMA nodes cannot be resized; stop it first.");
+        }
         if (cpus != null) {
             hotplug.check(cpus);
         }

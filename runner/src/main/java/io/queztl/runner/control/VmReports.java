@@ -1,14 +1,18 @@
 package io.queztl.runner.control;
 
+import io.queztl.api.control.ControlException;
 import io.queztl.api.control.Operation;
 import io.queztl.api.control.StatisticsReport;
 import io.queztl.machine.compute.ComputeService;
+import io.queztl.machine.node.Distribution;
 import io.queztl.machine.time.TrafficMeter;
 import io.queztl.vmm.builder.VirtualMachine;
+import java.io.IOException;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
+import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
 /** Answers the queries about a running VM: its state, counters and traffic. */
@@ -71,6 +75,24 @@ final class VmReports {
                                     usage.memoryLimit())));
         }
         return new Operation.Counters(sections);
+    }
+
+    /** What the nodes of a distributed VM are doing. */
+    Operation.NodesState nodes(long millis) throws ControlException {
+        Distribution nodes = machine.distribution();
+        if (nodes == null) {
+            throw new ControlException(
+                    "VM '%s' runs on one node, so it has no remote faults; 'queztl stats %s' shows its counters."
+                            .formatted(vm.name(), vm.name()));
+        }
+        try {
+            return new Operation.NodesState(
+                    nodes.activity(
+                            TimeUnit.MILLISECONDS.toNanos(
+                                    Math.clamp(millis, 1, Integer.MAX_VALUE))));
+        } catch (IOException e) {
+            throw new ControlException(e.getMessage() + ".", e);
+        }
     }
 
     /** The traffic of disks and network interfaces. */

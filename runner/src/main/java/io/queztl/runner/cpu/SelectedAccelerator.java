@@ -12,7 +12,9 @@ import io.queztl.emulator.SoftwareAccelerator;
 import io.queztl.emulator.TranslatedCode;
 import io.queztl.machine.cpu.Accelerator;
 import io.queztl.machine.cpu.AcceleratorException;
+import io.queztl.runner.nodes.ClusterNodes;
 import java.io.PrintStream;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /** The accelerator that runs one VM's vCPUs, with the features that only the software CPU has. */
@@ -37,6 +39,15 @@ public final class SelectedAccelerator {
      * @throws CommandException if the host lacks the requested accelerator
      */
     public static SelectedAccelerator of(Home home, VmSpec spec, PrintStream err) {
+        return of(home, spec, err, _ -> {});
+    }
+
+    /**
+     * As {@link #of(Home, VmSpec, PrintStream)}; {@code progress} receives a line for each slow
+     * step.
+     */
+    public static SelectedAccelerator of(
+            Home home, VmSpec spec, PrintStream err, Consumer<String> progress) {
         Instruments instruments = new Instruments(spec.inspection().counters());
         DebugOptions inspection = spec.inspection();
         CacheFolder cache = CacheFolder.of(home);
@@ -63,6 +74,8 @@ public final class SelectedAccelerator {
                 String reason;
                 if (needsSoftware) {
                     reason = "--check, --profile and --dump-region need it";
+                } else if (spec.isScaled()) {
+                    reason = "--nodes, --numa and --time-scale need it";
                 } else if (spec.guest() instanceof Guest.Saved) {
                     reason = "it can emulate the CPU of any snapshot";
                 } else {
@@ -86,7 +99,12 @@ public final class SelectedAccelerator {
             // A system property has an unknown value.
             throw new CommandException(ErrorCode.INVALID_ARGUMENT, e.getMessage() + ".", e);
         }
-        return new SelectedAccelerator(software, software, instruments);
+        return new SelectedAccelerator(
+                spec.members() == 1
+                        ? software
+                        : ClusterNodes.accelerator(home, spec, software, progress),
+                software,
+                instruments);
     }
 
     private static SoftwareAccelerator.Check check(DebugOptions.Check check) {

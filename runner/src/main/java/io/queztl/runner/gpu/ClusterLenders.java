@@ -2,13 +2,13 @@ package io.queztl.runner.gpu;
 
 import io.queztl.api.cluster.GpuLending;
 import io.queztl.api.rpc.RpcClient;
-import io.queztl.api.rpc.RpcConnection;
 import io.queztl.base.CommandException;
 import io.queztl.base.files.Home;
 import io.queztl.base.tls.Identity;
 import io.queztl.base.tls.MutualTls;
 import io.queztl.base.tls.TlsConnection;
 import io.queztl.gpu.opencl.Lenders;
+import io.queztl.runner.lending.Lending;
 import io.queztl.store.cluster.MemberFile;
 import io.queztl.vmm.config.GpuConfig;
 import java.io.IOException;
@@ -39,17 +39,9 @@ public final class ClusterLenders implements Lenders {
         memoryBytes = gpu.memoryBytes();
     }
 
-    private RpcClient daemon() {
-        MutualTls tls = MutualTls.shared(Identity.decode(member.key()));
-        return new RpcClient(
-                home,
-                "this node's daemon",
-                limit -> RpcConnection.over(tls.connect(member.address().rpc(), limit)));
-    }
-
     @Override
     public List<String> nodes() throws IOException {
-        try (RpcClient daemon = daemon()) {
+        try (RpcClient daemon = Lending.daemon(home, member)) {
             return daemon.proxy(GpuLending.class, TIMEOUT).lenders();
         } catch (CommandException e) {
             throw new IOException(e.getMessage(), e);
@@ -58,7 +50,7 @@ public final class ClusterLenders implements Lenders {
 
     @Override
     public Link connect(String node) throws IOException {
-        try (RpcClient daemon = daemon()) {
+        try (RpcClient daemon = Lending.daemon(home, member)) {
             GpuLending.Loan loan =
                     daemon.proxy(GpuLending.class, TIMEOUT).borrow(node, memoryBytes);
             TlsConnection tls =

@@ -93,6 +93,9 @@ public record SourceVm(
             needs.obstacles()
                     .add("a debugging option (--gdb, --trace, --check, --stats, --profile)");
         }
+        if (spec.members() > 1) {
+            needs.obstacles().add("the memory of several nodes (--nodes)");
+        }
         needs.add(TargetSpec.booted(machine), machine.devices());
         disks.addTo(needs);
         needs.streamed().addAll(RunFiles.names(lock.vm()));

@@ -91,7 +91,8 @@ public final class StartContext implements AutoCloseable {
      */
     public VmFactory factory() {
         if (factory == null) {
-            SelectedAccelerator accelerator = SelectedAccelerator.of(home, spec, stdio.io().err());
+            SelectedAccelerator accelerator =
+                    SelectedAccelerator.of(home, spec, stdio.io().err(), progress);
             factory =
                     new VmFactory(home, spec, stdio, vmFolder(), progress, accelerator, networks());
         }

@@ -118,6 +118,7 @@ public final class PoolKey {
                         && pooled(spec.devices()).equals(plain.devices())
                         && spec.inspection().isNone()
                         && spec.maximum().equals(VmSpec.Maximum.NONE)
+                        && !spec.isScaled()
                         && !spec.restarts();
         if (!fits) {
             return null;

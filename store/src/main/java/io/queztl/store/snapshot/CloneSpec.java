@@ -3,6 +3,7 @@ package io.queztl.store.snapshot;
 import io.queztl.api.spec.CloudInit;
 import io.queztl.api.spec.FirstBoot;
 import io.queztl.api.spec.Guest;
+import io.queztl.api.spec.NodeLayout;
 import io.queztl.api.spec.VmSpec;
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
@@ -137,6 +138,11 @@ public final class CloneSpec {
         if (!isSameGuest(definition.guest(), saved.guest())) {
             return "it has another guest or command";
         }
+        if (!Objects.equals(
+                NodeLayout.restoredOn(definition.nodes(), 1),
+                NodeLayout.restoredOn(saved.nodes(), 1))) {
+            return "it has another number of NUMA nodes";
+        }
         if (!hasSameDisks(definition, saved)) {
             return "it has other disks";
         }
@@ -238,7 +244,14 @@ public final class CloneSpec {
         String script =
                 newIdentity == null ? null : CloneIdentity.script(newIdentity, saved, devices);
         Guest guest = new Guest.Saved(folder, definition.guest(), manifest.piped(), script);
-        VmSpec spec = saved.with(definition.name(), guest, devices).with(definition.limits());
+        VmSpec spec =
+                saved.toBuilder()
+                        .name(definition.name())
+                        .guest(guest)
+                        .devices(devices)
+                        .limits(definition.limits())
+                        .nodes(definition.nodes())
+                        .build();
         return definition.accelerator() == saved.accelerator()
                 ? spec
                 : spec.restoredUnder(definition.accelerator());

@@ -2,6 +2,7 @@ package io.queztl.store.snapshot;
 
 import io.queztl.api.RestoreOptions;
 import io.queztl.api.spec.Guest;
+import io.queztl.api.spec.NodeLayout;
 import io.queztl.api.spec.VmSpec;
 import io.queztl.api.spec.VmSpecJson;
 import io.queztl.base.CommandException;
@@ -278,6 +279,12 @@ public record SnapshotManifest(
     /** Returns the manifest with the ports and the accelerator that a restored VM gets. */
     public SnapshotManifest with(RestoreOptions options) {
         VmSpec changed = RestoredPorts.choose(spec, options.ports());
+        if (options.nodes() != null) {
+            changed =
+                    changed.toBuilder()
+                            .nodes(NodeLayout.restoredOn(spec.nodes(), options.nodes()))
+                            .build();
+        }
         if (options.accelerator() != null) {
             changed = changed.restoredUnder(options.accelerator());
         }

@@ -36,7 +36,12 @@ public record VmRun(
     /** Returns whether it has ended for a reason outside the guest. */
     boolean wasInterrupted() {
         return outcome != null
-                && List.of(KILLED_OUTCOME, "stopped", "post-copy failed", "lost a disk")
+                && List.of(
+                                KILLED_OUTCOME,
+                                "stopped",
+                                "post-copy failed",
+                                "lost a disk",
+                                "lost a node")
                         .contains(outcome);
     }
 

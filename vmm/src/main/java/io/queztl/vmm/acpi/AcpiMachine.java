@@ -1,15 +1,18 @@
 package io.queztl.vmm.acpi;
 
+import io.queztl.machine.cpu.Topology;
+
 /**
  * What the ACPI tables say of the machine beyond its fixed layout.
  *
- * @param vcpus number of vCPUs; vCPU n has local APIC id n
+ * @param vcpus number of vCPUs
  * @param serialPorts 16550s present, 0 to 4, from COM1 on
  * @param i8042 whether there is a keyboard controller worth probing (a reset line alone is not)
  * @param hpet whether there is an HPET
  * @param watchdog whether there is a watchdog
  * @param panic whether there is a port to report panics at
  * @param pci which addresses belong to the PCI bus
+ * @param nodes number of NUMA nodes
  */
 public record AcpiMachine(
         int vcpus,
@@ -18,15 +21,25 @@ public record AcpiMachine(
         boolean hpet,
         boolean watchdog,
         boolean panic,
-        PciWindows pci) {
+        PciWindows pci,
+        int nodes) {
     /** A machine without the optional devices, whose addresses are given by us. */
     public AcpiMachine(int vcpus, int serialPorts, boolean i8042, boolean hpet) {
-        this(vcpus, serialPorts, i8042, hpet, false, false, PciWindows.fixed());
+        this(vcpus, serialPorts, i8042, hpet, false, false, PciWindows.fixed(), 1);
     }
 
     /** Returns a copy with these optional devices. */
     public AcpiMachine with(boolean hasWatchdog, boolean hasPanic) {
-        return new AcpiMachine(vcpus, serialPorts, i8042, hpet, hasWatchdog, hasPanic, pci);
+        return new AcpiMachine(vcpus, serialPorts, i8042, hpet, hasWatchdog, hasPanic, pci, nodes);
+    }
+
+    /** Returns a copy with that many NUMA nodes. */
+    public AcpiMachine withNodes(int count) {
+        return new AcpiMachine(vcpus, serialPorts, i8042, hpet, watchdog, panic, pci, count);
+    }
+
+    Topology topology() {
+        return new Topology(vcpus, nodes);
     }
 
     /** The usual machine: COM1, no keyboard, an HPET. */
@@ -36,6 +49,6 @@ public record AcpiMachine(
 
     /** Returns a copy with other PCI address windows. */
     public AcpiMachine withPci(PciWindows windows) {
-        return new AcpiMachine(vcpus, serialPorts, i8042, hpet, watchdog, panic, windows);
+        return new AcpiMachine(vcpus, serialPorts, i8042, hpet, watchdog, panic, windows, nodes);
     }
 }

@@ -1,5 +1,6 @@
 package io.queztl.vmm.acpi;
 
+import io.queztl.machine.cpu.Topology;
 import io.queztl.machine.memory.GuestMemory;
 import io.queztl.vmm.boot.BootException;
 import io.queztl.vmm.layout.Layout;
@@ -49,7 +50,12 @@ public final class AcpiTables {
         long dsdt = at;
         at = put(memory, at, dsdt(machine));
         List<Long> addresses = new ArrayList<>();
-        for (byte[] table : tables(machine, facs, dsdt).values()) {
+        Map<String, byte[]> tables = tables(machine, facs, dsdt);
+        if (machine.nodes() > 1) {
+            tables.put("SRAT", table("SRAT", 3, NumaTables.srat(machine.topology(), memory)));
+            tables.put("SLIT", table("SLIT", 1, NumaTables.slit(machine.nodes())));
+        }
+        for (byte[] table : tables.values()) {
             addresses.add(at);
             at = put(memory, at, table);
         }
@@ -73,7 +79,7 @@ public final class AcpiTables {
     static Map<String, byte[]> tables(AcpiMachine machine, long facs, long dsdt) {
         Map<String, byte[]> tables = new LinkedHashMap<>();
         tables.put("FACP", fadt(machine, facs, dsdt));
-        tables.put("APIC", madt(machine.vcpus()));
+        tables.put("APIC", madt(machine.topology()));
         if (machine.hpet()) {
             tables.put("HPET", hpet());
         }
@@ -211,17 +217,19 @@ public final class AcpiTables {
         w.u8(space).u8(bits).u8(0).u8(access).u64(address);
     }
 
-    private static byte[] madt(int vcpus) {
+    private static byte[] madt(Topology topology) {
+        int vcpus = topology.cpus();
         final int pcatCompatible = 1;
         final int enabled = 1;
         final int activeHighLevel = 1 | 3 << 2;
         final int lint1 = 1;
         ByteWriter w = new ByteWriter().u32(Layout.LOCAL_APIC).u32(pcatCompatible);
-        for (int id = 0; id < vcpus; id++) {
+        for (int index = 0; index < vcpus; index++) {
+            int id = topology.apicId(index);
             if (id < FIRST_X2APIC_ID) {
-                w.u8(0).u8(8).u8(id).u8(id).u32(enabled);
+                w.u8(0).u8(8).u8(index).u8(id).u32(enabled);
             } else {
-                w.u8(9).u8(16).u16(0).u32(id).u32(enabled).u32(id);
+                w.u8(9).u8(16).u16(0).u32(id).u32(enabled).u32(index);
             }
         }
         w.u8(1).u8(12).u8(0).u8(0).u32(Layout.IOAPIC).u32(0);

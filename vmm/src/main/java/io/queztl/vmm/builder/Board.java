@@ -15,12 +15,14 @@ import io.queztl.machine.cpu.VmCpus;
 import io.queztl.machine.cpu.VmParameters;
 import io.queztl.machine.irq.LocalApics;
 import io.queztl.machine.memory.GuestMemory;
+import io.queztl.machine.node.Distribution;
 import io.queztl.machine.time.TimerThread;
 import io.queztl.machine.time.VmClock;
 import io.queztl.vmm.config.VmConfig;
 import io.queztl.vmm.config.VmException;
 import io.queztl.vmm.layout.Layout;
 import io.queztl.vmm.snapshot.MachineState;
+import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.SequencedMap;
@@ -44,7 +46,7 @@ final class Board {
     final Closer closer;
 
     final GuestMemory memory;
-    final VmClock clock = new VmClock();
+    final VmClock clock;
     final TimerThread timers;
     final Bus mmio = new Bus();
     final Bus ports = new Bus();
@@ -118,6 +120,7 @@ final class Board {
         networks = new VmNetworks(finder);
         this.closer = closer;
         this.memory = closer.add(memory);
+        clock = new VmClock(config.timeScale());
         clock.standAt(0);
         timers = closer.add(new TimerThread(clock));
         accelerated =
@@ -129,7 +132,9 @@ final class Board {
                                         ports,
                                         timers,
                                         config.cpus(),
-                                        accelerator.cpuModel(config.cpuModel()))));
+                                        accelerator.cpuModel(config.cpuModel()),
+                                        config.nodes(),
+                                        null)));
         cpus = accelerated.vcpus();
         apics = accelerated.apics();
         pic = new Pic(apics::externalChanged);
@@ -140,6 +145,20 @@ final class Board {
         ports.add(Layout.PIC_MASTER_PORT, 2, pic.master());
         ports.add(Layout.PIC_SLAVE_PORT, 2, pic.slave());
         ports.add(Layout.PIC_ELCR_PORT, 2, pic.edgeLevel());
+    }
+
+    /** Gives the other nodes of a distributed VM their shares of what was loaded into RAM. */
+    void distribute() {
+        if (accelerated.distribution() instanceof Distribution nodes) {
+            try {
+                nodes.start(reason -> end(new Outcome.NodeLost(reason)));
+            } catch (IOException e) {
+                throw new VmException(
+                        VmException.Code.HOST,
+                        "cannot start the VM: %s.".formatted(e.getMessage()),
+                        e);
+            }
+        }
     }
 
     /** All devices are there: what is restored after them is added. */

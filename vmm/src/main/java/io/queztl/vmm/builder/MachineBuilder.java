@@ -140,7 +140,7 @@ public final class MachineBuilder {
         }
         OptionalDevices.check(config);
         HostMemory host = HostMemory.available();
-        if (config.memoryBytes() > host.bytes()) {
+        if (accelerator.residentLimit(config.memoryBytes()) > host.bytes()) {
             throw new VmException(
                     VmException.Code.HOST,
                     "%s %dM of memory, so a guest of %s does not fit; give it less."
@@ -212,7 +212,8 @@ public final class MachineBuilder {
                 new AcpiMachine(config.cpus(), Chipset.SERIAL_PORTS, false, true)
                         .with(
                                 !config.devices(WatchdogConfig.class).isEmpty(),
-                                !config.devices(PanicConfig.class).isEmpty());
+                                !config.devices(PanicConfig.class).isEmpty())
+                        .withNodes(config.nodes());
         if (firmware != null) {
             firmware.watch(board.peripherals.disks());
         } else if (origin == null && incoming == null) {
@@ -230,6 +231,7 @@ public final class MachineBuilder {
             chipset.addDebugConsole("firmware-debug", Layout.FIRMWARE_DEBUG_PORT, firmwareDebug);
         }
         board.complete();
+        board.distribute();
         return new VirtualMachine(board, power::press, accelerator, trace, origin);
     }
 

@@ -45,6 +45,13 @@ public sealed interface Outcome {
      */
     record DiskLost(String reason) implements Outcome {}
 
+    /**
+     * A distributed VM has lost one of its nodes, and with it a part of its memory.
+     *
+     * @param reason an error message that names the node, without a final full stop
+     */
+    record NodeLost(String reason) implements Outcome {}
+
     /** The VM runs in another process now, which has all of its state. */
     record Migrated() implements Outcome {}
 

@@ -3,6 +3,7 @@ package io.queztl.vmm.builder;
 import io.queztl.linux.HostFile;
 import io.queztl.linux.LinuxException;
 import io.queztl.machine.memory.RamFile;
+import io.queztl.machine.node.Distribution;
 import io.queztl.machine.state.Snapshottable;
 import io.queztl.vmm.config.VmException;
 import io.queztl.vmm.snapshot.MachineState;
@@ -147,7 +148,11 @@ final class Saver {
             // Warm up, so that this code does not run for the first time while the machine is
             // paused.
             prepare();
-            Taken taken = save(ram, draft, disks, whenTaken);
+            Distribution nodes = board.accelerated.distribution();
+            Taken taken =
+                    nodes == null
+                            ? save(ram, draft, disks, whenTaken)
+                            : save(nodes, draft, disks, whenTaken);
             PowerOn first = machine.powerOn();
             if (first != null) {
                 first.save(draft);
@@ -200,6 +205,31 @@ final class Saver {
                 settle(ram);
             }
             return new Taken(state, stoodNanos);
+        } finally {
+            ramAtWork.unlock();
+        }
+    }
+
+    /** Saves the memory of all nodes. The machine is paused until they have sent it. */
+    private Taken save(
+            Distribution nodes, SavedMachine.Draft draft, DiskCopies disks, Runnable taken)
+            throws IOException, InterruptedException {
+        ramAtWork.lockInterruptibly();
+        try (HostFile memory = draft.scratchFile()) {
+            stoodNanos = 0;
+            MachineState state;
+            try (Quiesce _ = stand(DEVICE_NANOS)) {
+                checkNotEnded();
+                state = board.state();
+                nodes.copyMemory(memory);
+                disks.begin();
+            }
+            taken.run();
+            machine.flush(VirtualMachine.STOPPED_FLUSH_MILLIS);
+            draft.memory(memory);
+            return new Taken(state, stoodNanos);
+        } catch (LinuxException e) {
+            throw new IOException(e.getMessage(), e);
         } finally {
             ramAtWork.unlock();
         }
@@ -324,7 +354,8 @@ final class Saver {
     /** See {@link VirtualMachine#trim}. */
     void trim() throws InterruptedException {
         RamFile ram = board.memory.file();
-        if (ram == null || !ramAtWork.tryLock()) {
+        // Pages of a distributed VM can arrive while it is paused.
+        if (ram == null || board.memory.isDistributed() || !ramAtWork.tryLock()) {
             return;
         }
         try {

@@ -9,6 +9,7 @@ import io.queztl.machine.compute.ComputeService;
 import io.queztl.machine.cpu.Accelerator;
 import io.queztl.machine.cpu.VmCpus;
 import io.queztl.machine.memory.RamFile;
+import io.queztl.machine.node.Distribution;
 import io.queztl.machine.state.Snapshottable;
 import io.queztl.machine.time.Clock;
 import io.queztl.vmm.config.Limits;
@@ -516,6 +517,11 @@ public final class VirtualMachine implements AutoCloseable {
         return board.accelerated.statistics();
     }
 
+    /** Its other nodes; null unless it is distributed. */
+    public @Nullable Distribution distribution() {
+        return board.accelerated.distribution();
+    }
+
     /** The named networks that it is in. */
     public VmNetworks networks() {
         return board.networks;
@@ -538,6 +544,11 @@ public final class VirtualMachine implements AutoCloseable {
 
     /** Sets that, from now on. */
     public void limit(Limits limits) {
+        if (distribution() != null && limits.limitsCpu()) {
+            throw new VmException(
+                    VmException.Code.CONFIGURATION,
+                    "a VM with --nodes cannot have a CPU limit or CPU shares.");
+        }
         board.limiter.set(limits, vcpus, board.accelerated);
     }
 
@@ -632,6 +643,7 @@ public final class VirtualMachine implements AutoCloseable {
         Outcome outcome = board.exit.getNow(null);
         return outcome instanceof Outcome.Stopped
                 || outcome instanceof Outcome.NoRoom
+                || outcome instanceof Outcome.NodeLost
                 || outcome instanceof Outcome.DiskLost;
     }
 

@@ -100,4 +100,9 @@ public record Limits(
     private static long size(String text) {
         return text.equals("0") ? 0 : MemorySize.parse(text);
     }
+
+    /** Whether it has a limit on CPU time, or a weight. */
+    public boolean limitsCpu() {
+        return cpuPercent != 0 || cpuShares != 0;
+    }
 }

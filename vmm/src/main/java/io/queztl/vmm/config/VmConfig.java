@@ -1,5 +1,6 @@
 package io.queztl.vmm.config;
 
+import io.queztl.machine.cpu.Topology;
 import io.queztl.vmm.boot.BootRequest;
 import io.queztl.vmm.layout.Layout;
 import java.nio.file.Path;
@@ -22,6 +23,8 @@ import org.jspecify.annotations.Nullable;
  * @param debugExit put isa-debug-exit at port 0xf4
  * @param debugConsole put the debug console at port 0xe9
  * @param devices disks and the like; those of a kind in the order of the guest's names for them
+ * @param nodes number of NUMA nodes, each with the same share of vCPUs and RAM
+ * @param timeScale how many seconds of the host one second of the guest takes
  */
 public record VmConfig(
         int cpus,
@@ -34,9 +37,11 @@ public record VmConfig(
         boolean unpackInitrd,
         boolean debugExit,
         boolean debugConsole,
-        List<DeviceConfig> devices) {
+        List<DeviceConfig> devices,
+        int nodes,
+        int timeScale) {
     /** The most vCPUs a VM can have. */
-    public static final int MAX_CPUS = 64;
+    public static final int MAX_CPUS = Topology.MAX_APIC_ID;
 
     /** The least RAM that a guest can begin with, in bytes. */
     public static final long LEAST_MEMORY = Layout.MINIMUM_RAM;
@@ -47,7 +52,11 @@ public record VmConfig(
     /** The CPU model with all that the accelerator has. */
     public static final String DEFAULT_CPU_MODEL = "max";
 
+    /** The most that the guest's time can be slowed. */
+    public static final int MAX_TIME_SCALE = 1000;
+
     private static final int PAGE = 4096;
+    private static final long LEAST_NODE_MEMORY = 64L << 20;
 
     /** Checks everything that can be known without the host and the accelerator. */
     public VmConfig {
@@ -69,6 +78,9 @@ public record VmConfig(
                     "%s of memory is not a multiple of 4K; choose one with --memory."
                             .formatted(MemorySize.format(memoryBytes)));
         }
+        if (nodes != 1) {
+            checkNodes(nodes, cpus, memoryBytes);
+        }
         if ((kernel == null) == (firmware == null)) {
             throw invalid("a VM boots either a kernel or firmware; name one of them.");
         }
@@ -78,6 +90,36 @@ public record VmConfig(
         }
         if (commandLine.indexOf('\0') >= 0) {
             throw invalid("the kernel command line has a NUL character; remove it.");
+        }
+    }
+
+    /**
+     * Checks that vCPUs and RAM can be divided among NUMA nodes.
+     *
+     * @throws VmException if they cannot
+     */
+    public static void checkNodes(int nodes, int cpus, long memoryBytes) {
+        if (nodes < 1 || nodes > Topology.MAX_NODES) {
+            throw invalid("a VM has 1 to %d nodes, not %d.".formatted(Topology.MAX_NODES, nodes));
+        }
+        if (cpus < 1 || cpus % nodes != 0) {
+            throw invalid(
+                    "%d vCPUs cannot be divided equally among %d nodes; give --cpus a multiple of %d."
+                            .formatted(cpus, nodes, nodes));
+        }
+        int highest = new Topology(cpus, nodes).apicId(cpus - 1);
+        if (highest > Topology.MAX_APIC_ID) {
+            throw invalid(
+                    "%d vCPUs on %d nodes need APIC ids up to %d, and the limit is %d; use fewer, or a power of two for each node."
+                            .formatted(cpus, nodes, highest, Topology.MAX_APIC_ID));
+        }
+        if (memoryBytes / nodes < LEAST_NODE_MEMORY) {
+            throw invalid(
+                    "%s of memory is too little for %d nodes; give the guest at least %s with --memory."
+                            .formatted(
+                                    MemorySize.format(memoryBytes),
+                                    nodes,
+                                    MemorySize.format(nodes * LEAST_NODE_MEMORY)));
         }
     }
 
@@ -99,6 +141,16 @@ public record VmConfig(
     /** Returns a copy with another memory size, in bytes. */
     public VmConfig withMemory(long bytes) {
         return change(b -> b.memoryBytes = bytes);
+    }
+
+    /** Returns a copy with that many NUMA nodes; set the vCPUs and the memory first. */
+    public VmConfig withNodes(int count) {
+        return change(b -> b.nodes = count);
+    }
+
+    /** Returns a copy whose time is that many times slower than the host's. */
+    public VmConfig withTimeScale(int factor) {
+        return change(b -> b.timeScale = factor);
     }
 
     /** Returns a copy with another CPU model. */
@@ -175,6 +227,8 @@ public record VmConfig(
         fields.debugExit = debugExit;
         fields.debugConsole = debugConsole;
         fields.devices = devices;
+        fields.nodes = nodes;
+        fields.timeScale = timeScale;
         change.accept(fields);
         return fields.config();
     }
@@ -192,6 +246,8 @@ public record VmConfig(
         private boolean debugExit;
         private boolean debugConsole;
         private List<DeviceConfig> devices = List.of();
+        private int nodes = 1;
+        private int timeScale = 1;
 
         Fields(@Nullable Path kernel, @Nullable FirmwareConfig firmware) {
             this.kernel = kernel;
@@ -210,7 +266,9 @@ public record VmConfig(
                     unpackInitrd,
                     debugExit,
                     debugConsole,
-                    devices);
+                    devices,
+                    nodes,
+                    timeScale);
         }
     }
 }

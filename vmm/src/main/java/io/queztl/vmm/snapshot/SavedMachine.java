@@ -145,6 +145,16 @@ public final class SavedMachine {
             }
         }
 
+        /** Returns an empty file without a name, on the snapshot's file system. */
+        public HostFile scratchFile() throws IOException {
+            Path file = Files.createFile(folder.resolve("scratch"));
+            try {
+                return HostFile.open(file.toString(), false);
+            } finally {
+                Files.delete(file);
+            }
+        }
+
         /** Writes the state of the GPU, which is at rest. */
         public void gpu(ComputeService gpu) throws IOException {
             new SavedGpu(folder).write(gpu);

@@ -32,7 +32,7 @@ final class PendingSignal {
         if (chain.reply() != chain.request() + IN_HEADER || !memory.isRam(address, Long.BYTES)) {
             return false;
         }
-        long flags = memory.ram().get(GuestMemory.I64, memory.offset(address, Long.BYTES));
+        long flags = memory.read64(address);
         return (flags & KNOWN) == (IS_REPLY | WAITING | INTERRUPTED | SENT);
     }
 }

@@ -1,0 +1,2 @@
+/** The members that run the nodes of a distributed VM. */
+package io.queztl.cluster.nodes;

@@ -1,0 +1,65 @@
+package io.queztl.runner.lending;
+
+import io.queztl.api.cluster.NodeAddress;
+import io.queztl.api.rpc.RpcClient;
+import io.queztl.api.rpc.RpcConnection;
+import io.queztl.base.files.Home;
+import io.queztl.base.json.Json;
+import io.queztl.base.json.RecordJson;
+import io.queztl.base.tls.Identity;
+import io.queztl.base.tls.MutualTls;
+import io.queztl.store.cluster.MemberFile;
+import java.io.IOException;
+import java.io.InputStream;
+import java.net.BindException;
+import java.net.InetAddress;
+import java.net.ServerSocket;
+import java.nio.charset.StandardCharsets;
+import java.util.Map;
+
+/** What the two ends of a loan between members have in common. */
+public final class Lending {
+    private static final int MAX_TERMS = 4096;
+
+    private Lending() {}
+
+    /** Returns a client of this node's daemon, for a VM that borrows from other members. */
+    public static RpcClient daemon(Home home, MemberFile member) {
+        MutualTls tls = MutualTls.shared(Identity.decode(member.key()));
+        return new RpcClient(
+                home,
+                "this node's daemon",
+                limit -> RpcConnection.over(tls.connect(member.address().rpc(), limit)));
+    }
+
+    /** Reads what the daemon has written to the standard input of a lent process. */
+    public static <T> T terms(Class<T> type, InputStream in) throws IOException {
+        return parse(type, new String(in.readNBytes(MAX_TERMS), StandardCharsets.UTF_8));
+    }
+
+    /** Reads a record from JSON. */
+    public static <T> T parse(Class<T> type, String json) throws IOException {
+        try {
+            if (Json.parse(json) instanceof Map<?, ?> members) {
+                return RecordJson.PLAIN.read(type, members);
+            }
+            throw new IOException("expected a JSON object");
+        } catch (Json.SyntaxException | RecordJson.ShapeException e) {
+            throw new IOException(e.getMessage(), e);
+        }
+    }
+
+    /** Listens on a free port of a node. */
+    public static ServerSocket listen(NodeAddress node) throws IOException {
+        // From the end, since migrations take the ports from the start.
+        for (int port = node.lastMigrationPort(); ; port--) {
+            try {
+                return new ServerSocket(port, 0, InetAddress.getByName(node.host()));
+            } catch (BindException e) {
+                if (port == node.firstMigrationPort()) {
+                    throw e;
+                }
+            }
+        }
+    }
+}
