@@ -191,6 +191,36 @@ class DistributedVmTest extends ClusterFixture {
 
     @Test
     @LongTest
+    void drainOfAnyOfItsNodes_namesTheVm() throws Exception {
+        node(1).done("run", "-d", "--name", "big", "--nodes", "3");
+        try {
+            cluster()
+                    .await(
+                            "one vCPU on each node",
+                            () ->
+                                    node(1).done("cluster", "status")
+                                                    .lines()
+                                                    .filter(line ->
+                                                            line.matches("node.* 1/\\d+ .*"))
+                                                    .count()
+                                            == 3);
+            for (String node : List.of("node1", "node2", "node3")) {
+                try {
+                    node(1).refused(12, "big stays on " + node, "cluster", "drain", node);
+                } finally {
+                    node(1).done("cluster", "drain", "--undo", node);
+                }
+            }
+        } finally {
+            node(1).done("rm", "-f", "big");
+        }
+        cluster().await("the end on all nodes", () -> otherNodes().isEmpty());
+        node(1).done("cluster", "drain", "node2");
+        node(1).done("cluster", "drain", "--undo", "node2");
+    }
+
+    @Test
+    @LongTest
     void moreNodesThanMembers_areRefused() throws Exception {
         node(1).refused(
                         12,

@@ -16,13 +16,16 @@ public interface NodeLending {
     record Terms(NodeAddress node, String key) {}
 
     /**
-     * Chooses other members, and has each start a process.
+     * What each such process runs of a VM.
      *
-     * @param memoryBytes the most that each process needs for the guest
+     * @param vm the VM's name
+     * @param memoryBytes the most that the process needs for the guest
      */
-    List<Loan> borrow(int count, long memoryBytes, String key)
-            throws IOException, InterruptedException;
+    record Share(String vm, int cpus, long memoryBytes) {}
+
+    /** Chooses other members, and has each start a process. */
+    List<Loan> borrow(int count, Share share, String key) throws IOException, InterruptedException;
 
     /** Starts one such process on this member. */
-    Loan lend(String key) throws IOException;
+    Loan lend(Share share, String key) throws IOException;
 }

@@ -42,7 +42,7 @@ public final class GpuPart implements ClusterPart, GpuLending {
         Terms terms = new Terms(address, Identity.generate().encode(), memoryBytes);
         return new Loan(
                 address.host(),
-                processes.start(QueztlProgram.gpuLender(cluster.home()), terms),
+                processes.start(QueztlProgram.gpuLender(cluster.home()), terms).port(),
                 terms.key());
     }
 

@@ -1,6 +1,7 @@
 package io.queztl.cluster.member;
 
 import io.queztl.api.VmInfo;
+import io.queztl.api.cluster.NodeLending;
 import io.queztl.base.QueztlVersion;
 import io.queztl.base.files.RuntimeFolder;
 import io.queztl.linux.UsableMemory;
@@ -23,12 +24,15 @@ final class Capacity {
     private static final int INTERVALS_WHILE_STARTING = 4;
 
     private final LocalNode local;
+    private final VmShares shares;
     private volatile NodeHealth health;
     private List<VmInfo> vms = List.of();
     private @Nullable FileTime sockets;
     private int intervalsLeft;
+    private int ownCpus;
 
-    Capacity(LocalNode local) {
+    Capacity(LocalNode local, VmShares shares) {
+        this.shares = shares;
         this.local = local;
         health = measure();
     }
@@ -43,6 +47,12 @@ final class Capacity {
         if (--intervalsLeft <= 0 || !changed.equals(sockets)) {
             sockets = changed;
             vms = local.list(false);
+            ownCpus =
+                    vms.stream()
+                            .mapToInt(vm ->
+                                    Objects.requireNonNullElse(vm.cpus(), 0L).intValue()
+                                            / VmShares.nodesOf(local, vm))
+                            .sum();
             boolean starting = vms.stream().anyMatch(vm -> vm.cpus() == null);
             intervalsLeft = starting ? INTERVALS_WHILE_STARTING : INTERVALS_UNTIL_STALE;
         }
@@ -56,9 +66,7 @@ final class Capacity {
         return new NodeHealth(
                 QueztlVersion.TEXT,
                 Runtime.getRuntime().availableProcessors(),
-                vms.stream()
-                        .mapToInt(vm -> Objects.requireNonNullElse(vm.cpus(), 0L).intValue())
-                        .sum(),
+                ownCpus + shares.list().stream().mapToInt(NodeLending.Share::cpus).sum(),
                 memory.totalBytes(),
                 memory.availableBytes(),
                 vms.size());

@@ -28,7 +28,8 @@ public record Cluster(
         RpcServer peerServer,
         Function<String, @Nullable NodeHealth> health,
         double timeScale,
-        Consumer<String> log) {
+        Consumer<String> log,
+        VmShares shares) {
     /** Returns the folders and settings of this node. */
     public Home home() {
         return local.home();

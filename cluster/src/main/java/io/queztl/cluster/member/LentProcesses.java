@@ -21,6 +21,9 @@ public final class LentProcesses {
     private final String what;
     private final Semaphore free = new Semaphore(MAX_PROCESSES);
 
+    /** A process, and the port on which it listens. */
+    public record Started(Process process, int port) {}
+
     /**
      * Creates a starter with a limit of its own.
      *
@@ -41,11 +44,11 @@ public final class LentProcesses {
     }
 
     /**
-     * Starts a process, and returns the port on which it listens.
+     * Starts a process, and waits until it listens.
      *
      * @param terms written to its standard input as JSON
      */
-    public int start(ProcessBuilder program, Record terms) throws IOException {
+    public Started start(ProcessBuilder program, Record terms) throws IOException {
         Process process = start(program);
         try (OutputStream in = process.getOutputStream()) {
             in.write(Json.write(RecordJson.PLAIN.write(terms)).getBytes(StandardCharsets.UTF_8));
@@ -58,7 +61,7 @@ public final class LentProcesses {
                         ErrorCode.HOST_FAILURE,
                         "node '%s' cannot lend %s: %s.".formatted(cluster.self(), what, line));
             }
-            return Integer.parseInt(line);
+            return new Started(process, Integer.parseInt(line));
         }
     }
 

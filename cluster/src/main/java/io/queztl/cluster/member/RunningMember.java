@@ -76,7 +76,8 @@ final class RunningMember implements AutoCloseable {
                         identity,
                         name -> replica.ledger().state().member(name),
                         Duration.ofMillis(Math.round(PEER_MILLIS * timeScale)));
-        capacity = new Capacity(local);
+        VmShares shares = new VmShares();
+        capacity = new Capacity(local, shares);
         heartbeats =
                 new Heartbeats(
                         new Member(file.name(), file.address(), identity.fingerprint(), false),
@@ -103,7 +104,16 @@ final class RunningMember implements AutoCloseable {
         server.add(Heartbeat.HeartbeatService.class, heartbeats);
         server.addOpen(Admission.class, new AdmissionService(node, store));
         cluster =
-                new Cluster(file.name(), local, store, peers, server, this::health, timeScale, log);
+                new Cluster(
+                        file.name(),
+                        local,
+                        store,
+                        peers,
+                        server,
+                        this::health,
+                        timeScale,
+                        log,
+                        shares);
     }
 
     /** Returns whether a member has the key with a fingerprint. */

@@ -6,6 +6,7 @@ import io.queztl.api.VmRef;
 import io.queztl.api.cluster.MigrationOptions;
 import io.queztl.api.cluster.MigrationProgress;
 import io.queztl.api.cluster.MigrationResult;
+import io.queztl.api.cluster.NodeLending;
 import io.queztl.api.control.Operation;
 import io.queztl.base.CommandException;
 import io.queztl.base.DebugLog;
@@ -261,6 +262,11 @@ final class Departures implements MigrationSource {
             residents.add(new Resident(vm.id(), vm.name(), demand));
         }
         return residents;
+    }
+
+    @Override
+    public List<String> sharedVms() {
+        return cluster.shares().list().stream().map(NodeLending.Share::vm).toList();
     }
 
     @Override

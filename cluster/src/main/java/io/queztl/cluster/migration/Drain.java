@@ -91,6 +91,11 @@ final class Drain {
                 }
             }
         }
+        for (String vm : source.sharedVms()) {
+            failed.put(
+                    vm,
+                    "it runs on several nodes, and cannot migrate; stop it, or take a snapshot and restore it.");
+        }
         return new DrainResult(migrated, failed, source.anchoredConnections());
     }
 

@@ -41,6 +41,9 @@ public interface MigrationSource {
     /** Lists the node's VMs, the running ones first. */
     List<Resident> residents() throws IOException;
 
+    /** Returns the names of other members' distributed VMs of which the node runs a share. */
+    List<String> sharedVms();
+
     /** Returns how many connections the node relays for VMs that have left. */
     int anchoredConnections();
 }

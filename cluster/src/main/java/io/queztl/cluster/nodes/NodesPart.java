@@ -38,11 +38,11 @@ public final class NodesPart implements ClusterPart, NodeLending {
     }
 
     @Override
-    public List<Loan> borrow(int count, long memoryBytes, String key)
+    public List<Loan> borrow(int count, Share share, String key)
             throws IOException, InterruptedException {
         List<Callable<Loan>> starts = new ArrayList<>();
-        for (String node : choose(count, memoryBytes)) {
-            starts.add(() -> cluster.peers().service(node, NodeLending.class).lend(key));
+        for (String node : choose(count, share.memoryBytes())) {
+            starts.add(() -> cluster.peers().service(node, NodeLending.class).lend(share, key));
         }
         // If one fails, the other processes end by themselves when nobody connects.
         try (ExecutorService threads = Executors.newVirtualThreadPerTaskExecutor()) {
@@ -98,10 +98,12 @@ public final class NodesPart implements ClusterPart, NodeLending {
     }
 
     @Override
-    public Loan lend(String key) throws IOException {
+    public Loan lend(Share share, String key) throws IOException {
         NodeAddress address = processes.address();
-        int port = processes.start(QueztlProgram.vmNode(cluster.home()), new Terms(address, key));
-        return new Loan(cluster.self(), address.host(), port);
+        LentProcesses.Started started =
+                processes.start(QueztlProgram.vmNode(cluster.home()), new Terms(address, key));
+        cluster.shares().add(share, started.process());
+        return new Loan(cluster.self(), address.host(), started.port());
     }
 
     /** A loan is in no state: it lasts as long as its connections. */

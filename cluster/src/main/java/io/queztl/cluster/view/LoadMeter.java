@@ -1,7 +1,9 @@
 package io.queztl.cluster.view;
 
 import io.queztl.api.VmInfo;
+import io.queztl.api.cluster.NodeLending;
 import io.queztl.cluster.member.Cluster;
+import io.queztl.cluster.member.VmShares;
 import io.queztl.cluster.scheduler.Demand;
 import io.queztl.cluster.scheduler.NodeLoad;
 import io.queztl.cluster.state.VmRecord;
@@ -31,10 +33,13 @@ final class LoadMeter {
         Map<String, VmRecord> records = cluster.store().current().vms();
         // The host's free memory does not show what these VMs are about to use.
         Map<String, Demand> expected = new HashMap<>(starting);
+
         long cpus = 0;
         long memory = 0;
         for (StoredVm vm : cluster.local().store().unsorted()) {
+
             VmRecord record = records.get(vm.id());
+
             if (record != null && vm.running()) {
                 expected.put(vm.id(), demand(record));
             } else if (record != null && !starting.containsKey(vm.id()) && vm.run() == null) {
@@ -55,9 +60,14 @@ final class LoadMeter {
         for (VmInfo vm : running) {
             if (vm.cpus() != null && vm.memoryBytes() != null) {
                 expected.remove(vm.key());
-                cpus += vm.cpus();
-                memory += vm.memoryBytes();
+                int nodes = VmShares.nodesOf(cluster.local(), vm);
+                cpus += vm.cpus() / nodes;
+                memory += vm.memoryBytes() / nodes;
             }
+        }
+        for (NodeLending.Share share : cluster.shares().list()) {
+            cpus += share.cpus();
+            memory += share.memoryBytes();
         }
         UsableMemory usable = UsableMemory.measure();
         NodeLoad load =

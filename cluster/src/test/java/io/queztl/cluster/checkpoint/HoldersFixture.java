@@ -11,6 +11,7 @@ import io.queztl.cluster.content.ContentPeer;
 import io.queztl.cluster.content.ContentReceiver;
 import io.queztl.cluster.member.Cluster;
 import io.queztl.cluster.member.NodeHealth;
+import io.queztl.cluster.member.VmShares;
 import io.queztl.cluster.peer.LocalListener;
 import io.queztl.cluster.peer.Peers;
 import io.queztl.cluster.state.Member;
@@ -84,7 +85,16 @@ abstract class HoldersFixture {
                     node -> requireNonNull(daemons.get(node)).listener == null ? null : alive;
             part =
                     new CheckpointPart(
-                            new Cluster(name, local, store, this, server, health, 1, log::add));
+                            new Cluster(
+                                    name,
+                                    local,
+                                    store,
+                                    this,
+                                    server,
+                                    health,
+                                    1,
+                                    log::add,
+                                    new VmShares()));
             listener = LocalListener.open(home, server);
         }
 

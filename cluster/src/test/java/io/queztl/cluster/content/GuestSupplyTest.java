@@ -12,6 +12,7 @@ import io.queztl.base.files.CacheFolder;
 import io.queztl.base.files.DataFolder;
 import io.queztl.base.files.Home;
 import io.queztl.cluster.member.Cluster;
+import io.queztl.cluster.member.VmShares;
 import io.queztl.cluster.peer.Peers;
 import io.queztl.cluster.state.MemoryStore;
 import io.queztl.guests.kernel.KernelStore;
@@ -76,7 +77,8 @@ final class GuestSupplyTest {
                                 new RpcServer(first),
                                 _ -> null,
                                 1,
-                                _ -> {}));
+                                _ -> {},
+                                new VmShares()));
     }
 
     private VmSpec supply(Guest guest, TransferMeter meter) throws Exception {

@@ -64,6 +64,11 @@ final class DrainTest {
         }
 
         @Override
+        public List<String> sharedVms() {
+            return List.of();
+        }
+
+        @Override
         public int anchoredConnections() {
             return 3;
         }

@@ -19,6 +19,7 @@ import io.queztl.base.ErrorCode;
 import io.queztl.base.files.Home;
 import io.queztl.cluster.member.Cluster;
 import io.queztl.cluster.member.NodeHealth;
+import io.queztl.cluster.member.VmShares;
 import io.queztl.cluster.peer.LocalListener;
 import io.queztl.cluster.peer.Peers;
 import io.queztl.cluster.state.Member;
@@ -120,7 +121,8 @@ abstract class ViewFixture {
                                                     ? alive
                                                     : null,
                                     timeScale,
-                                    log::add));
+                                    log::add,
+                                    new VmShares()));
             RpcServer commands = new RpcServer(local.home());
             commands.add(Node.class, daemon());
             open.add(LocalListener.open(local.home(), commands));

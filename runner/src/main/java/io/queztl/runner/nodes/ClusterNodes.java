@@ -129,9 +129,14 @@ public final class ClusterNodes implements DistributedAccelerator.Connector {
 
     private List<NodeLending.Loan> borrow(Identity key) throws IOException, InterruptedException {
         long memory = DistributedAccelerator.residentLimit(spec.memoryBytes(), spec.members());
+        NodeLending.Share share =
+                new NodeLending.Share(
+                        Objects.requireNonNullElse(spec.name(), "(unnamed)"),
+                        spec.cpus() / spec.members(),
+                        memory);
         try (RpcClient daemon = Lending.daemon(home, member)) {
             return daemon.proxy(NodeLending.class, NodeConnection.PATIENCE)
-                    .borrow(spec.members() - 1, memory, key.encode());
+                    .borrow(spec.members() - 1, share, key.encode());
         }
     }
 
