@@ -166,6 +166,8 @@ final class GrubMenu {
         options = "";
         initrds = List.of();
         variables.put("chosen", entry.title);
+        // Ubuntu's entries boot without their initrd, and with it only after that has failed.
+        variables.put("initrdfail", "1");
         run(entry.body);
         variables.clear();
         variables.putAll(kept);

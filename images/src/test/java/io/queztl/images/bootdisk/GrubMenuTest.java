@@ -71,6 +71,24 @@ class GrubMenuTest {
     }
 
     @Test
+    void entryThatFirstTriesWithoutItsInitrd_getsTheInitrd() throws Exception {
+        String menu =
+                """
+                menuentry 'Cloud' {
+                  if [ "${initrdfail}" = 1 ]; then
+                    linux /boot/vmlinuz-1 ro
+                    initrd /boot/initrd.img-1
+                  else
+                    linux /boot/vmlinuz-1 ro panic=-1
+                  fi
+                  initrdfail
+                }
+                """;
+        assertThat(find(script(HEADER + menu)).getFirst().initrds())
+                .containsExactly("/boot/initrd.img-1");
+    }
+
+    @Test
     void firstEntry_isTheDefault() throws Exception {
         List<InstalledKernel> found = find(script(HEADER + MENU));
         assertThat(found)
