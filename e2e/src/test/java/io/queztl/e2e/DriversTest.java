@@ -56,7 +56,10 @@ class DriversTest {
 
     @Test
     void everyDevice_hasItsDriver() throws Exception {
-        assertThat(Queztl.run(arguments(folder, LOOK).toArray(String[]::new)))
-                .isEqualTo(new Queztl.Result(0, ALL_THERE, ""));
+        assertThat(
+                        Queztl.run(
+                                arguments(folder, LOOK + "cat /sys/class/dmi/id/sys_vendor")
+                                        .toArray(String[]::new)))
+                .isEqualTo(new Queztl.Result(0, ALL_THERE + "Queztl\n", ""));
     }
 }

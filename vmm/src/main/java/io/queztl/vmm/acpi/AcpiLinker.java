@@ -41,6 +41,7 @@ public record AcpiLinker(byte[] tables, byte[] rsdp, byte[] script) {
     private static final int FADT_DSDT = 40;
     private static final int FADT_LONG_DSDT = 140;
     private static final int RSDP_CHECKSUM = 8;
+    private static final int RSDP_RSDT = 16;
     private static final int RSDP_SHORT = 20;
     private static final int RSDP_XSDT = 24;
     private static final int RSDP_LONG_CHECKSUM = 32;
@@ -65,13 +66,10 @@ public record AcpiLinker(byte[] tables, byte[] rsdp, byte[] script) {
                 script.add(checksum(TABLES_FILE, at + CHECKSUM, at, table.length));
             }
         }
-        byte[] xsdt = AcpiTables.xsdt(places);
-        int at = append(blob, xsdt);
-        for (int i = 0; i < places.size(); i++) {
-            script.add(pointer(TABLES_FILE, at + HEADER + i * 8, 8));
-        }
-        script.add(checksum(TABLES_FILE, at + CHECKSUM, at, xsdt.length));
-        byte[] rsdp = AcpiTables.rsdp(at);
+        int xsdt = appendList(blob, script, AcpiTables.xsdt(places), Long.BYTES);
+        int rsdt = appendList(blob, script, AcpiTables.rsdt(places), Integer.BYTES);
+        byte[] rsdp = AcpiTables.rsdp(rsdt, xsdt);
+        script.add(pointer(RSDP_FILE, RSDP_RSDT, 4));
         script.add(pointer(RSDP_FILE, RSDP_XSDT, 8));
         script.add(checksum(RSDP_FILE, RSDP_CHECKSUM, 0, RSDP_SHORT));
         script.add(checksum(RSDP_FILE, RSDP_LONG_CHECKSUM, 0, rsdp.length));
@@ -82,6 +80,17 @@ public record AcpiLinker(byte[] tables, byte[] rsdp, byte[] script) {
         ByteArrayOutputStream commands = new ByteArrayOutputStream();
         script.forEach(commands::writeBytes);
         return new AcpiLinker(tables, rsdp, commands.toByteArray());
+    }
+
+    /** Appends a table that lists addresses, and the commands that relocate them. */
+    private static int appendList(
+            ByteArrayOutputStream blob, List<byte[]> script, byte[] table, int addressBytes) {
+        int at = append(blob, table);
+        for (int entry = HEADER; entry < table.length; entry += addressBytes) {
+            script.add(pointer(TABLES_FILE, at + entry, addressBytes));
+        }
+        script.add(checksum(TABLES_FILE, at + CHECKSUM, at, table.length));
+        return at;
     }
 
     /** Firmware may count what is in the checksum's place: it must be 0. */

@@ -60,13 +60,14 @@ public final class AcpiTables {
             at = put(memory, at, table);
         }
         long xsdt = at;
-        put(memory, at, xsdt(addresses));
-        memory.write(Layout.ACPI_TABLES, rsdp(xsdt));
+        long rsdt = put(memory, xsdt, xsdt(addresses));
+        put(memory, rsdt, rsdt(addresses));
+        memory.write(Layout.ACPI_TABLES, rsdp(rsdt, xsdt));
         return Layout.ACPI_TABLES;
     }
 
     private static long put(GuestMemory memory, long at, byte[] table) {
-        if (table.length > Layout.SEGMENT_MINIMUM - at) {
+        if (table.length > Layout.SMBIOS - at) {
             throw new BootException(
                     BootException.Code.TOO_MANY,
                     "the ACPI tables do not fit below 1 MiB: use fewer vCPUs");
@@ -113,7 +114,7 @@ public final class AcpiTables {
         return table;
     }
 
-    private static byte checksum(byte[] bytes, int length) {
+    static byte checksum(byte[] bytes, int length) {
         int sum = 0;
         for (int i = 0; i < length; i++) {
             sum += bytes[i];
@@ -121,14 +122,14 @@ public final class AcpiTables {
         return (byte) -sum;
     }
 
-    static byte[] rsdp(long xsdt) {
+    static byte[] rsdp(long rsdt, long xsdt) {
         byte[] rsdp =
                 new ByteWriter()
                         .ascii("RSD PTR ")
                         .u8(0)
                         .ascii(OEM_ID)
                         .u8(2)
-                        .u32(0) // no RSDT
+                        .u32(rsdt)
                         .u32(RSDP_BYTES)
                         .u64(xsdt)
                         .zeros(4)
@@ -142,6 +143,13 @@ public final class AcpiTables {
         ByteWriter w = new ByteWriter();
         tables.forEach(w::u64);
         return table("XSDT", 1, w.toBytes());
+    }
+
+    /** The XSDT's list with 32-bit addresses, for guests that know only ACPI 1.0. */
+    static byte[] rsdt(List<Long> tables) {
+        ByteWriter w = new ByteWriter();
+        tables.forEach(w::u32);
+        return table("RSDT", 1, w.toBytes());
     }
 
     static byte[] facs() {

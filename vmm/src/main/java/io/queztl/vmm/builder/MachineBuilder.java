@@ -14,6 +14,7 @@ import io.queztl.machine.memory.Backing;
 import io.queztl.machine.memory.GuestMemory;
 import io.queztl.vmm.acpi.AcpiMachine;
 import io.queztl.vmm.acpi.AcpiTables;
+import io.queztl.vmm.acpi.Smbios;
 import io.queztl.vmm.boot.BootEntry;
 import io.queztl.vmm.boot.BootLoader;
 import io.queztl.vmm.config.FirmwareConfig;
@@ -273,6 +274,7 @@ public final class MachineBuilder {
 
     private void load(AcpiMachine machine, Board board) {
         long rsdp = AcpiTables.write(board.memory, machine);
+        Smbios.write(board.memory);
         BootEntry entry = BootLoader.load(config.bootRequest().withRsdp(rsdp), board.memory);
         Vcpu boot = board.cpus.getFirst();
         boot.restore(entry.toCpuState(boot.state()));

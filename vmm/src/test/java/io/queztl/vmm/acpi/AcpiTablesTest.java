@@ -52,6 +52,24 @@ class AcpiTablesTest {
     }
 
     @Test
+    void rsdt_listsTheTablesOfTheXsdt() {
+        try (GuestMemory memory = new GuestMemory(RAM)) {
+            long rsdp = AcpiTables.write(memory, AcpiMachine.of(2));
+            long rsdt = memory.read32(rsdp + 16);
+            long xsdt = memory.read64(rsdp + 24);
+            int count = (memory.read32(xsdt + 4) - 36) / 8;
+            byte[] table = new byte[memory.read32(rsdt + 4)];
+            memory.read(rsdt, table, 0, table.length);
+            assertThat(table).hasSize(36 + 4 * count).startsWith('R', 'S', 'D', 'T');
+            assertThat(sum(table, table.length)).isZero();
+            for (long i = 0; i < count; i++) {
+                assertThat((long) memory.read32(rsdt + 36 + 4 * i))
+                        .isEqualTo(memory.read64(xsdt + 36 + 8 * i));
+            }
+        }
+    }
+
+    @Test
     void madt_namesEveryVcpuOnce() {
         try (GuestMemory memory = new GuestMemory(RAM)) {
             byte[] madt = Objects.requireNonNull(find(memory, 300).get("APIC"));
