@@ -7,6 +7,7 @@ import io.queztl.base.files.Home;
 import io.queztl.base.files.RuntimeFolder;
 import io.queztl.base.process.HostProgram;
 import io.queztl.base.process.HostSupport;
+import io.queztl.guests.debian.DebianHost;
 import io.queztl.guests.stock.StockGuest;
 import io.queztl.runner.cpu.HostKvm;
 import io.queztl.runner.cpu.SelectedAccelerator;
@@ -15,7 +16,6 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Locale;
 
 /** Checks what VMs need from this host. */
 public final class Doctor {
@@ -67,16 +67,14 @@ public final class Doctor {
     }
 
     private void java() {
-        String processor = System.getProperty("os.arch", "").toLowerCase(Locale.ROOT);
-        boolean fast = processor.equals("amd64") || processor.equals("x86_64");
+        String problem = SelectedAccelerator.machineCodeProblem();
         add(State.GOOD, "Java", Runtime.version() + " in " + System.getProperty("java.home"));
         add(
-                fast ? State.GOOD : State.LACKING,
+                problem == null ? State.GOOD : State.LACKING,
                 "software CPU",
-                fast
+                problem == null
                         ? "hot code becomes machine code"
-                        : "hot code becomes bytecode, which is slower, since this host is "
-                                + processor);
+                        : "hot code becomes bytecode, which is slower, since " + problem);
     }
 
     private void folders() {
@@ -141,6 +139,10 @@ public final class Doctor {
     private void debian() {
         if (!isInstalled("apt-get")) {
             add(State.LACKING, "run debian", "apt-get is missing, so it cannot be built");
+            return;
+        }
+        if (DebianHost.problem() instanceof String problem) {
+            add(State.LACKING, "run debian", problem);
             return;
         }
         boolean root = "root".equals(System.getProperty("user.name"));

@@ -91,6 +91,11 @@ public final class SoftwareAccelerator implements Accelerator {
                 });
     }
 
+    /** Returns why hot code becomes bytecode and not machine code on this host, or null. */
+    public static @Nullable String machineCodeProblem() {
+        return HostCode.problem();
+    }
+
     /** Returns why user code cannot run natively in this process's VMs, or null if it can. */
     public static @Nullable String nativeModeProblem() {
         try {

@@ -85,7 +85,7 @@ public final class HostCode {
      * @param exactFlags see {@link RegionWriter}
      */
     public static @Nullable HostCode ifPossible(boolean exactFlags) {
-        if (!HOST.contains(Feature.AVX) || !HOST.contains(Feature.CMOV)) {
+        if (!hasInstructions()) {
             return null;
         }
         try {
@@ -94,6 +94,18 @@ public final class HostCode {
         } catch (LinuxException e) {
             return null;
         }
+    }
+
+    private static boolean hasInstructions() {
+        return HOST.contains(Feature.AVX) && HOST.contains(Feature.CMOV);
+    }
+
+    /** Returns why this host cannot run translated machine code, or null if it can. */
+    public static @Nullable String problem() {
+        if (!hasInstructions()) {
+            return "this host's CPU is not x86-64 with AVX";
+        }
+        return ifPossible(false) == null ? "this host does not allow executable memory" : null;
     }
 
     /** Finds out what the host can do, which takes a while the first time. */

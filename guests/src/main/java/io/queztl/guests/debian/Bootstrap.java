@@ -80,6 +80,10 @@ final class Bootstrap {
      * @throws CommandException if the build fails
      */
     void into(FileTree tree) throws IOException {
+        if (DebianHost.problem() instanceof String problem) {
+            throw new CommandException(
+                    ErrorCode.HOST_FAILURE, "cannot build Debian: " + problem + ".");
+        }
         Process process = start();
         // Where mmdebstrap assembles the system.
         Path work = Path.of(home.environment().getOrDefault("TMPDIR", "/tmp"));

@@ -144,6 +144,11 @@ public final class SelectedAccelerator {
         return SoftwareAccelerator.nativeModeProblem();
     }
 
+    /** Returns why hot code becomes bytecode and not machine code on this host, or null. */
+    public static @Nullable String machineCodeProblem() {
+        return SoftwareAccelerator.machineCodeProblem();
+    }
+
     /** The VM's machine code, if the accelerator makes any. */
     public @Nullable TranslatedCode translatedCode() {
         return software == null ? null : software.translatedCode();
