@@ -7,6 +7,7 @@ import io.queztl.api.spec.DnsSettings;
 import io.queztl.api.spec.FirstBoot;
 import io.queztl.api.spec.Guest;
 import io.queztl.api.spec.ImageOverrides;
+import io.queztl.api.spec.NodeLayout;
 import io.queztl.api.spec.ProcessSettings;
 import io.queztl.api.spec.RelaySettings;
 import io.queztl.api.spec.VmSpec;
@@ -63,7 +64,11 @@ public final class HostAccess {
     static {
         harmless(
                 VmSpec.class,
-                "name guest cpus memoryBytes cpuModel accelerator devices mounts patience tty interactive restarts inspection limits maximum");
+                "name guest cpus memoryBytes cpuModel accelerator devices mounts patience tty interactive restarts inspection limits maximum nodes timeScale");
+        checked(
+                NodeLayout.class,
+                "count transport",
+                layout -> layout.transport() == null ? null : "other members of the cluster");
         harmless(VmSpec.Maximum.class, "cpus memoryBytes");
         harmless(Limits.class, "cpuPercent diskBytes diskOperations netBytes cpuShares");
         checked(
