@@ -45,6 +45,7 @@ grub-mkimage grub-common
 /usr/lib/grub/i386-pc/boot.img grub-pc-bin
 /usr/lib/grub/x86_64-efi/linux.mod grub-efi-amd64-bin
 mformat mtools
+xorriso xorriso
 /usr/share/seabios/bios-256k.bin seabios
 /usr/share/OVMF/OVMF_VARS_4M.fd ovmf
 ip iproute2

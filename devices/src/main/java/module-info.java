@@ -31,5 +31,6 @@ module io.queztl.devices {
     exports io.queztl.devices.virtio.net;
     exports io.queztl.devices.virtio.console;
     exports io.queztl.devices.virtio.rng;
+    exports io.queztl.devices.virtio.scsi;
     exports io.queztl.devices.virtio.vsock;
 }

@@ -8,7 +8,9 @@ import java.io.RandomAccessFile;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.HexFormat;
+import java.util.List;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
@@ -73,6 +75,28 @@ class FirmwareTest {
         String variables = folder + "/vars";
         assertThat(Queztl.refused(2, "--firmware", "seabios", "--firmware-vars", variables))
                 .contains("no variable store");
+    }
+
+    private void bootDisc(String by, String... options) throws Exception {
+        GrubDisk.require();
+        Path empty = Files.write(folder.resolve("empty.raw"), new byte[DISK]);
+        List<String> line = new ArrayList<>(List.of("run", "--disk", empty.toString()));
+        line.addAll(List.of("--cdrom", GrubDisk.disc(folder).toString()));
+        line.addAll(List.of(options));
+        Queztl.Result result = Queztl.run(line.toArray(String[]::new));
+        assertThat(result.out()).contains(GrubDisk.MARKER + by);
+        assertThat(result.status()).as(result.err()).isZero();
+    }
+
+    @Test
+    void cdrom_bootsByBios_whenTheDiskIsEmpty() throws Exception {
+        bootDisc("bios", "--firmware", "seabios");
+    }
+
+    @Test
+    @LongTest
+    void cdrom_bootsByUefi_whenNoFirmwareIsNamed() throws Exception {
+        bootDisc("uefi");
     }
 
     /** GRUB from the disk loads Debian's kernel from the disk. */

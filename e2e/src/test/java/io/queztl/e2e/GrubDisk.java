@@ -99,6 +99,20 @@ final class GrubDisk {
         return disk;
     }
 
+    /** Returns an ISO image of the same guest, with El Torito images for BIOS and UEFI. */
+    static Path disc(Path folder) throws IOException, InterruptedException {
+        Prerequisites.require(Files.exists(Tool.find("xorriso")), "xorriso is not installed");
+        StockGuest stock = StockGuest.obtain(CacheFolder.of(new Home(System.getenv())), _ -> {});
+        Path tree = folder.resolve("tree");
+        Files.createDirectories(tree.resolve("boot/grub"));
+        Files.writeString(tree.resolve("boot/grub/grub.cfg"), CONFIGURATION);
+        Files.copy(stock.kernel(), tree.resolve("vmlinuz"));
+        writeInitrd(tree.resolve("initrd"), stock.busybox());
+        Path disc = folder.resolve("grub.iso");
+        Tool.run("grub-mkrescue", "--locales=", "--fonts=", "-o", disc.toString(), tree.toString());
+        return disc;
+    }
+
     /** Returns a disk whose GRUB waits in a menu on the firmware's console. */
     static Path withMenu(Path folder) throws IOException, InterruptedException {
         Path disk = folder.resolve("grub.raw");

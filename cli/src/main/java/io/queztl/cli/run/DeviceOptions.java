@@ -40,6 +40,10 @@ final class DeviceOptions {
         return shares.hasVolumes();
     }
 
+    boolean hasDisc() {
+        return disks.hasDisc();
+    }
+
     /** Whether the ports that the image exposes are published. */
     boolean publishesAll() {
         return network.publishesAll();

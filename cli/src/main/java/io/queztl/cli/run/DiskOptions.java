@@ -7,6 +7,7 @@ import io.queztl.vmm.builder.DiskWatch;
 import io.queztl.vmm.config.DiskConfig;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Option;
 
@@ -23,6 +24,13 @@ final class DiskOptions {
     private List<String> disks = new ArrayList<>();
 
     @Option(
+            names = "--cdrom",
+            paramLabel = "FILE.iso",
+            description =
+                    "a CD-ROM drive; repeatable; with no other guest named, OVMF boots it unless a disk is bootable")
+    private List<String> discs = new ArrayList<>();
+
+    @Option(
             names = "--disk-full",
             paramLabel = "wait|error|SECONDS",
             description =
@@ -36,7 +44,14 @@ final class DiskOptions {
 
     /** Returns the requested devices. */
     List<DiskConfig> configs() {
-        return disks.stream().map(DiskConfig::parse).toList();
+        return Stream.concat(
+                        disks.stream().map(DiskConfig::parse),
+                        discs.stream().map(DiskConfig::ofDisc))
+                .toList();
+    }
+
+    boolean hasDisc() {
+        return !discs.isEmpty();
     }
 
     /**

@@ -35,6 +35,11 @@ final class FirmwareOptions {
     /** For picocli. */
     FirmwareOptions() {}
 
+    /** Selects OVMF, which can show an installer on the screen, unless the user chose firmware. */
+    void useByDefault() {
+        firmware = Objects.requireNonNullElse(firmware, "ovmf");
+    }
+
     /** Whether firmware is to boot the VM. */
     boolean given() {
         return firmware != null;

@@ -32,6 +32,7 @@ final class OptionTable {
             --disk --disk-full --network --publish --network-alias --ip --allow | +++++++
             --console --port --share --vsock --balloon --watchdog --pvpanic --display | +++++++
             --gpu --gpus | -+++---
+            --cdrom | +--++++
             --agent | ++-++++
             --volume --mount | ++++---
             --kernel | +++++--

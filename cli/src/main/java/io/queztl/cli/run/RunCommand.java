@@ -371,6 +371,9 @@ public final class RunCommand implements Callable<Integer> {
     }
 
     private VmDefinition fromOptions() {
+        if (devices.hasDisc() && !guestOptions.named() && !diskBoot.given() && !hasOwnFiles()) {
+            firmware.useByDefault();
+        }
         HealthCheckSpec health =
                 guestOptions.health(devices.hasAgent(), !hasOwnSystem() && !hasOwnFiles());
         return VmDefinition.of(spec()).withHealth(health);

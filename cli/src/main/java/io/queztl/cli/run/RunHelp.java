@@ -79,6 +79,7 @@ public final class RunHelp {
                         "--disk",
                         "--on-reboot",
                         "--disk-full",
+                        "--cdrom",
                         "--boot",
                         "--firmware",
                         "--firmware-vars",

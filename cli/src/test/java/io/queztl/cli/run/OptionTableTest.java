@@ -45,7 +45,7 @@ class OptionTableTest {
             --network-alias=a|--net=NETWORK; --ip=10.1.1.9|--net=NETWORK; --allow=example.org
             --console=virtio; --port=p=DIR/p; --share=DIR:tag; --vsock=cid=3,uds=DIR/v; --balloon=0
             --gpu; --gpus=all; --watchdog=reset; --pvpanic; --agent; --volume=DIR:/v; --mount=type=bind,src=DIR,dst=/v
-            --display=none; --nodes=2; --numa=2; --transport=tcp|--nodes=2; --time-scale=5
+            --cdrom=c.iso; --display=none; --nodes=2; --numa=2; --transport=tcp|--nodes=2; --time-scale=5
             --append=a=b; --unpack-initrd; --cold; --verbose; --exec=true; --persist=p; --pull=never
             --publish-all; --env=A=b; --env-file=DIR/env; --workdir=/w; --entrypoint=e; --read-only
             --tmpfs=/t; --shm-size=1m; --add-host=a:1.2.3.4; --sysctl=a.b=1; --dns=1.2.3.4

@@ -480,7 +480,8 @@ final class MigrationPlan {
                                     disk.serial(),
                                     disk.writeThrough(),
                                     disk.overlay(),
-                                    disk.snapshot());
+                                    disk.snapshot(),
+                                    disk.cdrom());
                     default -> device;
                 });
         Guest guest =

@@ -57,6 +57,14 @@ public record GuestDevices(
     public static GuestDevices of(Home home, VmSpec spec, boolean piped) {
         List<DeviceConfig> all = new ArrayList<>();
         for (DeviceConfig device : spec.devices()) {
+            if (device instanceof DiskConfig disk
+                    && disk.isDisc()
+                    && (spec.guest() instanceof Guest.Stock
+                            || spec.guest() instanceof Guest.Image)) {
+                throw CommandException.usage(
+                        "this guest has no driver for the CD-ROM %s; attach it as a read-only disk."
+                                .formatted(disk.location()));
+            }
             all.add(
                     device instanceof ShareConfig share
                             ? resolved(home, share, spec.guest())

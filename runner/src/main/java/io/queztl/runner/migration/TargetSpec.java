@@ -44,7 +44,8 @@ final class TargetSpec {
                 disk.serial(),
                 disk.writeThrough(),
                 disk.overlay(),
-                false);
+                false,
+                disk.cdrom());
     }
 
     /** Returns a spec with other disks, in order. */

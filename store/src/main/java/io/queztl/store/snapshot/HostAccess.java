@@ -125,7 +125,7 @@ public final class HostAccess {
         harmless(WatchdogConfig.class, "action");
         checked(
                 DiskConfig.class,
-                "location format readOnly serial writeThrough overlay snapshot",
+                "location format readOnly serial writeThrough overlay snapshot cdrom",
                 disk -> SavedMachine.has(disk) ? null : "the disk " + disk.location());
         access(ShareConfig.class, share -> "the folder " + share.folder());
         access(PortConfig.class, port -> "the socket " + port.socket());

@@ -1,6 +1,7 @@
 package io.queztl.vmm.builder;
 
 import io.queztl.devices.virtio.block.VirtioBlock;
+import io.queztl.devices.virtio.scsi.VirtioScsi;
 import io.queztl.images.disk.CopyBeforeWrite;
 import io.queztl.images.disk.DiskImage;
 import io.queztl.images.disk.ImageFormat;
@@ -15,7 +16,7 @@ import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
 
-/** Makes the devices of {@code --disk}. */
+/** Makes the devices of {@code --disk} and {@code --cdrom}. */
 final class Disks {
     private static final int MAX_QUEUES = 4;
 
@@ -43,6 +44,11 @@ final class Disks {
         DiskImage image =
                 new MeteredImage(new LimitedImage(watched, board.limiter), name, board.meters);
         board.closer.add(() -> close(image, disk));
+        if (disk.isDisc()) {
+            slots.add(new VirtioScsi(name, board.memory, image), VirtioScsi.PCI_CLASS);
+            bootOrder.add("/pci@i0cf8/scsi@%x/channel@0/disk@0,0".formatted(slots.last()));
+            return;
+        }
         slots.add(
                 new VirtioBlock(
                         name,

@@ -12,6 +12,7 @@ import io.queztl.machine.memory.RamFile;
 import io.queztl.machine.node.Distribution;
 import io.queztl.machine.state.Snapshottable;
 import io.queztl.machine.time.Clock;
+import io.queztl.vmm.config.DiskConfig;
 import io.queztl.vmm.config.Limits;
 import io.queztl.vmm.config.VmException;
 import io.queztl.vmm.gdb.GdbServer;
@@ -601,11 +602,17 @@ public final class VirtualMachine implements AutoCloseable {
      * @throws VmException if there is no such disk, or it cannot be given this size
      */
     public void resizeDisk(int index, long bytes) {
-        List<VirtioBlock> disks = devices(VirtioBlock.class);
+        List<DiskConfig> disks = board.config.devices(DiskConfig.class);
         checkDisk(index, disks.size());
+        if (disks.get(index).isDisc()) {
+            throw new VmException(
+                    VmException.Code.CONFIGURATION,
+                    "cannot resize disk %d: it is a CD-ROM.".formatted(index));
+        }
         saver.checkNotMigrating("resize the disk");
+        long discs = disks.stream().limit(index).filter(DiskConfig::isDisc).count();
         try {
-            disks.get(index).resize(bytes);
+            devices(VirtioBlock.class).get(index - (int) discs).resize(bytes);
         } catch (IOException e) {
             throw new VmException(
                     VmException.Code.HOST,

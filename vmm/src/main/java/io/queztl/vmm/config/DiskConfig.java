@@ -22,6 +22,8 @@ import org.jspecify.annotations.Nullable;
  *     trusts, since that name can refer to any file
  * @param snapshot writes are discarded when the VM ends: the code that builds the VM replaces the
  *     disk with an overlay, by {@link #overlaid}
+ * @param cdrom true for a disc in a CD-ROM drive, which is read-only; else null, so that the
+ *     description of an ordinary disk has no such key
  */
 public record DiskConfig(
         String location,
@@ -30,7 +32,8 @@ public record DiskConfig(
         String serial,
         boolean writeThrough,
         boolean overlay,
-        boolean snapshot)
+        boolean snapshot,
+        @Nullable Boolean cdrom)
         implements DeviceConfig {
     private static final int MAX_SERIAL = 20;
 
@@ -47,6 +50,35 @@ public record DiskConfig(
         if (format == ImageFormat.RBD) {
             checkRbd(location, readOnly, overlay, snapshot);
         }
+        cdrom = Boolean.TRUE.equals(cdrom) ? cdrom : null;
+        if (cdrom != null && (!readOnly || snapshot || !serial.isEmpty())) {
+            throw invalid(
+                    "the CD-ROM %s needs 'readOnly', and takes no 'snapshot' or 'serial'."
+                            .formatted(location));
+        }
+    }
+
+    /** Creates an ordinary disk. */
+    public DiskConfig(
+            String location,
+            ImageFormat format,
+            boolean readOnly,
+            String serial,
+            boolean writeThrough,
+            boolean overlay,
+            boolean snapshot) {
+        this(location, format, readOnly, serial, writeThrough, overlay, snapshot, null);
+    }
+
+    /** Returns a CD-ROM drive with an ISO image, which is a file or an NBD export. */
+    public static DiskConfig ofDisc(String location) {
+        ImageFormat format = Images.isNbd(location) ? ImageFormat.NBD : ImageFormat.RAW;
+        return new DiskConfig(location, format, true, "", false, false, false, true);
+    }
+
+    /** Whether this is a CD-ROM drive. */
+    public boolean isDisc() {
+        return cdrom != null;
     }
 
     private static void checkRbd(
@@ -174,7 +206,8 @@ public record DiskConfig(
 
     /** Returns this disk with its image replaced by an overlay that Queztl created over it. */
     public DiskConfig overlaid(String file) {
-        return new DiskConfig(file, ImageFormat.QCOW2, readOnly, serial, writeThrough, true, false);
+        return new DiskConfig(
+                file, ImageFormat.QCOW2, readOnly, serial, writeThrough, true, false, cdrom);
     }
 
     private static VmException invalid(String message) {
