@@ -37,10 +37,14 @@ final class CdDrive {
             READ_12 = 0xa8;
     private static final int CAPABILITIES_PAGE = 0x2a, ALL_PAGES = 0x3f;
     private static final int DATA_TRACK = 0x14, LEAD_OUT = 0xaa;
-    private static final byte[] NOTHING = {};
 
     private final DiskImage image;
     private final long blocks;
+
+    /** The data of the last command. */
+    final byte[] data = new byte[MAX_BYTES];
+
+    private final MemorySegment dataSegment = MemorySegment.ofArray(data);
 
     CdDrive(DiskImage image) {
         this.image = image;
@@ -48,41 +52,43 @@ final class CdDrive {
     }
 
     /**
-     * Runs a command, and returns its data.
+     * Runs a command, and returns how many bytes of {@link #data} are its result.
      *
-     * @param command at least 16 bytes
+     * @param cdb the command, in an array of at least 16 bytes
      * @param unit the logical unit that it is for; the drive is unit 0
      */
-    byte[] run(byte[] command, int unit) throws Sense.Failure {
-        ByteBuffer cdb = ByteBuffer.wrap(command);
+    int run(ByteBuffer cdb, int unit) throws Sense.Failure {
+        byte[] command = cdb.array();
         int operation = command[0] & 0xff;
         if (unit != 0 && operation != INQUIRY && operation != REPORT_LUNS) {
             throw new Sense.Failure(Sense.NO_SUCH_UNIT);
         }
         return switch (operation) {
-            case TEST_UNIT_READY, PREVENT_REMOVAL -> NOTHING;
+            case TEST_UNIT_READY, PREVENT_REMOVAL -> 0;
             case START_STOP_UNIT -> {
                 final int startAndLoad = 3, eject = 2;
                 require((command[4] & startAndLoad) != eject);
-                yield NOTHING;
+                yield 0;
             }
             // The adapter delivers sense data with the command that failed.
-            case REQUEST_SENSE -> limit(Sense.NONE.data(), command[4] & 0xff);
-            case INQUIRY -> limit(inquiry(command, unit), cdb.getChar(3));
-            case MODE_SENSE_6 -> limit(modePages(command, 4), command[4] & 0xff);
-            case MODE_SENSE_10 -> limit(modePages(command, 8), cdb.getChar(7));
+            case REQUEST_SENSE -> reply(Sense.NONE.data(), command[4] & 0xff);
+            case INQUIRY -> reply(inquiry(command, unit), cdb.getChar(3));
+            case MODE_SENSE_6 -> reply(modePages(command, 4), command[4] & 0xff);
+            case MODE_SENSE_10 -> reply(modePages(command, 8), cdb.getChar(7));
             case READ_CAPACITY ->
-                    ByteBuffer.allocate(8)
-                            .putInt((int) Math.max(blocks - 1, 0))
-                            .putInt(BLOCK)
-                            .array();
+                    reply(
+                            ByteBuffer.allocate(8)
+                                    .putInt((int) Math.max(blocks - 1, 0))
+                                    .putInt(BLOCK)
+                                    .array(),
+                            8);
             case READ_10 -> read(unsigned(cdb, 2), cdb.getChar(7));
             case READ_12 -> read(unsigned(cdb, 2), unsigned(cdb, 6));
-            case READ_TOC -> limit(tableOfContents(command), cdb.getChar(7));
-            case GET_CONFIGURATION -> limit(configuration(), cdb.getChar(7));
-            case GET_EVENT_STATUS -> limit(eventStatus(command), cdb.getChar(7));
-            case READ_DISC_INFORMATION -> limit(discInformation(command), cdb.getChar(7));
-            case REPORT_LUNS -> limit(ByteBuffer.allocate(16).putInt(8).array(), unsigned(cdb, 6));
+            case READ_TOC -> reply(tableOfContents(command), cdb.getChar(7));
+            case GET_CONFIGURATION -> reply(configuration(), cdb.getChar(7));
+            case GET_EVENT_STATUS -> reply(eventStatus(command), cdb.getChar(7));
+            case READ_DISC_INFORMATION -> reply(discInformation(command), cdb.getChar(7));
+            case REPORT_LUNS -> reply(ByteBuffer.allocate(16).putInt(8).array(), unsigned(cdb, 6));
             default -> throw new Sense.Failure(Sense.INVALID_COMMAND);
         };
     }
@@ -91,8 +97,9 @@ final class CdDrive {
         return Integer.toUnsignedLong(cdb.getInt(offset));
     }
 
-    private static byte[] limit(byte[] data, long allocationLength) {
-        return Arrays.copyOf(data, (int) Math.min(data.length, allocationLength));
+    private int reply(byte[] result, long allocationLength) {
+        System.arraycopy(result, 0, data, 0, result.length);
+        return (int) Math.min(result.length, allocationLength);
     }
 
     private static void require(boolean valid) throws Sense.Failure {
@@ -101,21 +108,22 @@ final class CdDrive {
         }
     }
 
-    private byte[] read(long first, long count) throws Sense.Failure {
+    private int read(long first, long count) throws Sense.Failure {
         if (first + count > blocks) {
             throw new Sense.Failure(Sense.OUT_OF_RANGE);
         }
         require(count <= MAX_BYTES / BLOCK);
-        byte[] data = new byte[(int) count * BLOCK];
-        long stored = Math.min(data.length, image.size() - first * BLOCK);
+        int bytes = (int) count * BLOCK;
+        int stored = Math.clamp(image.size() - first * BLOCK, 0, bytes);
+        Arrays.fill(data, stored, bytes, (byte) 0);
         try {
             if (stored > 0) {
-                image.read(first * BLOCK, MemorySegment.ofArray(data).asSlice(0, stored));
+                image.read(first * BLOCK, dataSegment.asSlice(0, stored));
             }
         } catch (IOException e) {
             throw new Sense.Failure(Sense.READ_ERROR);
         }
-        return data;
+        return bytes;
     }
 
     private static byte[] inquiry(byte[] command, int unit) throws Sense.Failure {
@@ -135,16 +143,16 @@ final class CdDrive {
         final int pageBytes = 22, readsDvd = 1 << 3, canLock = 1, changeableValues = 1;
         int page = command[2] & ALL_PAGES;
         require(page == CAPABILITIES_PAGE || page == ALL_PAGES);
-        byte[] data = new byte[headerBytes + pageBytes];
+        byte[] result = new byte[headerBytes + pageBytes];
         int lengthBytes = headerBytes / 4;
-        data[lengthBytes - 1] = (byte) (data.length - lengthBytes);
-        data[headerBytes] = CAPABILITIES_PAGE;
-        data[headerBytes + 1] = pageBytes - 2;
+        result[lengthBytes - 1] = (byte) (result.length - lengthBytes);
+        result[headerBytes] = CAPABILITIES_PAGE;
+        result[headerBytes + 1] = pageBytes - 2;
         if ((command[2] >> 6 & 3) != changeableValues) {
-            data[headerBytes + 2] = readsDvd;
-            data[headerBytes + 6] = canLock;
+            result[headerBytes + 2] = readsDvd;
+            result[headerBytes + 6] = canLock;
         }
-        return data;
+        return result;
     }
 
     private byte[] tableOfContents(byte[] command) throws Sense.Failure {
@@ -154,14 +162,15 @@ final class CdDrive {
         int firstTrack = format == tracks ? command[6] & 0xff : 1;
         require(format <= sessions && (firstTrack <= 1 || firstTrack == LEAD_OUT));
         boolean asTime = (command[1] & 2) != 0;
-        ByteBuffer data = ByteBuffer.allocate(20).putShort((short) 0).put((byte) 1).put((byte) 1);
+        ByteBuffer result = ByteBuffer.allocate(20).putShort((short) 0).put((byte) 1).put((byte) 1);
         if (firstTrack <= 1) {
-            data.putInt(DATA_TRACK << 16 | 1 << 8).putInt(address(0, asTime));
+            result.putInt(DATA_TRACK << 16 | 1 << 8).putInt(address(0, asTime));
         }
         if (format == tracks) {
-            data.putInt(DATA_TRACK << 16 | LEAD_OUT << 8).putInt(address(blocks, asTime));
+            result.putInt(DATA_TRACK << 16 | LEAD_OUT << 8).putInt(address(blocks, asTime));
         }
-        return limit(data.putShort(0, (short) (data.position() - 2)).array(), data.position());
+        return Arrays.copyOf(
+                result.putShort(0, (short) (result.position() - 2)).array(), result.position());
     }
 
     /** Returns a block's number, or its minute, second and frame; block 0 is at two seconds. */

@@ -7,7 +7,7 @@ import io.queztl.devices.virtio.Virtqueue;
 import io.queztl.images.disk.DiskImage;
 import io.queztl.machine.memory.GuestMemory;
 import io.queztl.machine.state.Snapshottable;
-import java.util.Arrays;
+import java.nio.ByteBuffer;
 
 /**
  * A SCSI host adapter (VirtIO 1.2, 5.6) with a CD-ROM drive as unit 0 of target 0. One thread runs
@@ -34,9 +34,12 @@ public final class VirtioScsi extends VirtioDevice implements Snapshottable<Virt
     private static final int OK = 0, OVERRUN = 1, BAD_TARGET = 3;
     private static final int GOOD = 0, CHECK_CONDITION = 2;
     private static final int TASK_MANAGEMENT = 0;
+    private static final byte[] NO_SENSE = {}, ZEROS = new byte[SENSE_BYTES];
 
     private final CdDrive drive;
     private final DescriptorChain chain;
+    private final byte[] header = new byte[CDB_OFFSET];
+    private final ByteBuffer cdb = ByteBuffer.allocate(CDB_BYTES);
 
     /**
      * Creates the adapter.
@@ -82,43 +85,42 @@ public final class VirtioScsi extends VirtioDevice implements Snapshottable<Virt
 
     private void control() {
         // A query for notifications has a mask of the supported ones before the response.
-        byte[] response = new byte[chain.read32() == TASK_MANAGEMENT ? 1 : 5];
-        chain.write(response, 0, response.length);
+        chain.write(ZEROS, 0, chain.read32() == TASK_MANAGEMENT ? 1 : 5);
     }
 
     private void command() {
-        byte[] request = new byte[CDB_OFFSET + CDB_BYTES];
-        if (chain.readable() < request.length || chain.writable() < RESPONSE_BYTES) {
+        if (chain.readable() < CDB_OFFSET + CDB_BYTES || chain.writable() < RESPONSE_BYTES) {
             throw new MalformedRingException("a SCSI command without header or response");
         }
-        chain.read(request, 0, request.length);
+        chain.read(header, 0, CDB_OFFSET);
+        chain.read(cdb.array(), 0, CDB_BYTES);
         long room = chain.writable() - RESPONSE_BYTES;
-        byte[] none = {};
-        if (request[0] != 1 || request[1] != 0) {
-            respond(BAD_TARGET, none, none, room);
+        if (header[0] != 1 || header[1] != 0) {
+            respond(BAD_TARGET, NO_SENSE, 0, room);
             return;
         }
-        int unit = (request[2] & 0x3f) << 8 | request[3] & 0xff;
+        int unit = (header[2] & 0x3f) << 8 | header[3] & 0xff;
         try {
-            byte[] data = drive.run(Arrays.copyOfRange(request, CDB_OFFSET, request.length), unit);
-            if (data.length > room) {
-                respond(OVERRUN, none, none, room);
+            int bytes = drive.run(cdb, unit);
+            if (bytes > room) {
+                respond(OVERRUN, NO_SENSE, 0, room);
             } else {
-                respond(OK, none, data, room);
+                respond(OK, NO_SENSE, bytes, room);
             }
         } catch (Sense.Failure e) {
-            respond(OK, e.sense.data(), none, room);
+            respond(OK, e.sense.data(), 0, room);
         }
     }
 
-    private void respond(int response, byte[] sense, byte[] data, long room) {
+    private void respond(int response, byte[] sense, int bytes, long room) {
         chain.write32(sense.length);
-        chain.write32((int) (room - data.length));
+        chain.write32((int) (room - bytes));
         chain.write16(0);
         chain.write8(sense.length == 0 ? GOOD : CHECK_CONDITION);
         chain.write8(response);
-        chain.write(Arrays.copyOf(sense, SENSE_BYTES), 0, SENSE_BYTES);
-        chain.write(data, 0, data.length);
+        chain.write(sense, 0, sense.length);
+        chain.write(ZEROS, 0, SENSE_BYTES - sense.length);
+        chain.write(drive.data, 0, bytes);
     }
 
     @Override

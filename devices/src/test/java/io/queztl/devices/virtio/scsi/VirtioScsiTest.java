@@ -11,6 +11,7 @@ import io.queztl.images.disk.Images;
 import io.queztl.machine.memory.GuestMemory;
 import io.queztl.testkit.virtio.VirtqueueDriver.Buffer;
 import java.io.IOException;
+import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Arrays;
@@ -84,6 +85,7 @@ class VirtioScsiTest extends VirtioDeviceContract {
     void lastBlock_isPadded_andNothingBeyondIsRead() throws Exception {
         start(0);
         assertThat(run(0, "25")).isEqualTo("0000000200000800");
+        assertThat(run(0, "280000000000000002")).isEqualTo("07".repeat(ROOM));
         assertThat(run(0, "280000000002000001")).isEqualTo("07".repeat(1024) + "00".repeat(1024));
         assertThat(run(0, "280000000002000002")).isEqualTo("sense 5/21");
         assertThat(run(0, "a800ffffffffffffffff")).isEqualTo("sense 5/21");
@@ -111,7 +113,7 @@ class VirtioScsiTest extends VirtioDeviceContract {
                 command[at] = at == 0 || random.nextInt(3) == 0 ? (byte) random.nextInt() : 0;
             }
             try {
-                assertThat(drive.run(command, 0).length).isLessThanOrEqualTo(3 * 2048);
+                assertThat(drive.run(ByteBuffer.wrap(command), 0)).isLessThanOrEqualTo(3 * 2048);
             } catch (Sense.Failure e) {
                 assertThat(e.sense).isNotIn(Sense.NONE, Sense.READ_ERROR);
             }
