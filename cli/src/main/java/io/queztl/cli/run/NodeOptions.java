@@ -52,6 +52,10 @@ final class NodeOptions {
         return count() == 1 ? null : new NodeLayout(count(), members == null ? null : chosen);
     }
 
+    boolean ignoresTransport() {
+        return transport != null && members != null && members == 1;
+    }
+
     int timeScale() {
         return timeScale;
     }

@@ -20,13 +20,13 @@ final class OptionTable {
      * option is for; and its key in a description.
      */
     private static final String TABLE =
-"""
+            """
             --help --version --spec --print-spec --detach --restart --rm --quiet | +++++++
             --name --cpus --memory --limit --cpu-shares --max-memory --cpu --accel | +++++++
             --on-reboot --tty --interactive --node --local --label | +++++++
             --node-label --affinity --anti-affinity --ha | +++++++
             --time-scale | +++++++
---max-cpus --nodes --numa --transport | ++++++-
+            --max-cpus --nodes --numa --transport | ++++++-
             --trace --gdb --debug-exit --debug-console --check | +++++++
             --stats --profile --system-map --dump-region --dump-dir | +++++++
             --disk --disk-full --network --publish --network-alias --ip --allow | +++++++
@@ -59,7 +59,7 @@ final class OptionTable {
             --run --user-data | -----++
             --boot | -----+-
             --firmware --firmware-vars --firmware-debug | ------+
-""";
+            """;
 
     /** Options that have no effect without another one. */
     private static final Map<String, String> NEEDS =

@@ -343,6 +343,9 @@ public final class RunCommand implements Callable<Integer> {
         if (specFile != null) {
             OptionTable.check(VmSpecJson.members(vm.spec(), home), kind, this::warn);
         }
+        if (nodes.ignoresTransport()) {
+            warn("--transport has no effect with --nodes 1.");
+        }
         if (exec != null && guestOptions.hasCommand()) {
             warn("--exec replaces the COMMAND after IMAGE; give only one of them.");
         }
@@ -372,6 +375,11 @@ public final class RunCommand implements Callable<Integer> {
 
     private VmDefinition fromOptions() {
         if (devices.hasDisc() && !guestOptions.named() && !diskBoot.given() && !hasOwnFiles()) {
+            if (!firmware.given()
+                    && (kernel != null || append != null || exec != null || unpackInitrd)) {
+                throw CommandException.usage(
+                        "--cdrom boots the disc through firmware; leave --kernel, --append, --exec and --unpack-initrd out, or attach the image with --disk.");
+            }
             firmware.useByDefault();
         }
         HealthCheckSpec health =

@@ -126,6 +126,18 @@ class OptionTableTest {
     }
 
     @Test
+    void transportForOneNode_drawsAWarning() {
+        assertThat(print("--nodes=1 --transport=tcp").err()).contains("--transport has no effect");
+    }
+
+    @Test
+    void cdromWithACommand_isRefusedByItsOwnName() {
+        Result result = print("--cdrom=c.iso --exec=true");
+        assertThat(result.status()).isEqualTo(2);
+        assertThat(result.err()).contains("--cdrom boots the disc");
+    }
+
+    @Test
     void everyOption_isDecidedAndTried() {
         HostIo io =
                 new HostIo(

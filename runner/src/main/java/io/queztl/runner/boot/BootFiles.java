@@ -180,7 +180,7 @@ public final class BootFiles implements AutoCloseable {
 
     /** Adds to a kernel command line what the guest must know of its vCPUs. */
     private String withCpuOptions(String line) {
-        if (spec.nodes() != null && line.contains("console=")) {
+        if (spec.nodes() != null) {
             // The checks of the TSC between packages take the latency of a remote page for a skew.
             return line + " tsc=reliable";
         }
