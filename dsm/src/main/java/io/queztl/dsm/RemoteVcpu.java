@@ -9,7 +9,7 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Stands for another node's vCPU on the first node. That vCPU runs while a thread is in {@link
+ * Represents another node's vCPU on the first node. That vCPU runs while a thread is in {@link
  * #run}, so the machine pauses, saves and restores it like one of its own.
  */
 final class RemoteVcpu implements Vcpu {

@@ -44,7 +44,7 @@ public final class NodesPart implements ClusterPart, NodeLending {
         for (String node : choose(count, share.memoryBytes())) {
             starts.add(() -> cluster.peers().service(node, NodeLending.class).lend(share, key));
         }
-        // If one fails, the other processes end by themselves when nobody connects.
+        // If one fails, the other processes end by themselves when no connection arrives.
         try (ExecutorService threads = Executors.newVirtualThreadPerTaskExecutor()) {
             List<Loan> loans = new ArrayList<>();
             for (Future<Loan> loan : threads.invokeAll(starts)) {

@@ -26,7 +26,7 @@ public enum Message {
     DROPPED,
     /** To a former reader: a copy that it has not asked for. */
     PUSH,
-    /** From the home: a page that nobody has touched belongs to the receiver now. */
+    /** From the home: an untouched page belongs to the receiver now. */
     ZERO,
     /** From the home: a push or a page of zeros has answered the request already. */
     ANSWERED,

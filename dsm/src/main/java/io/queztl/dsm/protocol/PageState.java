@@ -64,7 +64,7 @@ public class PageState {
         return requested != Access.ABSENT;
     }
 
-    /** Whether the page is at its home, and nobody has accessed it yet. */
+    /** Whether the page is at its home, and no node has accessed it yet. */
     public final boolean isUntouched() {
         return untouched;
     }

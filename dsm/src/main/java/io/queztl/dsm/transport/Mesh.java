@@ -22,7 +22,7 @@ import org.jspecify.annotations.Nullable;
  * backlog. Every frame has its sender's time, and the receiver's clock advances to that before the
  * frame is handled. So whatever a vCPU learns from another node, its own time is not earlier.
  *
- * <p>The first failure is final: the listener is told once, and the owner closes the mesh.
+ * <p>The first failure is final: the listener is called once, and the owner closes the mesh.
  */
 public final class Mesh implements AutoCloseable {
     /** Handles frames on the thread that reads them; it must not block on other nodes. */
@@ -149,7 +149,9 @@ public final class Mesh implements AutoCloseable {
         }
     }
 
-    /** Counts seconds instead of reading a clock, so that a stall of this host blames nobody. */
+    /**
+     * Counts seconds instead of reading a clock, so that a stall of this host is no peer's timeout.
+     */
     private void watch() throws InterruptedException {
         while (!failure.isDone()) {
             TimeUnit.SECONDS.sleep(1);

@@ -39,7 +39,7 @@ class SharedMemoryTest {
 
     private @Nullable Loopback network;
 
-    /** Accesses pages through a TLB, without asking again until it is told to drop them. */
+    /** Accesses pages through a TLB, without asking again until it must drop them. */
     private static final class FakeVcpu implements TlbOwner {
         private final MemorySegment ram;
         private final PageAccess pages;

@@ -11,7 +11,7 @@ public interface PageAccess {
     /** The linear address of an access that makes no TLB entry. */
     long NO_ADDRESS = 1;
 
-    /** Stands for several linear addresses of one page. */
+    /** Represents several linear addresses of one page. */
     long ANY_ADDRESS = 2;
 
     /**
