@@ -85,8 +85,8 @@ public final class ClusterNodes implements DistributedAccelerator.Connector {
         Identity key = Identity.generate();
         List<NodeConnection> connections = new ArrayList<>();
         try {
-            progress.accept("starting the VM on %d nodes".formatted(spec.members()));
             List<NodeLending.Loan> loans = borrow(key);
+            progress.accept("starting the VM on %d nodes".formatted(spec.members()));
             NodePlan plan = plan(machine, loans);
             MutualTls tls = MutualTls.shared(key);
             if (transport == NodeLayout.Transport.TLS) {
