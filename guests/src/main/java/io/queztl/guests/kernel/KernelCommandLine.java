@@ -21,6 +21,12 @@ public final class KernelCommandLine {
     /** The kernel's self-tests of its ciphers are a third of its start-up on a software CPU. */
     private static final String STOCK = " cryptomgr.notests";
 
+    /**
+     * A container's cgroup would otherwise account for pressure at each context switch, and for
+     * each kernel object and socket buffer. The VM's memory limits these anyway.
+     */
+    private static final String CONTAINER = "cgroup_disable=pressure cgroup.memory=nokmem,nosocket";
+
     /** Hides errors too: some kernels report devices that a VM never has. Panics are shown. */
     private static final String HIDDEN = " quiet loglevel=3";
 
@@ -48,6 +54,11 @@ public final class KernelCommandLine {
             line += STOCK + (verbose ? "" : HIDDEN);
         }
         return users.isEmpty() ? line : line + " " + users;
+    }
+
+    /** Builds the command line of the stock kernel for an image; see {@link #of}. */
+    public static String ofImage(@Nullable String append, boolean verbose) {
+        return of(null, append == null ? CONTAINER : CONTAINER + " " + append, verbose);
     }
 
     /**

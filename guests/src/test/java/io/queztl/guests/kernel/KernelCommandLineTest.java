@@ -27,6 +27,8 @@ class KernelCommandLineTest {
                 .isEqualTo("console=ttyS0 panic=-1 cryptomgr.notests quiet loglevel=3");
         assertThat(KernelCommandLine.of(null, "nosmp", true))
                 .isEqualTo("console=ttyS0 panic=-1 cryptomgr.notests nosmp");
+        assertThat(KernelCommandLine.ofImage("nosmp", true))
+                .endsWith("notests cgroup_disable=pressure cgroup.memory=nokmem,nosocket nosmp");
     }
 
     @Test

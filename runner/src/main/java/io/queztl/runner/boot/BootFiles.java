@@ -273,9 +273,12 @@ public final class BootFiles implements AutoCloseable {
 
     /** Returns the machine for Debian's kernel, still without its files. */
     private VmConfig stockKernel(Guest.Linux linux) {
+        String line =
+                spec.guest() instanceof Guest.Image
+                        ? KernelCommandLine.ofImage(linux.append(), linux.verbose())
+                        : KernelCommandLine.of(null, linux.append(), linux.verbose());
         return machine(VmConfig.of(LATER))
-                .withCommandLine(
-                        withCpuOptions(KernelCommandLine.of(null, linux.append(), linux.verbose())))
+                .withCommandLine(withCpuOptions(line))
                 .withUnpackInitrd(linux.unpackInitrd());
     }
 
