@@ -35,6 +35,12 @@ public record FileStatus(
 
     private static final int TYPE = 0170000;
 
+    /** More than a tick of the clock that the host's kernel takes file times from. */
+    private static final long TICK_MILLIS = 20;
+
+    /** The tick for file systems whose timestamps have a resolution of one or two seconds. */
+    private static final long COARSE_TICK_MILLIS = 2_000;
+
     /** {@code S_IFREG}. */
     public static final int REGULAR = 0100000;
 
@@ -47,6 +53,12 @@ public record FileStatus(
     /** One of the constants, or what {@code S_IFMT} leaves of another. */
     public int type() {
         return mode & TYPE;
+    }
+
+    /** Whether another change of the file could still get the same change time. */
+    public boolean changedRecently() {
+        long age = System.currentTimeMillis() - changed * 1000 - changedNanos / 1_000_000;
+        return Math.abs(age) < (changedNanos == 0 ? COARSE_TICK_MILLIS : TICK_MILLIS);
     }
 
     static FileStatus of(MemorySegment s) {

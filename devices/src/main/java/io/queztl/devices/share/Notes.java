@@ -90,6 +90,7 @@ public final class Notes {
                     return size() > MOST_IN_MEMORY;
                 }
             };
+    private final NoteCache cache = new NoteCache();
     private final long home;
     private final int owner;
     private final int ownerGroup;
@@ -152,9 +153,17 @@ public final class Notes {
 
     private @Nullable Note noted(Inode inode, FileStatus s) {
         if (s.type() == FileStatus.REGULAR || s.type() == FileStatus.DIRECTORY) {
+            if (cache.get(s) instanceof Note cached) {
+                return cached;
+            }
+            boolean settled = !s.changedRecently();
             String text = inode.attribute(ATTRIBUTE);
             if (text != null) {
-                return Note.parse(text);
+                Note note = Note.parse(text);
+                if (note != null && settled) {
+                    cache.put(s, note);
+                }
+                return note;
             }
         }
         return inMemory.isEmpty() ? null : inMemory.get(key(s));
@@ -162,6 +171,7 @@ public final class Notes {
 
     /** Notes something of a file that is ours; what goes without saying is not written. */
     public void put(Inode inode, FileStatus s, Note note) {
+        cache.remove(s);
         long key = key(s);
         boolean plain =
                 note.user == owner

@@ -12,12 +12,6 @@ import io.queztl.linux.FileStatus;
  * sees, gets other nanoseconds. Replies for {@code stat} have the true time.
  */
 final class CacheStamp {
-    /** More than a tick of the clock that the host's kernel takes file times from. */
-    private static final long TICK_MILLIS = 20;
-
-    /** The tick for file systems whose timestamps have a resolution of one or two seconds. */
-    private static final long COARSE_TICK_MILLIS = 2_000;
-
     private static final int SECOND = 1_000_000_000;
 
     private long locksSeen = -1;
@@ -37,8 +31,7 @@ final class CacheStamp {
         }
         locksSeen = locks;
         changeSeen = change;
-        long age = System.currentTimeMillis() - change / 1_000_000;
-        recent = Math.abs(age) < (status.changedNanos() == 0 ? COARSE_TICK_MILLIS : TICK_MILLIS);
+        recent = status.changedRecently();
         return (status.modifiedNanos() + offset) % SECOND;
     }
 
