@@ -54,6 +54,8 @@ class ProcessOneTest extends DockerFixture {
         done("run", "-d", "--name=box", "-m=256m", "--cpus=0.9", image, "sleep", "1000");
         assertThat(inBox("cd /sys/fs/cgroup; cat memory.max cpu.max memory.current"))
                 .matches("268435456\n90000 100000\n[1-9]\\d+\n");
+        assertThat(done("stats", "--no-stream", "--format={{.MemUsage}} {{.PIDs}}", "box"))
+                .matches("([\\d.]+K|\\d(\\.\\d+)?M)iB / 256MiB 1\n");
         done("update", "--cpus=0.5", "box");
         inBox("until grep ^50000 /sys/fs/cgroup/cpu.max; do sleep .1; done");
     }

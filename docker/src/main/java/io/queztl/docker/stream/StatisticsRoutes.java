@@ -25,6 +25,9 @@ import org.jspecify.annotations.Nullable;
 
 /** {@code docker stats}: the resource usage of containers. */
 public final class StatisticsRoutes {
+    /** Asking the guest takes its CPU time, so that is done once for this many samples. */
+    private static final int SAMPLES_PER_QUERY = 5;
+
     private final Containers containers;
 
     private StatisticsRoutes(Containers containers) {
@@ -43,14 +46,20 @@ public final class StatisticsRoutes {
         AtomicBoolean left = new AtomicBoolean();
         try (OutputStream out = exchange.stream("application/json")) {
             exchange.onDisconnect(() -> left.set(true));
-            HostUsage before = usage(container);
+            HostUsage before = null;
+            CgroupUsage guest = null;
+            long samples = 0;
             do {
+                if (samples++ % SAMPLES_PER_QUERY == 0) {
+                    guest = CgroupUsage.read(containers, container);
+                    before = usage(container);
+                }
                 if (before != null && !exchange.flag("one-shot")) {
                     TimeUnit.SECONDS.sleep(1);
                 }
                 HostUsage now = usage(container);
                 out.write(
-                        (Json.write(statistics(container, before, now)) + "\n")
+                        (Json.write(statistics(container, before, now, guest)) + "\n")
                                 .getBytes(StandardCharsets.UTF_8));
                 before = now;
             } while (again && !left.get() && container.vm().running());
@@ -102,18 +111,21 @@ public final class StatisticsRoutes {
         return Map.of("io_service_bytes_recursive", bytes);
     }
 
-    /** The CPU and memory usage of the VM's process, and the guest's I/O. */
+    /** The CPU usage of the VM's process, and the guest's memory, tasks and I/O. */
     private Map<String, Object> statistics(
-            Container container, @Nullable HostUsage before, @Nullable HostUsage now) {
-        VmInfo line = containers.node().find(container.id());
-        Long memory = line == null ? null : line.memoryBytes();
+            Container container,
+            @Nullable HostUsage before,
+            @Nullable HostUsage now,
+            @Nullable CgroupUsage guest) {
         Map<String, Object> members = new LinkedHashMap<>();
         members.put("read", Instant.now().toString());
         members.put("preread", Instant.now().minusSeconds(1).toString());
         members.put("id", container.id());
         members.put("name", "/" + container.vm().title());
         members.put("num_procs", 0);
-        members.put("pids_stats", Map.of());
+        members.put(
+                "pids_stats",
+                now == null || guest == null ? Map.of() : Map.of("current", guest.tasks()));
         List<Operation.Way> traffic = now == null ? List.of() : traffic(container);
         members.put("blkio_stats", disks(traffic));
         members.put("networks", networks(traffic));
@@ -121,18 +133,31 @@ public final class StatisticsRoutes {
         long clock = System.nanoTime();
         members.put("cpu_stats", processor(now, clock));
         members.put("precpu_stats", processor(before, clock - TimeUnit.SECONDS.toNanos(1)));
-        members.put(
-                "memory_stats",
-                now == null
-                        ? Map.of()
-                        : Map.of(
-                                "usage",
-                                now.residentBytes(),
-                                "limit",
-                                memory == null ? 0 : memory,
-                                "stats",
-                                Map.of()));
+        members.put("memory_stats", now == null ? Map.of() : memory(container, now, guest));
         return members;
+    }
+
+    /** The memory of the container's cgroup, or else that of the VM's process. */
+    private Map<String, Object> memory(
+            Container container, HostUsage host, @Nullable CgroupUsage guest) {
+        if (guest != null) {
+            return Map.of(
+                    "usage",
+                    guest.memoryBytes(),
+                    "limit",
+                    guest.limitBytes(),
+                    "stats",
+                    guest.details());
+        }
+        VmInfo line = containers.node().find(container.id());
+        Long limit = line == null ? null : line.memoryBytes();
+        return Map.of(
+                "usage",
+                host.residentBytes(),
+                "limit",
+                limit == null ? 0 : limit,
+                "stats",
+                Map.of());
     }
 
     private static Map<String, Object> processor(@Nullable HostUsage usage, long clock) {
