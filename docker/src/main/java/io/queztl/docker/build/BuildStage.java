@@ -120,7 +120,7 @@ final class BuildStage {
         times.add(done);
         Map<String, Object> line = new LinkedHashMap<>();
         line.put("created", done.toString());
-        line.put("created_by", each.toString());
+        line.put("created_by", each.source());
         if (!files) {
             line.put("empty_layer", true);
         }

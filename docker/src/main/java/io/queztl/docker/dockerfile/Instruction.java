@@ -65,13 +65,22 @@ public record Instruction(
         return all.toString();
     }
 
+    /** The whole instruction, with its here-documents. */
+    public String source() {
+        return nameAndFlags() + ' ' + textWithDocuments();
+    }
+
     @Override
     public String toString() {
+        return nameAndFlags() + ' ' + text;
+    }
+
+    private String nameAndFlags() {
         StringBuilder all = new StringBuilder(name);
         flags.forEach((flag, value) -> {
             String start = " --" + flag + "=";
             all.append(start).append(value.replace("\n", start));
         });
-        return all.append(' ').append(text).toString();
+        return all.toString();
     }
 }

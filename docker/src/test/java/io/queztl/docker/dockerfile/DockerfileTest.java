@@ -56,6 +56,7 @@ class DockerfileTest {
         List<Instruction> all =
                 Dockerfile.read("RUN a <<-ONE 3<< 'TWO'\n\t# $x \\\n\n\tONE\n\ty\nTWO\nUSER a");
         assertThat(all).hasSize(2);
+        assertThat(all.getFirst().source()).startsWith("RUN a <<-ONE").endsWith("\n\ty\nTWO");
         List<HereDocument> documents = all.getFirst().documents();
         assertThat(documents)
                 .extracting(HereDocument::content)
