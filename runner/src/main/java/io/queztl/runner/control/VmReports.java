@@ -84,8 +84,8 @@ final class VmReports {
         Distribution nodes = machine.distribution();
         if (nodes == null) {
             throw new ControlException(
-                    "VM '%s' runs on one node, so it has no remote faults; 'queztl stats %s' shows its counters."
-                            .formatted(vm.name(), vm.name()));
+                    "VM '%s' runs on one node, so it has no remote faults; 'queztl stats %s' shows its counters, and 'docker top %s' a container's processes."
+                            .formatted(vm.name(), vm.name(), vm.name()));
         }
         try {
             return new Operation.NodesState(
