@@ -81,8 +81,7 @@ final class VmStreams {
         if (log == null) {
             throw new CommandException(
                     ErrorCode.NOT_FOUND,
-                    ("there is no output of a VM '%s' in the background; a foreground VM has its"
-                                    + " console where it was started.")
+                    "there is no output of a VM '%s'; 'queztl ps -a' lists the VMs. A foreground VM has no log."
                             .formatted(vm));
         }
         return log;

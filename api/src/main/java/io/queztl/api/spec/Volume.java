@@ -121,7 +121,8 @@ public record Volume(
         int colon = text.lastIndexOf(":/");
         if (colon < 1) {
             throw usage(
-                    "--volume takes FOLDER:/PATH or FOLDER:/PATH:ro, not '%s'.".formatted(text));
+                    "--volume takes FOLDER:/PATH[:ro] or VOLUME:/PATH[:ro], not '%s'; 'queztl volume create' creates a volume."
+                            .formatted(text));
         }
         String path = text.substring(colon + 1);
         boolean writable = true;
