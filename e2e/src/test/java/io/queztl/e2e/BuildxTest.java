@@ -195,6 +195,15 @@ class BuildxTest extends DockerFixture {
     }
 
     @Test
+    void inlineCache_drawsAWarning() throws Exception {
+        write("Dockerfile", "FROM IMAGE\nENV A=1\n");
+        Queztl.Result inline = docker("", "build", "--cache-to=type=inline", ".");
+        assertThat(inline.status()).as(inline.err()).isZero();
+        assertThat(inline.err()).contains("--cache-to is not applied");
+        assertThat(docker("", "build", ".").err()).doesNotContain("is not applied");
+    }
+
+    @Test
     void impossibleBuilds_sayWhy() throws Exception {
         write("Dockerfile", "FROM IMAGE\nRUN --mount=type=secret,id=key,required true\n");
         write("missing", "FROM scratch\nCOPY none /\n");

@@ -49,8 +49,12 @@ final class Solve {
     private static final int EXPORTER_OPTIONS = 4;
     private static final int SESSION = 5;
     private static final int DIRECT_FRONTEND = 6;
+    private static final int CACHE = 8;
     private static final int SOURCE_POLICY = 12;
     private static final int POLICY_SESSION = 15;
+
+    // Fields of CacheOptions.
+    private static final int CACHE_EXPORTS = 4;
 
     // Fields of the gateway's SolveRequest.
     private static final int GATEWAY_DEFINITION = 1;
@@ -190,6 +194,9 @@ final class Solve {
             }
             BuildOptions all = options.forBuilder(folders);
             status.begin("[internal] load build definition from " + options.dockerfile());
+            if (request.message(CACHE).has(CACHE_EXPORTS)) {
+                status.warning("--cache-to is not applied: the build cache stays on this host.");
+            }
             List<Instruction> file;
             if (!options.url().isEmpty()) {
                 file = sources.fetch(options.url(), options.dockerfile(), containers.node().home());
