@@ -94,6 +94,23 @@ class ProcessOneTest extends DockerFixture {
 
     @Test
     @LongTest
+    void pausedContainer_receivesTheSignalsOfStopAndKill() throws Exception {
+        String script = "trap 'exit 42' TERM; echo >/ready; while :; do sleep 1; done";
+        done("run", "-d", "--name=box", image, "sh", "-c", script);
+        inBox("until [ -e /ready ]; do sleep .1; done");
+        done("pause", "box");
+        assertThat(stopBox()).isEqualTo("42");
+        done("start", "box");
+        inBox("echo unsynced >/file");
+        done("pause", "box");
+        done("kill", "box");
+        assertThat(done("wait", "box")).isEqualTo("137\n");
+        done("start", "box");
+        assertThat(inBox("cat /file")).isEqualTo("unsynced\n");
+    }
+
+    @Test
+    @LongTest
     void signalsAndReboots_haveTheirUsualStatuses() throws Exception {
         assertThat(run("exit $$")).isEqualTo(1);
         assertThat(run("kill -HUP $$")).isEqualTo(129);

@@ -115,7 +115,9 @@ public final class ContainerRoutes {
     private void stop(HttpExchange exchange)
             throws DockerException, IOException, InterruptedException {
         Container container = containers.get(exchange);
-        boolean stopped = node.stop(container.id(), stopOptions(container, exchange));
+        StopOptions how = stopOptions(container, exchange);
+        resumeIfPaused(container);
+        boolean stopped = node.stop(container.id(), how);
         if (stopped) {
             containers.report(container, "stop", Map.of());
         }
@@ -125,9 +127,23 @@ public final class ContainerRoutes {
     private void restart(HttpExchange exchange)
             throws DockerException, IOException, InterruptedException {
         Container container = containers.get(exchange);
-        containers.restart(container, stopOptions(container, exchange));
+        StopOptions how = stopOptions(container, exchange);
+        resumeIfPaused(container);
+        containers.restart(container, how);
         containers.report(container, "restart", Map.of());
         exchange.empty(204);
+    }
+
+    /** A paused guest would neither deliver a signal nor flush its disks. */
+    private void resumeIfPaused(Container container) {
+        try {
+            if (Views.state(node.find(container.id())).equals("paused")) {
+                node.call(container.id(), new Operation.Resume());
+            }
+        } catch (CommandException e) {
+            // The stop forces the VM off instead.
+            DebugLog.ended(ContainerRoutes.class, "the resumption before a stop", e);
+        }
     }
 
     /** The container's stop signal and grace period, unless the request overrides them. */
@@ -161,6 +177,7 @@ public final class ContainerRoutes {
         }
         containers.report(container, "kill", Map.of("signal", String.valueOf(number)));
         if (number == Signals.KILL || !container.vm().running()) {
+            resumeIfPaused(container);
             node.stop(container.id(), StopOptions.signal(Signals.KILL, 0));
         } else {
             try {
