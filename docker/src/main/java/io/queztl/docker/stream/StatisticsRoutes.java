@@ -43,14 +43,15 @@ public final class StatisticsRoutes {
             throws DockerException, IOException, InterruptedException {
         Container container = containers.get(exchange);
         boolean again = !exchange.has("stream") || exchange.flag("stream");
+        // Before the response begins: from then on, Docker's client waits only 2 s for a sample.
+        CgroupUsage guest = CgroupUsage.read(containers, container);
         AtomicBoolean left = new AtomicBoolean();
         try (OutputStream out = exchange.stream("application/json")) {
             exchange.onDisconnect(() -> left.set(true));
-            HostUsage before = null;
-            CgroupUsage guest = null;
+            HostUsage before = usage(container);
             long samples = 0;
             do {
-                if (samples++ % SAMPLES_PER_QUERY == 0) {
+                if (++samples % SAMPLES_PER_QUERY == 0) {
                     guest = CgroupUsage.read(containers, container);
                     before = usage(container);
                 }
