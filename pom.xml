@@ -11,33 +11,36 @@
   </licenses>
 
   <modules>
-    <module>hotspot</module>
-    <module>linux</module>
-    <module>machine</module>
-    <module>testkit</module>
-    <module>emulator</module>
-    <module>kvm</module>
-    <module>gpu</module>
-    <module>images</module>
-    <module>devices</module>
-    <module>vmm</module>
-    <module>dsm</module>
-    <module>base</module>
-    <module>api</module>
-    <module>store</module>
-    <module>guests</module>
-    <module>node</module>
-    <module>runner</module>
-    <module>cli</module>
-    <module>docker</module>
-    <module>ratis</module>
-    <module>cluster</module>
-    <module>daemon</module>
-    <module>library</module>
-    <module>junit</module>
-    <module>testcontainers</module>
-    <module>e2e</module>
-    <module>bench</module>
+    <module>vm/linux</module>
+    <module>vm/machine</module>
+    <module>vm/emulator</module>
+    <module>vm/hotspot</module>
+    <module>vm/kvm</module>
+    <module>vm/gpu</module>
+    <module>vm/images</module>
+    <module>vm/devices</module>
+    <module>vm/vmm</module>
+    <module>vm/dsm</module>
+
+    <module>service/base</module>
+    <module>service/api</module>
+    <module>service/store</module>
+    <module>service/guests</module>
+    <module>service/runner</module>
+    <module>service/node</module>
+    <module>service/ratis</module>
+    <module>service/cluster</module>
+
+    <module>frontends/cli</module>
+    <module>frontends/docker</module>
+    <module>frontends/daemon</module>
+    <module>frontends/library</module>
+    <module>frontends/junit</module>
+    <module>frontends/testcontainers</module>
+
+    <module>testing/testkit</module>
+    <module>testing/e2e</module>
+    <module>testing/bench</module>
   </modules>
 
   <properties>
@@ -47,6 +50,7 @@
     <nullaway.version>0.14.3</nullaway.version>
     <!-- The newest that has the module for Unix sockets. -->
     <jetty.version>12.1.10</jetty.version>
+    <queztl.strict>false</queztl.strict>
     <lint.more></lint.more>
     <!-- ./dev sets queztl.built once the launcher's modules are built. Maven would compile them again for the tests,
          because it then resolves their dependencies to folders and not to jars. -->
@@ -117,20 +121,7 @@
     <plugins>
       <plugin>
         <groupId>org.apache.maven.plugins</groupId><artifactId>maven-compiler-plugin</artifactId><version>3.16.0</version>
-        <configuration>
-          <compilerArgs>
-            <arg>-Xlint:all,-missing-explicit-ctor,-requires-automatic,-requires-transitive-automatic,-exports,-classfile,-processing${lint.more}</arg>
-            <arg>-Werror</arg>
-            <arg>-XDcompilePolicy=simple</arg>
-            <arg>--should-stop=ifError=FLOW</arg>
-            <arg>-XDaddTypeAnnotationsToSymbol=true</arg>
-            <arg>-Xplugin:ErrorProne -XepDisableAllWarnings -Xep:NullAway:ERROR -XepOpt:NullAway:OnlyNullMarked=true -XepOpt:NullAway:JSpecifyMode=true</arg>
-          </compilerArgs>
-          <annotationProcessorPaths>
-            <path><groupId>com.google.errorprone</groupId><artifactId>error_prone_core</artifactId><version>${errorprone.version}</version></path>
-            <path><groupId>com.uber.nullaway</groupId><artifactId>nullaway</artifactId><version>${nullaway.version}</version></path>
-          </annotationProcessorPaths>
-        </configuration>
+        <configuration><showWarnings>${queztl.strict}</showWarnings></configuration>
       </plugin>
       <plugin>
         <groupId>org.apache.maven.plugins</groupId><artifactId>maven-surefire-plugin</artifactId><version>3.6.1</version>
@@ -153,8 +144,6 @@
             <configuration>
               <rules>
                 <requireJavaVersion><version>[25,)</version><message>Queztl builds with JDK 25 or newer: run ./dev, which finds one, or set JAVA_HOME.</message></requireJavaVersion>
-                <dependencyConvergence/>
-                <banDuplicatePomDependencyVersions/>
               </rules>
             </configuration>
           </execution>
@@ -162,4 +151,44 @@
       </plugin>
     </plugins>
   </build>
+
+  <profiles>
+    <profile>
+      <!-- The checks of './dev check'. Other builds have none of them: they more than double the time, and a newer
+           javac can break them. -->
+      <id>strict</id>
+      <activation><property><name>queztl.strict</name><value>true</value></property></activation>
+      <build>
+        <plugins>
+          <plugin>
+            <groupId>org.apache.maven.plugins</groupId><artifactId>maven-compiler-plugin</artifactId>
+            <configuration>
+              <compilerArgs>
+                <arg>-Xlint:all,-missing-explicit-ctor,-requires-automatic,-requires-transitive-automatic,-exports,-classfile,-processing${lint.more}</arg>
+                <arg>-Werror</arg>
+                <arg>-XDcompilePolicy=simple</arg>
+                <arg>--should-stop=ifError=FLOW</arg>
+                <arg>-XDaddTypeAnnotationsToSymbol=true</arg>
+                <arg>-Xplugin:ErrorProne -XepDisableAllWarnings -Xep:NullAway:ERROR -XepOpt:NullAway:OnlyNullMarked=true -XepOpt:NullAway:JSpecifyMode=true</arg>
+              </compilerArgs>
+              <annotationProcessorPaths>
+                <path><groupId>com.google.errorprone</groupId><artifactId>error_prone_core</artifactId><version>${errorprone.version}</version></path>
+                <path><groupId>com.uber.nullaway</groupId><artifactId>nullaway</artifactId><version>${nullaway.version}</version></path>
+              </annotationProcessorPaths>
+            </configuration>
+          </plugin>
+          <plugin>
+            <groupId>org.apache.maven.plugins</groupId><artifactId>maven-enforcer-plugin</artifactId>
+            <executions>
+              <execution>
+                <id>dependencies</id>
+                <goals><goal>enforce</goal></goals>
+                <configuration><rules><dependencyConvergence/><banDuplicatePomDependencyVersions/></rules></configuration>
+              </execution>
+            </executions>
+          </plugin>
+        </plugins>
+      </build>
+    </profile>
+  </profiles>
 </project>

@@ -1,6 +1,6 @@
 #!/bin/sh
-# Builds, with gcc, the guest agent from guests/src/main/c, the pool client from
-# cli/src/main/client, and the guest's OpenCL driver from guests/src/main/opencl, which needs the
+# Builds, with gcc, the guest agent from service/guests/src/main/c, the pool client from
+# frontends/cli/src/main/client, and the guest's OpenCL driver from service/guests/src/main/opencl, which needs the
 # package opencl-c-headers. The binaries are checked in, so that Queztl itself needs no C compiler;
 # each embeds the checksum of its sources, which a test verifies. Given a folder as its argument,
 # the script writes them there instead.
@@ -15,13 +15,13 @@ build() {
     gcc -Os -Wall -Wextra -Werror -static -nostdlib -ffreestanding -fno-builtin -fno-pic -no-pie \
         -fno-stack-protector -fno-asynchronous-unwind-tables -fno-tree-loop-distribute-patterns \
         -fcf-protection=none -Wl,--build-id=none,-z,noseparate-code -s "-DSOURCE_HASH=\"$hash\"" \
-        -I guests/src/main/c -o "$1" "$2"/*.c
+        -I service/guests/src/main/c -o "$1" "$2"/*.c
 }
-build "${1:-guests/src/main/resources/io/queztl/guests/stock}/agent" guests/src/main/c
-build "${1:-cli/src/main/client}/client" cli/src/main/client
+build "${1:-guests/src/main/resources/io/queztl/guests/stock}/agent" service/guests/src/main/c
+build "${1:-cli/src/main/client}/client" frontends/cli/src/main/client
 
 # Without a C library to link to, the driver takes that of the program that loads it.
-driver=guests/src/main/opencl
+driver=service/guests/src/main/opencl
 gcc -Os -Wall -Wextra -Wno-unused-parameter -Werror -shared -fPIC -nostdlib -U_FORTIFY_SOURCE \
     -fno-stack-protector -fcf-protection=none -s "-DSOURCE_HASH=\"$(checksum $driver)\"" \
     -Wl,--build-id=none,-Bsymbolic,--hash-style=both,-z,now,--version-script=$driver/exports \

@@ -1,5 +1,12 @@
 #!/bin/sh
-# Builds the jars into target/dist; one line of progress, the rest in target/build.log.
+# Builds the launcher's jars into target/dist. It prints its progress; Maven's output goes to
+# target/build.log.
+#
+#   --if-needed   does nothing if target/dist matches the sources
+#   --all         also builds the libraries and the benchmarks
+#   --strict      compiles all code again, tests too, with Error Prone, NullAway and -Werror
+#
+# Further arguments go to Maven.
 set -eu
 cd "$(dirname "$0")/.."
 . scripts/jdk.sh
@@ -8,31 +15,68 @@ mkdir -p target
 exec 9>target/build.lock
 if command -v flock >/dev/null 2>&1; then flock 9; fi
 
-# Another process may have finished the build while this one waited for the lock.
-if [ "${1:-}" = --if-needed ]; then
-    shift
-    if scripts/is-built.sh; then exit 0; fi
-fi
+modules='--projects frontends/daemon,vm/hotspot --also-make'
+tests=-Dmaven.test.skip=true
+case ${1:-} in
+    --if-needed)
+        shift
+        # Another process may have finished the build while this one waited for the lock.
+        if scripts/is-built.sh; then exit 0; fi
+        ;;
+    --all)
+        shift
+        modules=
+        ;;
+    --strict)
+        shift
+        modules=
+        tests='-DskipTests -Dqueztl.strict=true'
+        # Maven does not compile a source again when only the compiler's options change.
+        rm -rf ./*/*/target/classes
+        ;;
+esac
+
+# Copies its input to the log, and prints a dot for each module that Maven begins.
+progress() {
+    while IFS= read -r line; do
+        printf '%s\n' "$line"
+        case $line in
+            '[INFO] Building Queztl '*) printf . >&2 ;;
+            'queztl: '*) printf '\n%s ' "$line" >&2 ;;
+        esac
+    done >target/build.log
+}
+
+compile() {
+    rm -f target/build.failed
+    # shellcheck disable=SC2086
+    {
+        MAVEN_OPTS="${MAVEN_OPTS:--XX:+UseSerialGC -XX:TieredStopAtLevel=1 -Xms512m}" \
+            ./mvnw -B -ntp -Dstyle.color=never --threads 1C package $modules $tests "$@" 2>&1 9>&- ||
+            touch target/build.failed
+    } | progress
+    [ ! -e target/build.failed ] &&
+        "$JAVA_HOME/bin/java" -XX:+UseSerialGC -XX:TieredStopAtLevel=1 scripts/ModernClasses.java \
+            target/dist/*.jar >>target/build.log 2>&1
+}
+
 start=$(date +%s)
-printf 'Building Queztl with %s ... ' "$JAVA_HOME" >&2
+printf 'Building Queztl with %s ' "$JAVA_HOME" >&2
 touch target/build.started
 sources=$(scripts/is-built.sh --sources)
 # Maven would not notice that the tests were compiled against older classes.
-rm -rf target/dist ./*/target/test-classes
-if MAVEN_OPTS="${MAVEN_OPTS:--XX:+UseSerialGC -XX:TieredStopAtLevel=1 -Xshare:auto}" \
-    ./mvnw -B -ntp -Dstyle.color=never --threads 1C package -DskipTests -Dmaven.test.skip=true "$@" \
-    >target/build.log 2>&1 &&
-    "$JAVA_HOME/bin/java" -XX:+UseSerialGC -XX:TieredStopAtLevel=1 scripts/ModernClasses.java \
-        target/dist/*.jar >>target/build.log 2>&1; then
-    cp hotspot/src/main/directives/regions.json cli/src/main/client/client target/dist/boot/
+rm -rf target/dist ./*/*/target/test-classes
+if compile "$@"; then
+    cp vm/hotspot/src/main/directives/regions.json frontends/cli/src/main/client/client target/dist/boot/
     # Sources changed while Maven ran must count as newer than the build.
     cat target/dist/*.jar target/dist/boot/* | cksum >target/dist/.checksum
     echo "$sources" >target/dist/.sources
     mv target/build.started target/dist/.built
-    echo "done in $(($(date +%s) - start)) s." >&2
+    echo " done in $(($(date +%s) - start)) s." >&2
 else
     rm -f target/build.started
-    echo "failed; the end of target/build.log:" >&2
-    grep -E '^\[ERROR\]' target/build.log | head -n 5 >&2 || tail -n 20 target/build.log >&2
+    echo " failed. From $PWD/target/build.log:" >&2
+    errors=$(grep -E '^\[ERROR\]|^\[WARNING\] .*\.java:' target/build.log | head -n 8)
+    printf '%s\n' "${errors:-$(tail -n 20 target/build.log)}" >&2
     exit 125
 fi

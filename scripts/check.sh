@@ -1,6 +1,6 @@
 #!/bin/bash
-# The checks of './dev check' other than the format: shellcheck, the library's API, and the two
-# checked-in binaries.
+# The checks of './dev check' that follow its build: shellcheck, the library's API, and the checked-in
+# binaries.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 export LC_ALL=C
@@ -14,17 +14,10 @@ mapfile -t scripts < <(
 shellcheck "${scripts[@]}"
 echo "dev: shellcheck passes ${#scripts[@]} scripts."
 
-# The launcher's test for a fresh build does not look at the library.
-if [ ! -d library/target/classes ] || [ ! -d junit/target/classes ] ||
-    [ -n "$(find library/src/main junit/src/main -newer target/dist/.built -print -quit 2>&1)" ]; then
-    scripts/build.sh
-else
-    scripts/build.sh --if-needed
-fi
-rm -rf library/api/target
+rm -rf frontends/library/api/target
 MAVEN_OPTS="${MAVEN_OPTS:--XX:+UseSerialGC -XX:TieredStopAtLevel=1}" \
-    ./mvnw -B -ntp -q -Dstyle.color=never -f library/api/pom.xml verify
-echo "dev: Revapi finds io.queztl compatible with the API in library/api."
+    ./mvnw -B -ntp -q -Dstyle.color=never -f frontends/library/api/pom.xml verify
+echo "dev: Revapi finds io.queztl compatible with the API in frontends/library/api."
 
 # Another compiler produces different bytes from identical source.
 compiler=12.2.0
@@ -35,8 +28,8 @@ fi
 built=$(mktemp -d)
 trap 'rm -rf "$built"' EXIT
 scripts/agent.sh "$built"
-stock=guests/src/main/resources/io/queztl/guests/stock
-for binary in $stock/agent $stock/opencl.so cli/src/main/client/client; do
+stock=service/guests/src/main/resources/io/queztl/guests/stock
+for binary in $stock/agent $stock/opencl.so frontends/cli/src/main/client/client; do
     if ! cmp -s "$built/${binary##*/}" "$binary"; then
         echo "dev: $binary differs from a build of its sources; run scripts/agent.sh." >&2
         exit 1

@@ -3,8 +3,7 @@
 # checksum of their content.
 cd "$(dirname "$0")/.." || exit 1
 sources=pom.xml
-for module in hotspot linux machine emulator kvm gpu images devices vmm dsm base api store guests node runner cli \
-    docker ratis cluster daemon; do
+for module in vm/* service/* frontends/cli frontends/docker frontends/daemon; do
     sources="$sources $module/pom.xml $module/src/main"
 done
 sum() {

@@ -1,0 +1,90 @@
+package io.queztl.cluster.member;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.queztl.api.spec.PlacementSpec;
+import io.queztl.base.files.DataFolder;
+import io.queztl.cluster.replica.LedgerFile;
+import io.queztl.cluster.replica.LedgerFormat;
+import io.queztl.cluster.state.ClusterState;
+import io.queztl.cluster.state.Setting;
+import io.queztl.cluster.state.Settings;
+import io.queztl.cluster.state.VmRecord;
+import io.queztl.store.vm.VmFile;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Map;
+import org.junit.jupiter.api.Test;
+
+/** Opens the cluster folders that testing/e2e/fixtures/write-cluster.sh had each version write. */
+class StoredClusterTest extends NodesFixture {
+    @Test
+    void folderOfVersion1_replaysItsLog_toTheStateThatVersion1Had() throws Exception {
+        ClusterState state = open(node(), 1);
+
+        assertThat(state.settings()).isEqualTo(Settings.NONE);
+        assertThat(state.vms().values())
+                .allMatch(vm -> vm.placement().isDefault() && !vm.isMovable());
+    }
+
+    @Test
+    void folderOfVersion2_hasItsSettingsLabelsAndPlacement() throws Exception {
+        TestNode a = node();
+        ClusterState state = open(a, 2);
+
+        assertThat(state.settings().get(Setting.CPU_OVERCOMMIT)).isEqualTo("2.5");
+        assertThat(state.settings().labels("a")).isEqualTo(Map.of("zone", "z"));
+        VmRecord vm = state.vms().values().iterator().next();
+        assertThat(vm.isMovable()).isTrue();
+        assertThat(vm.placement())
+                .isEqualTo(
+                        new PlacementSpec(
+                                PlacementSpec.Ha.OFF,
+                                Map.of("zone", "z"),
+                                List.of(),
+                                List.of("db"),
+                                null))
+                .isEqualTo(
+                        VmFile.read(
+                                DataFolder.of(a.home).resolve("last/placement.json"),
+                                PlacementSpec.class));
+    }
+
+    /** Starts a node on a stored folder, checks what all versions have, and returns the state. */
+    private ClusterState open(TestNode a, int version) throws Exception {
+        Path data = DataFolder.createPrivate(DataFolder.of(a.home));
+        Process tar =
+                new ProcessBuilder(
+                                "tar",
+                                "-C",
+                                data.toString(),
+                                "-xzf",
+                                "../../testing/e2e/fixtures/cluster-%d.tar.gz".formatted(version))
+                        .redirectError(ProcessBuilder.Redirect.INHERIT)
+                        .start();
+        assertThat(tar.waitFor()).isZero();
+        // Another run of this test may be listening on the stored address.
+        Path member = a.files().resolve("member.json");
+        Files.writeString(
+                member, Files.readString(member).replace("127.99.250.1", a.address.host()));
+
+        // A newer node would record its version at once, which is a further change.
+        a.start(version);
+        ClusterState state = a.store().latest();
+
+        assertThat(state.members()).containsOnlyKeys("a");
+        assertThat(state.roster().tokens()).hasSize(1);
+        assertThat(state.vms().values()).extracting(VmRecord::name).containsExactly("shop");
+        assertThat(state.networks().named()).containsOnlyKeys("backend");
+        assertThat(state.networks().vms()).hasSize(1);
+        LedgerFormat format = new LedgerFormat(a.home, ClusterState.VERSION);
+        assertThat(state).isEqualTo(new LedgerFile(data.resolve("last"), format).read().state());
+
+        a.start();
+        await("the restart", a.service()::isRunning);
+        await("the node's version", () -> a.store().current().supports(ClusterState.VERSION));
+        assertThat(a.store().commit(mark("new")).roster().tokens()).hasSize(2);
+        return state;
+    }
+}

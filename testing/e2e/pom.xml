@@ -1,0 +1,51 @@
+<?xml version="1.0" encoding="UTF-8"?>
+<project xmlns="http://maven.apache.org/POM/4.0.0">
+  <modelVersion>4.0.0</modelVersion>
+  <parent><groupId>io.queztl</groupId><artifactId>queztl-parent</artifactId><version>0.1.0-SNAPSHOT</version><relativePath>../../pom.xml</relativePath></parent>
+  <artifactId>queztl-e2e</artifactId>
+  <name>Queztl e2e</name>
+  <dependencies>
+    <dependency><groupId>io.queztl</groupId><artifactId>queztl-cli</artifactId><scope>test</scope></dependency>
+    <dependency><groupId>io.queztl</groupId><artifactId>queztl-junit</artifactId><scope>test</scope></dependency>
+    <dependency><groupId>io.queztl</groupId><artifactId>queztl-daemon</artifactId><scope>test</scope></dependency>
+    <dependency>
+      <!-- Holds the API's answers to its contract. -->
+      <groupId>com.networknt</groupId><artifactId>json-schema-validator</artifactId><version>3.0.0</version><scope>test</scope>
+      <exclusions><exclusion><groupId>tools.jackson.dataformat</groupId><artifactId>jackson-dataformat-yaml</artifactId></exclusion></exclusions>
+    </dependency>
+    <dependency><groupId>io.queztl</groupId><artifactId>queztl-hotspot</artifactId><version>${project.version}</version><scope>test</scope></dependency>
+    <dependency><groupId>tools.jackson.core</groupId><artifactId>jackson-databind</artifactId><scope>test</scope></dependency>
+    <dependency><groupId>io.queztl</groupId><artifactId>queztl-testkit</artifactId><scope>test</scope></dependency>
+  </dependencies>
+  <properties>
+    <!-- As the launcher has them: the translator orders compilations. Other modules' tests do without. -->
+    <queztl.debian13.groups>drivers</queztl.debian13.groups>
+    <queztl.debian13.skip>false</queztl.debian13.skip>
+    <hotspot>${project.basedir}/../../vm/hotspot</hotspot>
+    <hotspot.jvmArgs>-Xbootclasspath/a:${hotspot}/target/classes -XX:+UnlockDiagnosticVMOptions -XX:+WhiteBoxAPI -XX:-DisplayVMOutput -XX:-DontCompileHugeMethods -XX:MaxInlineSize=80 -XX:-ClipInlining -XX:CompilerDirectivesFile=${hotspot}/src/main/directives/regions.json</hotspot.jvmArgs>
+  </properties>
+  <build>
+    <plugins>
+      <plugin>
+        <groupId>org.apache.maven.plugins</groupId><artifactId>maven-surefire-plugin</artifactId>
+        <configuration>
+          <argLine>${test.jvmArgs} ${hotspot.jvmArgs}</argLine>
+          <!-- A guest keeps little more than one CPU at work. -->
+          <forkCount>2</forkCount>
+        </configuration>
+        <executions>
+          <execution>
+            <!-- Once more with Debian 13's kernel in the guests: './dev help' says which tests. -->
+            <id>debian-13</id><phase>test</phase><goals><goal>test</goal></goals>
+            <configuration>
+              <skip>${queztl.debian13.skip}</skip>
+              <groups>${queztl.debian13.groups}</groups>
+              <environmentVariables><QUEZTL_APT_SOURCES>${project.basedir}/src/test/debian-13.sources</QUEZTL_APT_SOURCES></environmentVariables>
+              <reportsDirectory>${project.build.directory}/surefire-reports-debian-13</reportsDirectory>
+            </configuration>
+          </execution>
+        </executions>
+      </plugin>
+    </plugins>
+  </build>
+</project>

@@ -1,0 +1,168 @@
+package io.queztl.e2e.cluster;
+
+import io.queztl.api.CheckpointInfo;
+import io.queztl.api.VmInfo;
+import io.queztl.e2e.support.OwnFolders;
+import io.queztl.e2e.support.Tool;
+import io.queztl.node.Nodes;
+import io.queztl.store.vm.AsideStore;
+import io.queztl.store.vm.StoredVm;
+import io.queztl.store.vm.VmLock;
+import io.queztl.store.vm.VmRun;
+import io.queztl.store.vm.VmStore;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.function.IntPredicate;
+import java.util.stream.Collectors;
+import java.util.stream.IntStream;
+import org.jspecify.annotations.Nullable;
+
+/** Three nodes that a test may freeze and kill, and an image for VMs that fail over. */
+final class FailingCluster implements AutoCloseable {
+    final TestCluster nodes;
+    private final String image;
+    private final Map<Integer, List<ProcessHandle>> frozen = new HashMap<>();
+
+    /** Leases have their real length, unless the environment stretches them. */
+    FailingCluster() throws Exception {
+        this(Map.of());
+    }
+
+    /** The nodes' processes have further variables. */
+    FailingCluster(Map<String, String> more) throws Exception {
+        Map<String, String> variables = new HashMap<>(more);
+        variables.put("QUEZTL_CLUSTER_TIME_SCALE", timeScale());
+        nodes = TestCluster.start(3, variables);
+        image = CountingVm.storeImage(nodes.home(1));
+        on(1).done("cluster", "config", "checkpoint-interval", "1");
+    }
+
+    static String timeScale() {
+        return System.getenv().getOrDefault("QUEZTL_CLUSTER_TIME_SCALE", "1");
+    }
+
+    /** Sends a signal to processes, some of which may have ended. */
+    static void signal(String signal, List<ProcessHandle> processes) throws Exception {
+        String pids =
+                processes.stream().map(each -> "" + each.pid()).collect(Collectors.joining(" "));
+        Tool.run("sh", "-c", "kill -%s %s 2>/dev/null; true".formatted(signal, pids));
+    }
+
+    /**
+     * Returns whether the guest of a folder is running, unlike a process that waits for a lease.
+     */
+    static boolean hasStarted(StoredVm vm) {
+        return vm.isHere()
+                && vm.run() instanceof VmRun run
+                && run.ended() == null
+                && ProcessHandle.of(run.pid())
+                        .filter(process -> VmLock.isOpenIn(process, vm))
+                        .isPresent();
+    }
+
+    OwnFolders on(int node) {
+        return nodes.node(node);
+    }
+
+    /** Starts, from node 1, a VM that echoes on port 7. */
+    void run(String name, int node, String... options) throws Exception {
+        List<String> line =
+                new ArrayList<>(
+                        List.of(
+                                "run",
+                                "-d",
+                                "-m",
+                                "128M",
+                                "--name",
+                                name,
+                                "--node",
+                                "node" + node));
+        line.addAll(List.of(options));
+        line.addAll(
+                List.of("--ha", image, "busybox", "nc", "-ll", "-p", "7", "-e", "busybox", "cat"));
+        on(1).done(line.toArray(String[]::new));
+    }
+
+    /** Returns a node's folder of a VM, or null. */
+    @Nullable StoredVm stored(int node, String name) {
+        return VmStore.of(nodes.home(node)).find(name);
+    }
+
+    /** Returns what a node says about a VM, without starting a command. */
+    VmInfo info(int node, String name) {
+        return Nodes.of(nodes.home(node)).get(name);
+    }
+
+    /** Runs a script in a VM of a node. */
+    String shell(int node, String name, String script) throws Exception {
+        return on(node).done("exec", name, "sh", "-c", script);
+    }
+
+    /** Waits until two other nodes have all that a VM has written so far. */
+    void awaitCheckpoint(int node, String name) throws Exception {
+        Instant now = Instant.now();
+        nodes.await(
+                "a checkpoint of " + name,
+                () ->
+                        info(node, name).checkpoint() instanceof CheckpointInfo last
+                                && last.nodes().size() == 2
+                                && Instant.parse(last.taken()).isAfter(now));
+    }
+
+    /** Waits until a VM has started on one of some nodes, and returns that. */
+    int awaitRunning(String name, int... among) throws Exception {
+        IntPredicate runs = node -> stored(node, name) instanceof StoredVm vm && hasStarted(vm);
+        nodes.await("the start of " + name, () -> IntStream.of(among).anyMatch(runs));
+        return IntStream.of(among).filter(runs).findFirst().orElseThrow();
+    }
+
+    /** Stops all processes of a node, as if its host hung. */
+    void freeze(int node) throws Exception {
+        frozen.put(node, nodes.processes(node, "--module-path"));
+        signal("STOP", Objects.requireNonNull(frozen.get(node)));
+    }
+
+    void thaw(int node) throws Exception {
+        signal("CONT", Objects.requireNonNull(frozen.remove(node)));
+    }
+
+    /**
+     * Kills all processes of a node, as if its host had lost power. The next command revives it.
+     */
+    void kill(int node) throws Exception {
+        freeze(node);
+        signal("KILL", Objects.requireNonNull(frozen.remove(node)));
+    }
+
+    /** Waits until a node has set a VM aside. */
+    void awaitAside(int node, String name) throws Exception {
+        nodes.await(
+                "the old copy of " + name,
+                () ->
+                        stored(node, name) == null
+                                && AsideStore.of(nodes.home(node)).list().stream()
+                                        .anyMatch(copy ->
+                                                copy.origin() != null
+                                                        && copy.origin().name().equals(name)));
+    }
+
+    /** Lets frozen nodes continue, and starts the daemons that are missing. */
+    void heal() throws Exception {
+        for (int node : List.copyOf(frozen.keySet())) {
+            thaw(node);
+        }
+        for (int node = 1; node <= 3; node++) {
+            on(node).done("cluster", "status");
+        }
+    }
+
+    @Override
+    public void close() {
+        frozen.values().forEach(all -> all.forEach(ProcessHandle::destroyForcibly));
+        nodes.close();
+    }
+}

@@ -1,0 +1,320 @@
+package io.queztl.e2e.cluster;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.queztl.e2e.support.Tool;
+import io.queztl.images.disk.Ceph;
+import io.queztl.images.disk.ImageFormat;
+import io.queztl.images.disk.ImageOptions;
+import io.queztl.images.disk.Images;
+import io.queztl.images.disk.RbdName;
+import io.queztl.store.vm.AsideStore;
+import io.queztl.store.vm.StoredDefinition;
+import io.queztl.store.vm.StoredVm;
+import io.queztl.store.vm.VmStore;
+import io.queztl.testkit.LongTest;
+import io.queztl.testkit.TestCeph;
+import io.queztl.vmm.config.DiskConfig;
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Random;
+import java.util.Set;
+import java.util.concurrent.FutureTask;
+import java.util.concurrent.TimeUnit;
+import java.util.function.BooleanSupplier;
+import java.util.regex.Pattern;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Test;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.json.JsonMapper;
+
+/**
+ * A guest writes numbered, synced records while its host is killed, frozen or cut off from the
+ * other hosts, at random. The property {@code queztl.test.faults} says how often.
+ */
+@LongTest
+class FailoverChaosTest {
+    private static final String VM = "writer";
+    private static final int FAULTS = Integer.getInteger("queztl.test.faults", 30);
+    private static final Duration PATIENCE =
+            Duration.ofSeconds(Integer.getInteger("queztl.test.patience", 300));
+    private static final int INTERVAL_SECONDS = 3;
+
+    private enum Fault {
+        KILL,
+        FREEZE,
+        PARTITION
+    }
+
+    /**
+     * One fault.
+     *
+     * @param checkpoint the time that {@code ps} showed just before it
+     * @param boot the one that it hit
+     */
+    private record Strike(Instant time, Instant checkpoint, String boot) {}
+
+    private final long seed = Long.getLong("queztl.test.seed", System.nanoTime());
+    private final Random random = new Random(seed);
+    private final RecordDisk records = new RecordDisk();
+    private final List<Strike> strikes = new ArrayList<>();
+    private final SeparateHosts hosts = new SeparateHosts(FailingCluster.timeScale());
+
+    FailoverChaosTest() throws IOException {}
+
+    @AfterEach
+    void removeHosts() throws IOException {
+        for (int host = 1; host <= 3; host++) {
+            Path log = VmStore.of(hosts.home(host)).logs().resolve("daemon.log");
+            if (Files.exists(log)) {
+                System.out.printf(
+                        "daemon of host %d:%n%s",
+                        host, Files.readString(log, StandardCharsets.ISO_8859_1));
+            }
+        }
+        hosts.close();
+    }
+
+    @Test
+    void onRbd_noAcknowledgedRecordIsLost_andNoTwoBootsWriteAtOnce() throws Exception {
+        hosts.setUp();
+        try (TestCeph ceph = TestCeph.start(hosts.shared("ceph"))) {
+            Ceph client = new Ceph(Map.of());
+            RbdName image = RbdName.parse(ceph.location("records"));
+            client.create(image, RecordDisk.BYTES);
+            Tool.run("chmod", "-R", "a+rX", hosts.shared("ceph").toString());
+            // A host that is cut off still reaches Ceph, which is the dangerous case.
+            hosts.relay(
+                    Pattern.compile("127\\.0\\.0\\.1:(\\d+)")
+                            .matcher(
+                                    Files.readString(ceph.conf()) + ceph.run("ceph", "osd", "dump"))
+                            .results()
+                            .map(port -> port.group(1))
+                            .collect(Collectors.toSet()));
+            endure(image.toString());
+            Set<RecordDisk.Entry> written = Set.copyOf(RecordDisk.read(client.open(image, true)));
+            assertThat(
+                            records.acknowledged().keySet().stream()
+                                    .filter(each -> !written.contains(each)))
+                    .as("the lost records of seed %d", seed)
+                    .isEmpty();
+            System.out.printf(
+                    "all %d acknowledged records are on the disk%n", records.acknowledged().size());
+        }
+    }
+
+    @Test
+    void onALocalDisk_onlyWhatCameAfterTheCheckpointIsLost() throws Exception {
+        hosts.setUp();
+        Path file = hosts.on(1).folder().resolve("records.raw");
+        Images.createRaw(file, RecordDisk.BYTES);
+        Tool.run("chown", SeparateHosts.USER + "", file.toString());
+        int host = endure(file.toString());
+        StoredVm vm = Objects.requireNonNull(stored(host));
+        String location =
+                StoredDefinition.read(vm, hosts.home(host))
+                        .spec()
+                        .devices(DiskConfig.class)
+                        .getFirst()
+                        .location();
+        Set<RecordDisk.Entry> written =
+                Set.copyOf(
+                        RecordDisk.read(
+                                Images.open(
+                                        vm.metadata().folder().resolve(location),
+                                        ImageFormat.RAW,
+                                        new ImageOptions(true, false))));
+        Duration worst = Duration.ZERO;
+        for (Map.Entry<RecordDisk.Entry, Instant> ack : records.acknowledged().entrySet()) {
+            if (!written.contains(ack.getKey())) {
+                // The fault that ended its boot.
+                Strike strike =
+                        strikes.reversed().stream()
+                                .filter(each -> each.boot().equals(ack.getKey().boot()))
+                                .findFirst()
+                                .orElseThrow();
+                assertThat(ack.getValue())
+                        .as("the lost %s of seed %d", ack.getKey(), seed)
+                        .isAfter(strike.checkpoint());
+                worst =
+                        Collections.max(
+                                List.of(worst, Duration.between(ack.getValue(), strike.time())));
+            }
+        }
+        System.out.printf(
+                "%d of %d acknowledged records are on the disk; with a checkpoint every %d s, the oldest lost one was written %.1f s before its fault%n",
+                records.acknowledged().keySet().stream().filter(written::contains).count(),
+                records.acknowledged().size(),
+                INTERVAL_SECONDS,
+                worst.toMillis() / 1e3);
+    }
+
+    /** Runs the guest through all faults, stops it, and returns its last host. */
+    private int endure(String disk) throws Exception {
+        System.out.println("seed " + seed);
+        hosts.on(1).done("cluster", "init", "--name=n1", "--address", SeparateHosts.address(1));
+        for (int host = 2; host <= 3; host++) {
+            String token = hosts.on(1).done("cluster", "token").strip();
+            hosts.on(host)
+                    .done(
+                            "cluster",
+                            "join",
+                            token,
+                            "--name=n" + host,
+                            "--address",
+                            SeparateHosts.address(host));
+        }
+        hosts.on(1).done("cluster", "config", "checkpoint-interval", INTERVAL_SECONDS + "");
+        hosts.on(1)
+                .done(
+                        "run",
+                        "-d",
+                        "--ha",
+                        "--name",
+                        VM,
+                        "-m",
+                        "128M",
+                        "--disk",
+                        disk,
+                        "--exec",
+                        RecordDisk.SCRIPT);
+        List<Fault> faults = new ArrayList<>();
+        for (int round = 0; round < FAULTS; round++) {
+            if (faults.isEmpty()) {
+                faults.addAll(List.of(Fault.values()));
+                Collections.shuffle(faults, random);
+            }
+            // The first of each kind lasts until the VM runs elsewhere.
+            strike(faults.removeLast(), round >= Fault.values().length && random.nextInt(4) == 0);
+        }
+        int host = awaitCalm();
+        hosts.on(host).done("stop", "--force", VM);
+        readLogs();
+        // An old boot may have acknowledged more after its host had returned.
+        for (int each = 1; each <= 3; each++) {
+            for (AsideStore.Copy copy : AsideStore.of(hosts.home(each)).list()) {
+                records.readLog(copy.folder().resolve("vm/log"));
+            }
+        }
+        return host;
+    }
+
+    /**
+     * @param brief whether the fault ends at about the time of the failover, or before it
+     */
+    private void strike(Fault fault, boolean brief) throws Exception {
+        int host = awaitCalm();
+        Instant checkpoint = awaitProtection(host);
+        pause(random.nextInt(1000));
+        Set<String> boots = records.boots();
+        List<ProcessHandle> processes = hosts.processes(host);
+        strikes.add(
+                new Strike(
+                        Instant.now(),
+                        checkpoint,
+                        records.acknowledged().lastEntry().getKey().boot()));
+        long begun = System.nanoTime();
+        switch (fault) {
+            case KILL -> FailingCluster.signal("KILL", processes);
+            case FREEZE -> FailingCluster.signal("STOP", processes);
+            case PARTITION -> hosts.connect(host, false);
+        }
+        if (brief) {
+            pause(random.nextInt(1000, 11_000));
+            System.out.printf(
+                    "%s of host %d for %.1f s%n", fault, host, (System.nanoTime() - begun) / 1e9);
+        } else {
+            await(
+                    "the VM on another host",
+                    () -> holders().stream().anyMatch(other -> other != host && runs(other)));
+            long started = System.nanoTime();
+            await("a record of the next boot", () -> !boots.containsAll(records.boots()));
+            System.out.printf(
+                    "%s of host %d: started elsewhere after %.1f s, first record after %.1f s%n",
+                    fault, host, (started - begun) / 1e9, (System.nanoTime() - begun) / 1e9);
+        }
+        switch (fault) {
+            case KILL -> hosts.on(host).done("cluster", "status");
+            case FREEZE -> FailingCluster.signal("CONT", processes);
+            case PARTITION -> hosts.connect(host, true);
+        }
+    }
+
+    /** Waits until one host has the VM, and its guest writes; returns that host. */
+    private int awaitCalm() throws Exception {
+        await("one copy of the VM", () -> holders().size() == 1 && runs(holders().getFirst()));
+        int before = records.acknowledged().size();
+        await("further records", () -> records.acknowledged().size() > before + 10);
+        return holders().size() == 1 && runs(holders().getFirst())
+                ? holders().getFirst()
+                : awaitCalm();
+    }
+
+    /** Waits for a checkpoint of the present boot on both other hosts, and returns its time. */
+    private Instant awaitProtection(int host) throws Exception {
+        Instant now = Instant.now();
+        long end = System.nanoTime() + PATIENCE.toNanos();
+        while (true) {
+            FutureTask<String> list =
+                    new FutureTask<>(() -> hosts.on(host).done("ps", "-a", "--json"));
+            Thread.ofVirtual().start(list);
+            await("the list of VMs", list::isDone);
+            JsonNode checkpoint =
+                    JsonMapper.builder().build().readTree(list.get()).path(0).path("checkpoint");
+            if (checkpoint.path("nodes").size() == 2
+                    && Instant.parse(checkpoint.path("taken").asString()).isAfter(now)) {
+                return Instant.parse(checkpoint.path("taken").asString());
+            }
+            assertThat(end - System.nanoTime()).as("a checkpoint: %s", list.get()).isPositive();
+            pause(500);
+        }
+    }
+
+    private @Nullable StoredVm stored(int host) {
+        return VmStore.of(hosts.home(host)).find(VM);
+    }
+
+    private List<Integer> holders() {
+        return Stream.of(1, 2, 3).filter(host -> stored(host) != null).toList();
+    }
+
+    private boolean runs(int host) {
+        return stored(host) instanceof StoredVm vm && FailingCluster.hasStarted(vm);
+    }
+
+    private void readLogs() throws IOException {
+        for (int host = 1; host <= 3; host++) {
+            if (stored(host) instanceof StoredVm vm) {
+                records.readLog(vm.log());
+            }
+        }
+    }
+
+    private void pause(long millis) throws Exception {
+        long end = System.nanoTime() + TimeUnit.MILLISECONDS.toNanos(millis);
+        await("the end of a pause", () -> System.nanoTime() - end > 0);
+    }
+
+    /** Notes acknowledgements as they appear, until a condition holds. */
+    private void await(String what, BooleanSupplier condition) throws Exception {
+        long end = System.nanoTime() + PATIENCE.toNanos();
+        for (readLogs(); !condition.getAsBoolean(); readLogs()) {
+            assertThat(end - System.nanoTime())
+                    .as("waiting for %s, with seed %d", what, seed)
+                    .isPositive();
+            Thread.sleep(100);
+        }
+    }
+}

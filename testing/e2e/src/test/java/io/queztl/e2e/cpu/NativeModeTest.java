@@ -1,0 +1,187 @@
+package io.queztl.e2e.cpu;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.queztl.base.process.ProcessText;
+import io.queztl.e2e.migration.MigrationHost;
+import io.queztl.e2e.support.GuestProgram;
+import io.queztl.e2e.support.OwnFolders;
+import io.queztl.e2e.support.Queztl;
+import io.queztl.linux.ChildProcesses;
+import io.queztl.testkit.LongTest;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.io.TempDir;
+
+/** User code of real guests in sandboxed processes, through the launcher. */
+@Timeout(1800)
+class NativeModeTest {
+    private static final String PROPERTY = "queztl.cpu.native";
+    private static final int CHECKS = 12;
+    private static final int SECCOMP = 317, SIGSTOP = 19;
+
+    @TempDir Path folder = Path.of("");
+
+    private OwnFolders cli(String mode, String... prefix) {
+        List<String> launcher = new ArrayList<>(List.of(prefix));
+        launcher.addAll(Queztl.LAUNCHER.command(List.of("-D" + PROPERTY + "=" + mode)));
+        return new OwnFolders(folder, launcher);
+    }
+
+    @AfterEach
+    void endProcesses() {
+        OwnFolders.endProcesses(folder);
+    }
+
+    /** Starts the VM "vm", with the two programs in its /tmp. */
+    private void start(OwnFolders cli, String command) throws Exception {
+        cli.done(
+                "run", "-d", "--name", "vm", "-c", "2", "-m", "256M", "--agent", "--exec", command);
+        for (String program : List.of("native-checks", "native-hostile")) {
+            cli.done("cp", GuestProgram.compile(program, folder).toString(), "vm:/tmp/");
+        }
+    }
+
+    private static void assertAllChecksPass(String output) {
+        assertThat(output.lines().map(String::strip))
+                .hasSize(CHECKS)
+                .allMatch(line -> line.startsWith("ok "));
+    }
+
+    private static long counter(OwnFolders cli, String vm, String name) throws Exception {
+        Matcher value =
+                Pattern.compile("\"" + name + "\":(\\d+)")
+                        .matcher(cli.done("stats", "--json", vm).replaceAll("\\s", ""));
+        assertThat(value.find()).isTrue();
+        return Long.parseLong(value.group(1));
+    }
+
+    private List<ProcessHandle> sandboxedProcesses() {
+        return ProcessHandle.allProcesses()
+                .filter(each ->
+                        folder.toString()
+                                .equals(ProcessText.environment(each).get("XDG_RUNTIME_DIR")))
+                .flatMap(ProcessHandle::children)
+                .filter(child -> status(child).contains("queztl-native"))
+                .toList();
+    }
+
+    private static String status(ProcessHandle process) {
+        try {
+            return Files.readString(Path.of("/proc/" + process.pid() + "/status"));
+        } catch (IOException e) {
+            return ""; // it has ended
+        }
+    }
+
+    @Test
+    void forcedFromTheFirstStretch_isExactAndConfinesHostilePrograms() throws Exception {
+        hostileAndFriendly(47);
+    }
+
+    @LongTest
+    @Test
+    void everyAddressAndSystemCallOfTheStub_harmsOnlyTheCaller() throws Exception {
+        hostileAndFriendly(1);
+    }
+
+    private void hostileAndFriendly(int step) throws Exception {
+        Queztl.requireNativeMode();
+        OwnFolders cli = cli("always");
+        start(cli, "sleep 9999");
+        String output =
+                cli.done(
+                        "exec",
+                        "vm",
+                        "sh",
+                        "-c",
+                        "/tmp/native-checks >/tmp/out & /tmp/native-hostile %d; wait; cat /tmp/out"
+                                .formatted(step));
+        assertThat(output).startsWith("0 breaches in ");
+        assertAllChecksPass(output.substring(output.indexOf('\n') + 1));
+        assertThat(counter(cli, "vm", "stretches")).isPositive();
+
+        List<ProcessHandle> processes = sandboxedProcesses();
+        assertThat(processes)
+                .isNotEmpty()
+                .allMatch(each -> status(each).contains("NoNewPrivs:\t1"));
+        // Processes that stop answering, and that vanish, while the guest is idle.
+        processes.forEach(each -> ChildProcesses.signal((int) each.pid(), SIGSTOP));
+        assertThat(cli.done("exec", "vm", "echo", "stopped")).isEqualTo("stopped\n");
+        sandboxedProcesses().forEach(ProcessHandle::destroyForcibly);
+        assertAllChecksPass(cli.done("exec", "vm", "/tmp/native-checks"));
+
+        List<ProcessHandle> last = sandboxedProcesses();
+        OwnFolders.endProcesses(folder);
+        MigrationHost.await(
+                "the end of the sandboxes", () -> last.stream().allMatch(NativeModeTest::hasEnded));
+    }
+
+    private static boolean hasEnded(ProcessHandle process) {
+        return !status(process).matches("(?s).*State:\\s+[^ZX\\s].*");
+    }
+
+    @Test
+    void computingGuest_goesNativeByItselfBeforeAndAfterASnapshot() throws Exception {
+        Queztl.requireNativeMode();
+        OwnFolders cli = cli("auto");
+        start(
+                cli,
+                "until [ -e /tmp/native-hostile ]; do sleep 0.1; done; /tmp/native-checks count");
+        awaitNativeRounds(cli, "vm");
+        cli.done("snapshot", "vm", "busy");
+        awaitNativeRounds(cli, "vm");
+        cli.done("stop", "--force", "vm");
+        cli.done("restore", "-d", "--name", "restored", "busy");
+        awaitNativeRounds(cli, "restored");
+        assertThat(counter(cli, "restored", "stored")).as("regions from the first VM").isPositive();
+    }
+
+    /** Waits until the guest has run natively for some of its checked rounds. */
+    private static void awaitNativeRounds(OwnFolders cli, String vm) throws Exception {
+        long stretches = counter(cli, vm, "stretches");
+        MigrationHost.await(
+                "native stretches", () -> counter(cli, vm, "stretches") > stretches + 50);
+        long rounds = cli.done("logs", vm).lines().count();
+        MigrationHost.await(
+                "more rounds",
+                () -> {
+                    String log = cli.done("logs", vm);
+                    assertThat(log).doesNotContain("FAILED");
+                    return log.lines().count() > rounds + 1;
+                });
+    }
+
+    @LongTest
+    @Test
+    void hostThatForbidsIt_runsTheSameProgramsAndDoctorSaysSo() throws Exception {
+        OwnFolders cli =
+                cli(
+                        "auto",
+                        GuestProgram.compile("without-call", folder).toString(),
+                        String.valueOf(SECCOMP));
+
+        Path program = GuestProgram.compile("native-checks", folder);
+        Queztl.Result result =
+                cli.run(
+                        "run",
+                        "-c",
+                        "2",
+                        "--stats=json",
+                        "--disk",
+                        program + ",format=raw,ro",
+                        "--exec",
+                        GuestProgram.install("native-checks") + "/tmp/native-checks");
+        assertAllChecksPass(result.out());
+        assertThat(result.err()).contains("\"native\":{\"stretches\":0,").hasLineCount(1);
+        assertThat(cli.run("doctor").out()).containsPattern("native mode .*not available.*seccomp");
+    }
+}

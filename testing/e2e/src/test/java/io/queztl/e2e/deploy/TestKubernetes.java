@@ -1,0 +1,168 @@
+package io.queztl.e2e.deploy;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.queztl.base.files.CacheFolder;
+import io.queztl.e2e.support.Launcher;
+import io.queztl.e2e.support.Queztl;
+import io.queztl.e2e.support.Tool;
+import io.queztl.testkit.Prerequisites;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.security.KeyPairGenerator;
+import java.util.Base64;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.UUID;
+import java.util.concurrent.Callable;
+import java.util.concurrent.TimeUnit;
+
+/**
+ * A Kubernetes control plane on loopback: etcd, the API server, and the controller that creates the
+ * pods of StatefulSets. It has no kubelet, which would change its host, so no pod ever runs.
+ */
+final class TestKubernetes implements AutoCloseable {
+    private final Path folder = Files.createTempDirectory("queztl-kubernetes");
+    private final Path config = folder.resolve("config");
+    private final Map<String, Process> servers = new LinkedHashMap<>();
+
+    TestKubernetes() throws IOException {}
+
+    /** Returns a program that {@code ./dev deps --all} has installed, or that is on the PATH. */
+    static String tool(String name) {
+        Path installed = Launcher.ROOT.resolve("target/kubernetes/bin").resolve(name);
+        Path found = Files.exists(installed) ? installed : Tool.find(name);
+        Prerequisites.require(
+                Files.exists(found), "there is no command %s, nor micromamba".formatted(name));
+        return found.toString();
+    }
+
+    void start() throws Exception {
+        String etcd = "http://127.0.0.1:" + Tool.freePort();
+        serve(
+                "etcd",
+                "--data-dir=etcd",
+                "--listen-client-urls=" + etcd,
+                "--advertise-client-urls=" + etcd,
+                "--listen-peer-urls=http://127.0.0.1:" + Tool.freePort());
+        int port = Tool.freePort();
+        writeCredentials(port);
+        serve(
+                "kube-apiserver",
+                "--etcd-servers=" + etcd,
+                "--bind-address=127.0.0.1",
+                "--advertise-address=127.0.0.1",
+                "--secure-port=" + port,
+                "--cert-dir=certificates",
+                "--token-auth-file=tokens",
+                "--authorization-mode=RBAC",
+                "--endpoint-reconciler-type=none",
+                "--service-cluster-ip-range=192.0.2.0/24",
+                "--service-account-issuer=test",
+                "--service-account-key-file=key",
+                "--service-account-signing-key-file=key",
+                "--allow-privileged");
+        await("the API server", () -> run("kubectl", "get", "--raw=/readyz").status() == 0);
+        serve(
+                "kube-controller-manager",
+                "--kubeconfig=" + config,
+                "--controllers=statefulset",
+                "--leader-elect=false",
+                "--secure-port=0");
+    }
+
+    private void writeCredentials(int port) throws Exception {
+        String token = UUID.randomUUID().toString();
+        Files.writeString(folder.resolve("tokens"), token + ",admin,1,system:masters\n");
+        byte[] key =
+                KeyPairGenerator.getInstance("RSA").generateKeyPair().getPrivate().getEncoded();
+        Files.writeString(
+                folder.resolve("key"),
+                "-----BEGIN PRIVATE KEY-----\n%s\n-----END PRIVATE KEY-----\n"
+                        .formatted(Base64.getMimeEncoder().encodeToString(key)));
+        Files.writeString(
+                config,
+                """
+                apiVersion: v1
+                kind: Config
+                current-context: test
+                contexts: [{name: test, context: {cluster: test, user: test}}]
+                users: [{name: test, user: {token: "%s"}}]
+                clusters:
+                  - name: test
+                    cluster:
+                      server: https://127.0.0.1:%d
+                      certificate-authority: certificates/apiserver.crt
+                """
+                        .formatted(token, port));
+    }
+
+    private void serve(String program, String... arguments) throws IOException {
+        servers.put(
+                program,
+                builder(program, arguments)
+                        .redirectErrorStream(true)
+                        .redirectOutput(folder.resolve(program + ".log").toFile())
+                        .start());
+    }
+
+    /** The program sees none of the user's variables, and so no other cluster. */
+    private ProcessBuilder builder(String program, String... arguments) {
+        ProcessBuilder builder = new ProcessBuilder(tool(program)).directory(folder.toFile());
+        builder.command().addAll(List.of(arguments));
+        builder.environment().clear();
+        builder.environment().put("HOME", folder.toString());
+        builder.environment().put("KUBECONFIG", config.toString());
+        return builder;
+    }
+
+    /** Runs kubectl or helm. */
+    Queztl.Result run(String program, String... arguments) throws Exception {
+        return Tool.result(builder(program, arguments));
+    }
+
+    /** Returns the output of kubectl or helm, which must neither fail nor warn of a pod. */
+    String done(String program, String... arguments) throws Exception {
+        Queztl.Result result = run(program, arguments);
+        assertThat(result.status()).as(result.toString()).isZero();
+        assertThat(result.err()).doesNotContain("PodSecurity", "unknown field");
+        return result.out();
+    }
+
+    /** Creates a namespace that enforces the Pod Security Standard {@code restricted}. */
+    void createRestricted(String namespace) throws Exception {
+        done("kubectl", "create", "namespace", namespace);
+        done(
+                "kubectl",
+                "label",
+                "namespace",
+                namespace,
+                "pod-security.kubernetes.io/enforce=restricted",
+                "pod-security.kubernetes.io/warn=restricted");
+        done("kubectl", "-n", namespace, "create", "serviceaccount", "default");
+    }
+
+    void await(String what, Callable<Boolean> condition) throws Exception {
+        long end = System.nanoTime() + TimeUnit.MINUTES.toNanos(5);
+        while (!condition.call()) {
+            if (System.nanoTime() - end > 0
+                    || !servers.values().stream().allMatch(Process::isAlive)) {
+                StringBuilder logs = new StringBuilder();
+                for (String program : servers.keySet()) {
+                    String log = Files.readString(folder.resolve(program + ".log"));
+                    logs.append("\n").append(log.substring(Math.max(0, log.length() - 1500)));
+                }
+                throw new AssertionError("gave up waiting for " + what + logs);
+            }
+            Thread.sleep(1000);
+        }
+    }
+
+    @Override
+    public void close() {
+        servers.values().forEach(server -> server.destroyForcibly().onExit().join());
+        CacheFolder.delete(folder);
+    }
+}

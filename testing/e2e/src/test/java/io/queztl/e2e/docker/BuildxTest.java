@@ -1,0 +1,227 @@
+package io.queztl.e2e.docker;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.queztl.base.files.CacheFolder;
+import io.queztl.base.files.Home;
+import io.queztl.e2e.support.Queztl;
+import io.queztl.e2e.support.Tool;
+import io.queztl.testkit.LongTest;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.Random;
+import java.util.UUID;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+
+/** Builds with Docker's buildx and Compose plugins installed, and no variable but DOCKER_HOST. */
+@LongTest
+@Timeout(600)
+class BuildxTest extends DockerFixture {
+    private Path context = Path.of("");
+
+    @BeforeEach
+    void installPlugins() throws IOException {
+        context = Files.createDirectory(folder.resolve("context"));
+        DockerPlugins.install(folder);
+    }
+
+    @Override
+    public ProcessBuilder builder(String... arguments) {
+        // The fixture runs the client before the context exists.
+        ProcessBuilder builder =
+                super.builder(arguments)
+                        .directory(
+                                Files.exists(folder.resolve("context")) ? context.toFile() : null);
+        builder.environment().remove("DOCKER_BUILDKIT");
+        return builder;
+    }
+
+    private Path write(String path, String text) throws IOException {
+        Files.createDirectories(context.resolve(path).getParent());
+        return Files.writeString(context.resolve(path), text.replace("IMAGE", image));
+    }
+
+    /** The progress of a command that must succeed. */
+    private String progress(String line) throws Exception {
+        Queztl.Result result = docker("", line.split(" "));
+        assertThat(result.status()).as(result.toString()).isZero();
+        return result.out() + result.err();
+    }
+
+    private SavedImage saved(String name) throws Exception {
+        Path archive = folder.resolve("saved.tar");
+        done("save", "-o", archive.toString(), name);
+        return new SavedImage(archive, 07777);
+    }
+
+    @Test
+    void context_givesTheImageOfTheClassicBuilder() throws Exception {
+        Random random = new Random(1);
+        GeneratedContext.write(context, random, true);
+        for (int i = 0; i < 300; i++) {
+            byte[] bytes = new byte[i % 100 == 50 ? 3_000_000 : random.nextInt(70_000)];
+            random.nextBytes(bytes);
+            Files.write(write("many/%d/%d".formatted(i % 7, i), ""), bytes);
+        }
+        Files.createLink(context.resolve("many/hard"), context.resolve("many/1/1"));
+        Files.createSymbolicLink(context.resolve("to many"), Path.of("many/2"));
+        write(".dockerignore", "# comment\n/many/3\n!many/3/10\n**/2?\n");
+        write(
+                "Dockerfile",
+                """
+                FROM scratch
+                COPY ["to many", "/linked"]
+                COPY many/hard many/4/1* /some/
+                COPY --parents many/./**/1? /parents/
+                COPY --link --chmod=go-r . /all
+                """);
+        assertThat(progress("build --no-cache -t buildx:1 --label a=b ."))
+                .contains("[5/6] COPY --link", "naming to docker.io/library/buildx:1");
+        assertThat(progress("build -t buildx:1 --label a=b .")).contains("CACHED");
+        assertThat(done("build", "-q", "--label", "a=b", "."))
+                .isEqualTo(done("inspect", "-f", "{{.Id}}", "buildx:1"));
+        Tool.run(
+                super.builder(
+                        "build",
+                        "--no-cache",
+                        "-t",
+                        "classic:1",
+                        "--label",
+                        "a=b",
+                        context.toString()));
+        assertThat(saved("buildx:1").facts)
+                .containsKeys("/all/many/3/10", "/linked/2", "/parents/5/12", "Labels a")
+                .doesNotContainKeys("/all/many/3/3", "/all/many/0/21")
+                .isEqualTo(saved("classic:1").facts);
+    }
+
+    @Test
+    void secret_reachesTheCommand_andIsStoredNowhere() throws Exception {
+        String secret = "it's-" + UUID.randomUUID();
+        Files.writeString(folder.resolve("token"), secret);
+        write(
+                "Dockerfile",
+                """
+                FROM IMAGE
+                USER 7
+                RUN --mount=type=secret,id=token,uid=7 --mount=type=secret,id=token,env=TOKEN \\
+                    --mount=type=secret,id=absent <<END
+                echo "shown: $TOKEN" $(ls /run/secrets) $(stat -c '%u %a %s' /run/secrets/token)
+                [ "$TOKEN" = "$(cat /run/secrets/token)" ]
+                END
+                """);
+        assertThat(progress("build --pull --no-cache -t secret:1 --secret id=token,src=../token ."))
+                .contains("shown: **** token 7 400 " + secret.length())
+                .doesNotContain(secret);
+        assertThat(saved("secret:1").facts).doesNotContainKey("/run/secrets");
+        Files.delete(folder.resolve("token"));
+        // The data and runtime folders, and the steps of the build cache. Disks are sparse.
+        String search =
+                "tar -cSf - --warning=none \"$1\" $(find \"$2\" -name '*.qcow2' -mmin -10) | grep -acF -- \"$3\"";
+        Path steps = CacheFolder.of(new Home(System.getenv())).root().resolve("images/steps");
+        assertThat(
+                        Tool.result(
+                                        new ProcessBuilder(
+                                                "sh",
+                                                "-c",
+                                                search,
+                                                "sh",
+                                                folder.toString(),
+                                                steps.toString(),
+                                                secret))
+                                .out())
+                .isEqualTo("0\n");
+    }
+
+    @Test
+    void cancelledBuild_leavesNoContainerAndNoSecret() throws Exception {
+        write(
+                "Dockerfile",
+                "FROM IMAGE\nRUN --mount=type=secret,id=HOME echo started; sleep 600\n");
+        Process build = builder("build", "--no-cache", "--secret", "id=HOME", ".").start();
+        assertThat(build.errorReader().lines().anyMatch(line -> line.endsWith(" started")))
+                .isTrue();
+        Path secrets = folder.resolve("queztl/.build-secrets");
+        assertThat(secrets).isDirectoryContaining("glob:**/step-*");
+        build.descendants().forEach(ProcessHandle::destroyForcibly);
+        build.destroyForcibly().waitFor();
+        while (!done("ps", "-aq").isEmpty()
+                || Tool.run("ls", secrets.toString()).contains("step-")) {
+            Thread.sleep(200);
+        }
+    }
+
+    @Test
+    void composeProject_isBuilt() throws Exception {
+        write("extra/named", "1");
+        write("shared", "2");
+        write(
+                "Dockerfile",
+                "FROM scratch AS one\nCOPY shared /one\nFROM scratch AS two\nCOPY shared /two\n");
+        write(
+                "compose.yaml",
+                """
+                name: shop
+                services:
+                  one:
+                    build: {context: ., target: one}
+                  two:
+                    build: {context: ., target: two, args: {UNUSED: x}}
+                  top:
+                    build:
+                      context: .
+                      additional_contexts: {base: "service:one", extra: ./extra, tools: "docker-image://IMAGE"}
+                      dockerfile_inline: |
+                        FROM base
+                        COPY --from=extra named /
+                        COPY --from=tools /bin/busybox /
+                """);
+        progress("compose build");
+        assertThat(saved("shop-two").facts).containsKey("/two").doesNotContainKey("/one");
+        assertThat(saved("shop-top").facts).containsKeys("/one", "/named", "/busybox");
+    }
+
+    @Test
+    void standardInput_isAContextOrADockerfile() throws Exception {
+        write("Dockerfile", "FROM scratch\nCOPY Dockerfile /file\n");
+        Path archive = folder.resolve("context.tar.gz");
+        Tool.run("tar", "-czf", archive.toString(), "-C", context.toString(), ".");
+        Tool.run(builder("build", "-t", "piped:1", "-").redirectInput(archive.toFile()));
+        assertThat(saved("piped:1").facts).containsKey("/file");
+        assertThat(docker("FROM scratch\nLABEL c=d\n", "build", "-t", "piped:2", "-").status())
+                .isZero();
+        assertThat(saved("piped:2").facts).containsKey("Labels c");
+    }
+
+    @Test
+    void inlineCache_drawsAWarning() throws Exception {
+        write("Dockerfile", "FROM IMAGE\nENV A=1\n");
+        Queztl.Result inline = docker("", "build", "--cache-to=type=inline", ".");
+        assertThat(inline.status()).as(inline.err()).isZero();
+        assertThat(inline.err()).contains("--cache-to is not applied");
+        assertThat(docker("", "build", ".").err()).doesNotContain("is not applied");
+    }
+
+    @Test
+    void impossibleBuilds_sayWhy() throws Exception {
+        write("Dockerfile", "FROM IMAGE\nRUN --mount=type=secret,id=key,required true\n");
+        write("missing", "FROM scratch\nCOPY none /\n");
+        String[][] cases = {
+            {"build .", "line 2: RUN failed: secret key: not found"},
+            {"build -f missing .", "stat none: file does not exist"},
+            {"build -f none .", "Cannot locate specified Dockerfile: none"},
+            {"build -o out .", "--output type=local is not supported"},
+            {"build --check .", "--check are not supported"},
+            {"build --platform linux/arm64 .", "use linux/amd64"},
+            {"builder prune -f --filter until=1h", "only as a whole"}
+        };
+        for (String[] each : cases) {
+            Queztl.Result result = docker("", each[0].split(" "));
+            assertThat(result.status()).as(each[0]).isNotZero();
+            assertThat(result.err()).contains(each[1]);
+        }
+    }
+}

@@ -1,0 +1,182 @@
+package io.queztl.e2e.kvm;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.queztl.e2e.support.GrubDisk;
+import io.queztl.e2e.support.GuestProgram;
+import io.queztl.e2e.support.Tool;
+import io.queztl.testkit.LongTest;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Map;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.io.TempDir;
+
+/** {@code queztl run} without options takes KVM where it works, and shows the host's CPU. */
+@Timeout(3600)
+class KvmByDefaultTest {
+    /** A laptop's address width, and two flaws that a guest has to mitigate. */
+    private static final String INTEL = "vendor=intel,phys-bits=39,-mds_no,-ssb_no";
+
+    /** The KVM of Linux 6.1 does not offer automatic IBRS to its guests. */
+    private static final String AMD = "-amd_ssb_no,-srso_no,-autoibrs";
+
+    /** KVM protects its guests from iTLB multihit, so they rightly differ from the host in that. */
+    private static final String COMPARE =
+            """
+            cpu='cd /sys/devices/system/cpu/vulnerabilities; grep . * | grep -v ^itlb_multihit:
+                grep -E -m 3 "^(vendor_id|cpu family|model)[[:space:]]*:" /proc/cpuinfo
+                grep -m 1 -o "[0-9]* bits physical" /proc/cpuinfo; nproc'
+            part host; sh -c "$cpu"
+            part guest; queztl run -c 2 --stats --exec "$cpu" 2>stats
+            part stats; cat stats
+            """;
+
+    /** Both vCPUs contend for the kernel's spin locks. */
+    private static final String CONTEND =
+            "for n in 1 2 3 4; do (for i in $(seq 20); do /bin/true; done) & done; wait; echo done";
+
+    @TempDir private Path job = Path.of("");
+    @TempDir private Path folder = Path.of("");
+
+    private static void assertAgreeUnderKvm(Map<String, String> parts) {
+        assertThat(parts.get("stats")).startsWith("exits\n");
+        assertThat(parts.get("guest")).contains("spectre_v2:").isEqualTo(parts.get("host"));
+    }
+
+    @Test
+    void intelHost_guestRunsUnderKvm_andSeesTheHostsFlaws() throws Exception {
+        Map<String, String> parts = KvmHost.onQueztl(job, INTEL).run(COMPARE);
+        assertAgreeUnderKvm(parts);
+        assertThat(parts.get("guest")).contains("GenuineIntel", "39 bits", "mds:Mitigation");
+    }
+
+    @Test
+    @LongTest
+    void amdHost_guestAgrees_andSurvivesTheWrongHypercall() throws Exception {
+        // Without the feature VMMCALL, Linux takes Intel's instruction.
+        Map<String, String> parts =
+                KvmHost.onQueztl(job, AMD)
+                        .run(
+                                COMPARE
+                                        + "part mirrored; queztl run -c 2 --append clearcpuid=271 --exec '%s'\n"
+                                                .formatted(CONTEND));
+        assertAgreeUnderKvm(parts);
+        assertThat(parts.get("guest")).contains("AuthenticAMD");
+        assertThat(parts.get("mirrored")).isEqualTo("done\n");
+    }
+
+    @Test
+    @LongTest
+    void qemuHost_guestAgrees_andSurvivesTheWrongHypercall() throws Exception {
+        Map<String, String> parts =
+                KvmHost.onQemu(job, "phys-bits=39")
+                        .run(
+                                COMPARE
+                                        + "part mirrored; queztl run -c 2 --append clearcpuid=271 --exec '%s'\n"
+                                                .formatted(CONTEND));
+        assertAgreeUnderKvm(parts);
+        assertThat(parts.get("mirrored")).isEqualTo("done\n");
+    }
+
+    /** QEMU's CPU only has Intel's name: its hypercall is still AMD's. */
+    @Test
+    @LongTest
+    void hostWithAnotherVendorsHypercall_failsTheSelfTest() throws Exception {
+        assertThat(
+                        KvmHost.onQemu(job, "vendor=GenuineIntel")
+                                .run("part doctor; queztl doctor; true")
+                                .get("doctor"))
+                .contains("self-test has failed at a hypercall", "VMs run on the software CPU");
+    }
+
+    @Test
+    @LongTest
+    void intelGuest_movesToTheSoftwareCpu_andBack() throws Exception {
+        Path source =
+                Files.writeString(
+                        folder.resolve("calls.c"),
+                        "#include <stdio.h>\nint main(void) { return puts(\"32 bits\") < 0; }\n");
+        Tool.run(
+                "gcc",
+                "-m32",
+                "-static",
+                "-o",
+                folder.resolve("calls").toString(),
+                source.toString());
+        Map<String, String> parts =
+                KvmHost.onQueztl(job, INTEL)
+                        .with(folder.resolve("calls"), "calls")
+                        .run(
+                                """
+                                work() { queztl exec $1 sh -c '/calls; grep -m 1 vendor_id /proc/cpuinfo; dmesg | grep -E "MSR|Oops|BUG"'; }
+                                queztl run -d -c 2 --agent --name first --exec 'sleep 9999'
+                                queztl cp calls first:/calls
+                                part first; work first; queztl ps --no-trunc
+                                queztl snapshot first one; queztl stop --force first
+                                part second; queztl restore -d --accel software --name second one; work second; queztl inspect second
+                                queztl snapshot second two; queztl stop --force second
+                                part third; queztl restore -d --accel auto --name third two; work third; queztl ps
+                                queztl stop --force third
+                                """);
+        for (String name : List.of("first", "second", "third")) {
+            assertThat(parts.get(name))
+                    .contains("32 bits\n", "GenuineIntel")
+                    .doesNotContain("MSR", "Oops", "BUG");
+        }
+        assertThat(parts.get("first")).contains("kvm (it has passed its self-test");
+        assertThat(parts.get("second")).containsPattern("\"accelerator\" *: *\"software\"");
+        assertThat(parts.get("third")).contains(" kvm ");
+    }
+
+    @Test
+    @LongTest
+    void firmware_findsItsDisk_with39AddressBits() throws Exception {
+        GrubDisk.require();
+        Map<String, String> parts =
+                KvmHost.onQueztl(job, INTEL)
+                        .with(GrubDisk.disc(folder), "disc.iso")
+                        .with(Path.of("/usr/share/seabios/bios-256k.bin"), "bios.bin")
+                        .with(Path.of("/usr/share/ovmf/OVMF.fd"), "ovmf.fd")
+                        .run(
+                                """
+                                for firmware in bios.bin ovmf.fd; do
+                                    part $firmware; queztl run --stats --firmware ./$firmware --cdrom disc.iso; echo
+                                done
+                                """);
+        assertThat(parts.get("bios.bin")).contains(GrubDisk.MARKER + "bios", "softwareCpu");
+        assertThat(parts.get("ovmf.fd")).contains(GrubDisk.MARKER + "uefi", "softwareCpu");
+    }
+
+    @Test
+    @LongTest
+    void plantedFaults_leadToTheSoftwareCpu() throws Exception {
+        Map<String, String> parts =
+                KvmHost.onQueztl(job, AMD)
+                        .with(GuestProgram.compile("fail-ioctl", folder), "fail-ioctl")
+                        .run(
+                                """
+                                KVM_RUN=0xae80 KVM_SIGNAL_MSI=0x4020aea5 KVM_SET_XSAVE=0x5000aea5
+                                part msi; XDG_CACHE_HOME=/tmp/msi ./fail-ioctl $KVM_SIGNAL_MSI 0 queztl doctor
+                                part xsave; XDG_CACHE_HOME=/tmp/xsave ./fail-ioctl $KVM_SET_XSAVE 0 queztl doctor
+                                part good; queztl doctor
+                                part demanded; ./fail-ioctl $KVM_RUN 14 queztl run --accel kvm --exec 'echo up'
+                                part boot; ./fail-ioctl $KVM_RUN 14 queztl run --exec 'echo up'; echo status $?
+                                part later; queztl doctor; true
+                                """);
+        assertThat(parts.get("msi"))
+                .contains("failed at a device's interrupt", "on the software CPU");
+        assertThat(parts.get("xsave"))
+                .contains("failed at saving and restoring", "on the software CPU");
+        assertThat(parts.get("good")).contains("VMs run under KVM by default");
+        assertThat(parts.get("demanded"))
+                .contains("KVM cannot run the guest", "QUEZTL_ACCEL=software")
+                .doesNotContain("up\n");
+        assertThat(parts.get("boot"))
+                .matches(
+                        "queztl: the guest failed under KVM before its init .*software CPU.\nup\nstatus 0\n");
+        assertThat(parts.get("later")).contains("an earlier guest failed", "on the software CPU");
+    }
+}

@@ -1,0 +1,103 @@
+package io.queztl.e2e.project;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.io.IOException;
+import java.io.InputStream;
+import java.io.OutputStream;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Path;
+import java.util.Map;
+import java.util.concurrent.TimeUnit;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+
+/** A command line in a shell on a terminal of its own, which {@code script(1)} makes. */
+final class ExampleTerminal implements AutoCloseable {
+    private static final int MINUTES = 10;
+
+    private final String line;
+    private final Process process;
+    private final Thread reader;
+    private final StringBuilder printed = new StringBuilder();
+    private int seen;
+
+    ExampleTerminal(String line, Path folder, Map<String, String> environment) throws IOException {
+        this.line = line;
+        ProcessBuilder builder =
+                new ProcessBuilder("script", "-qfec", line, "/dev/null")
+                        .directory(folder.toFile())
+                        .redirectErrorStream(true);
+        builder.environment().putAll(environment);
+        // What is kept is looked for in the home.
+        builder.environment().remove("XDG_DATA_HOME");
+        process = builder.start();
+        reader = new Thread(this::read, "terminal");
+        reader.start();
+    }
+
+    private void read() {
+        byte[] buffer = new byte[8192];
+        try (InputStream in = process.getInputStream()) {
+            int length;
+            while ((length = in.read(buffer)) >= 0) {
+                String text = new String(buffer, 0, length, StandardCharsets.ISO_8859_1);
+                synchronized (this) {
+                    printed.append(text.replace("\r", ""));
+                    notifyAll();
+                }
+            }
+        } catch (IOException e) {
+            // It is closed while it prints.
+        }
+        synchronized (this) {
+            notifyAll();
+        }
+    }
+
+    /** Does what is expected before, or when, the commands behind this one are through. */
+    void play(ExpectedExample expected, boolean last) throws IOException, InterruptedException {
+        for (ExpectedExample.Step step : expected.steps()) {
+            if (step.last() != last) {
+                continue;
+            }
+            if (step.awaited() != null) {
+                await(step.awaited());
+            }
+            if (step.typed() != null) {
+                OutputStream keyboard = process.getOutputStream();
+                keyboard.write(step.typed().getBytes(StandardCharsets.UTF_8));
+                keyboard.flush();
+            }
+        }
+    }
+
+    private synchronized void await(Pattern wanted) throws InterruptedException {
+        long end = System.nanoTime() + TimeUnit.MINUTES.toNanos(MINUTES);
+        Matcher matcher = wanted.matcher(printed);
+        while (!matcher.find(seen)) {
+            assertThat(reader.isAlive() && System.nanoTime() < end)
+                    .as("'%s' prints '%s'; it printed:%n%s", line, wanted, printed)
+                    .isTrue();
+            wait(1000);
+            matcher = wanted.matcher(printed);
+        }
+        seen = matcher.end();
+    }
+
+    /** Waits for its end. */
+    void end(int status) throws InterruptedException {
+        boolean ended = process.waitFor(MINUTES, TimeUnit.MINUTES);
+        reader.join(1000);
+        synchronized (this) {
+            assertThat(ended).as("'%s' ends; it printed:%n%s", line, printed).isTrue();
+            assertThat(process.exitValue()).as("%s%n%s", line, printed).isEqualTo(status);
+        }
+    }
+
+    @Override
+    public void close() {
+        process.descendants().forEach(ProcessHandle::destroy);
+        process.destroy();
+    }
+}

@@ -1,0 +1,189 @@
+package io.queztl.e2e.shares;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.queztl.e2e.support.GuestProgram;
+import io.queztl.e2e.support.OwnFoldersFixture;
+import io.queztl.testkit.LongTest;
+import java.io.BufferedReader;
+import java.io.IOException;
+import java.io.Writer;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+
+/** Locks, mappings and databases in a folder that VMs and the host use together. */
+@Timeout(value = 900, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
+class SharedFilesTest extends OwnFoldersFixture {
+    private static final String SQLITE = "/usr/bin/sqlite3";
+    private static final String UNPACK = "tar xf /tools/tools.tar -C / && ";
+
+    private final List<Process> started = new ArrayList<>();
+    private Path tools = Path.of("");
+    private Path data = Path.of("");
+    private String program = "";
+
+    @BeforeEach
+    void compile() throws Exception {
+        tools = Files.createDirectory(folder.resolve("tools"));
+        data = Files.createDirectory(folder.resolve("data"));
+        program = GuestProgram.compile("shared-files", tools).toString();
+    }
+
+    @AfterEach
+    void endProcesses() {
+        started.forEach(process -> process.destroyForcibly().onExit().join());
+    }
+
+    private String[] guest(String script, String... more) {
+        List<String> words = new ArrayList<>(List.of("run", "-v", tools + ":/tools:ro"));
+        words.addAll(List.of("-v", data + ":/data"));
+        words.addAll(List.of(more));
+        words.addAll(List.of("--exec", "PATH=$PATH:/tools:/usr/bin; cd /data; " + script));
+        return words.toArray(String[]::new);
+    }
+
+    private Process start(ProcessBuilder builder) throws IOException {
+        Process process = builder.redirectErrorStream(true).start();
+        started.add(process);
+        return process;
+    }
+
+    private Process host(String... command) throws IOException {
+        return start(new ProcessBuilder(command).directory(data.toFile()));
+    }
+
+    private static String output(Process process) throws IOException {
+        process.getOutputStream().close();
+        return String.join("\n", process.inputReader().lines().toList());
+    }
+
+    private static void awaitLine(Process process, String wanted) throws IOException {
+        BufferedReader reader = process.inputReader();
+        List<String> before = new ArrayList<>();
+        for (String line = reader.readLine(); !wanted.equals(line); line = reader.readLine()) {
+            assertThat(line).as("'%s' after %s", wanted, before).isNotNull();
+            before.add(line);
+        }
+    }
+
+    @Test
+    void systemCalls_behaveAsOnADisk() throws Exception {
+        assertThat(own.run(guest("shared-files calls")).out()).isEqualTo("0 failures\n");
+        assertThat(data.resolve("mapped")).hasContent("MW");
+    }
+
+    @Test
+    void locks_holdBetweenVmsAndHost_untilTheVmDies() throws Exception {
+        Process first = start(own.builder(guest("shared-files hold lock")));
+        awaitLine(first, "locked");
+        assertThat(output(host(program, "try", "lock"))).isEqualTo("flock busy, fcntl busy");
+
+        String script = "shared-files try lock; shared-files wait lock; shared-files count n 300";
+        Process second = start(own.builder(guest(script)));
+        awaitLine(second, "flock busy, fcntl busy");
+        first.destroyForcibly();
+        awaitLine(second, "locked");
+
+        // Neither may miss what the other wrote under the lock.
+        assertThat(host(program, "count", "n", "600").waitFor()).isZero();
+        assertThat(second.waitFor()).isZero();
+        assertThat(data.resolve("n")).hasContent("00000900");
+    }
+
+    @Test
+    void sqliteInWalMode_locksOthersOutAndLosesNothing() throws Exception {
+        GuestProgram.installed(SQLITE, tools);
+        Process holder = host(SQLITE, "db");
+        try (Writer input = holder.outputWriter()) {
+            input.write("pragma journal_mode=wal; create table t(x); insert into t values(1);\n");
+            input.write("select 'open';\n");
+            input.flush();
+            awaitLine(holder, "open");
+            String script = "sqlite3 -cmd '.timeout 600000' db 'insert into t values(2)'";
+            Process vm = start(own.builder(guest(UNPACK + "until " + script + "; do :; done")));
+            assertThat(vm.inputReader().lines().filter(line -> line.contains("db-shm")).findFirst())
+                    .hasValueSatisfying(line -> assertThat(line).contains("journal_mode=DELETE"));
+            input.write("insert into t values(4);\n.quit\n");
+            input.flush();
+            assertThat(vm.waitFor()).isZero();
+        }
+        assertThat(output(host(SQLITE, "db", "select sum(x) from t"))).isEqualTo("7");
+    }
+
+    @Test
+    @LongTest
+    void sqliteInTwoVmsAndOnTheHost_keepsEveryAcknowledgedCommit() throws Exception {
+        GuestProgram.installed(SQLITE, tools);
+        String script =
+                """
+                touch ready.$WHO; until [ $(ls ready.* | wc -l) = 3 ]; do sleep 0.1; done
+                for i in $(seq 25); do for db in delete wal; do
+                    sqlite3 -cmd '.timeout 20000' $db.db 'insert into t values(1)' && echo "+$db"
+                done; done
+                """;
+        List<String> modes = List.of("delete", "wal");
+        for (String mode : modes) {
+            String create = "pragma journal_mode=%s; create table t(x)".formatted(mode);
+            assertThat(output(host(SQLITE, mode + ".db", create))).isEqualTo(mode);
+        }
+        List<String> lines = new ArrayList<>();
+        for (Process writer :
+                List.of(
+                        start(own.builder(guest(UNPACK + "WHO=a; " + script))),
+                        start(own.builder(guest(UNPACK + "WHO=b; " + script))),
+                        host(
+                                "sh",
+                                "-c",
+                                "WHO=c; "
+                                        + script.replace("done; done", "done; sleep 0.1; done")))) {
+            lines.addAll(output(writer).lines().toList());
+        }
+        for (String mode : modes) {
+            long acknowledged = lines.stream().filter(("+" + mode)::equals).count();
+            assertThat(acknowledged).as(lines.toString()).isGreaterThanOrEqualTo(25);
+            assertThat(
+                            output(
+                                    host(
+                                            SQLITE,
+                                            mode + ".db",
+                                            "pragma integrity_check; select count(*) from t")))
+                    .isEqualTo("ok\n" + acknowledged);
+        }
+    }
+
+    @Test
+    @LongTest
+    void snapshot_keepsLocksAndWaiters() throws Exception {
+        Process blocker = host(program, "hold", "theirs");
+        awaitLine(blocker, "locked");
+        String script = "shared-files wait theirs >got & shared-files hold ours";
+        Process vm = start(own.builder(guest(script, "--name", "vm")));
+        awaitLine(vm, "locked");
+        own.done("snapshot", "vm", "saved");
+        own.done("stop", "--force", "vm");
+        vm.waitFor();
+        assertThat(output(host(program, "try", "ours"))).isEqualTo("flock free, fcntl free");
+
+        start(own.builder("restore", "saved"));
+        blocker.destroyForcibly();
+        while (!Files.readString(data.resolve("got")).equals("locked\n")) {
+            Thread.sleep(50);
+        }
+        assertThat(output(host(program, "try", "ours"))).isEqualTo("flock busy, fcntl busy");
+    }
+
+    @Test
+    @LongTest
+    void nineP_hasRangeLocksToo() throws Exception {
+        awaitLine(host(program, "hold", "lock"), "locked");
+        String script = "grep -q '/mnt/old 9p' /proc/mounts && shared-files try /mnt/old/lock";
+        assertThat(own.done(guest(script, "--share", data + ":old:rw,9p")))
+                .isEqualTo("flock busy, fcntl busy\n");
+    }
+}

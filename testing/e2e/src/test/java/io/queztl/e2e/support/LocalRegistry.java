@@ -1,0 +1,81 @@
+package io.queztl.e2e.support;
+
+import io.queztl.testkit.Prerequisites;
+import java.io.IOException;
+import java.net.HttpURLConnection;
+import java.net.URI;
+import java.nio.file.Files;
+import java.nio.file.Path;
+
+/** A registry of Debian's package {@code docker-registry} on the loopback address. */
+public final class LocalRegistry implements AutoCloseable {
+    private static final int TRIES = 1200;
+
+    private final Process process;
+    private final String host;
+
+    private LocalRegistry(Process process, String host) {
+        this.process = process;
+        this.host = host;
+    }
+
+    /**
+     * Starts one; the test is skipped where there is none.
+     *
+     * @param folder where it keeps everything
+     */
+    public static LocalRegistry start(Path folder) throws Exception {
+        Prerequisites.require(
+                Files.isExecutable(Path.of("/usr/bin/docker-registry")),
+                "docker-registry is not installed");
+        String host = "127.0.0.1:" + Tool.freePort();
+        Path settings = folder.resolve("registry.yml");
+        Files.writeString(
+                settings,
+                """
+                version: 0.1
+                storage:
+                  filesystem:
+                    rootdirectory: %s
+                http:
+                  addr: %s
+                """
+                        .formatted(folder.resolve("registry"), host));
+        Path log = folder.resolve("registry.log");
+        Process process =
+                new ProcessBuilder("docker-registry", "serve", settings.toString())
+                        .redirectErrorStream(true)
+                        .redirectOutput(log.toFile())
+                        .start();
+        LocalRegistry registry = new LocalRegistry(process, host);
+        for (int i = 0; i < TRIES && process.isAlive(); i++) {
+            if (registry.answers()) {
+                return registry;
+            }
+            Thread.sleep(100);
+        }
+        registry.close();
+        throw new AssertionError(Files.readString(log));
+    }
+
+    private boolean answers() {
+        try {
+            HttpURLConnection connection =
+                    (HttpURLConnection)
+                            URI.create("http://" + host + "/v2/").toURL().openConnection();
+            return connection.getResponseCode() == HttpURLConnection.HTTP_OK;
+        } catch (IOException e) {
+            return false;
+        }
+    }
+
+    /** Its address and port. */
+    public String host() {
+        return host;
+    }
+
+    @Override
+    public void close() {
+        process.destroyForcibly().onExit().join();
+    }
+}

@@ -1,0 +1,92 @@
+package io.queztl.e2e.support;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.queztl.base.files.Home;
+import io.queztl.base.process.ProcessText;
+import io.queztl.store.snapshot.SnapshotStore;
+import java.io.InputStream;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+
+/** Runs {@code queztl} as a user does whose VMs and snapshots are in one folder. */
+public record OwnFolders(Path folder, List<String> launcher) {
+    /** With the launcher of the checkout. */
+    public OwnFolders(Path folder) {
+        this(folder, Queztl.command());
+    }
+
+    /** The command, with its output piped and no input. */
+    public Queztl.Result run(String... arguments) throws Exception {
+        Path err = Files.createTempFile(folder, "err", "");
+        Process process = builder(arguments).redirectError(err.toFile()).start();
+        process.getOutputStream().close();
+        try (InputStream out = process.getInputStream()) {
+            String text = new String(out.readAllBytes(), StandardCharsets.UTF_8);
+            return new Queztl.Result(process.waitFor(), text, Files.readString(err));
+        }
+    }
+
+    /** The command, for whoever has other streams for it. */
+    public ProcessBuilder builder(String... arguments) {
+        ProcessBuilder builder = new ProcessBuilder(new ArrayList<>(launcher));
+        builder.command().addAll(List.of(arguments));
+        builder.environment().put("XDG_RUNTIME_DIR", folder.toString());
+        builder.environment().put("XDG_DATA_HOME", folder.toString());
+        return builder;
+    }
+
+    /** Output of a command that must do well. */
+    public String done(String... arguments) throws Exception {
+        Queztl.Result result = run(arguments);
+        assertThat(result.status()).as(result.toString()).isZero();
+        return result.out();
+    }
+
+    /** Has a command say one sentence with these words, and no. */
+    public void refused(int status, String words, String... arguments) throws Exception {
+        Queztl.Result result = run(arguments);
+        assertThat(result.err()).startsWith("queztl: ").contains(words).hasLineCount(1);
+        assertThat(result.status()).as(result.err()).isEqualTo(status);
+    }
+
+    /** Where a snapshot is. */
+    public Path snapshot(String name) {
+        return folder.resolve("queztl/snapshots").resolve(name);
+    }
+
+    /** Deletes a snapshot. */
+    public void remove(String name) {
+        SnapshotStore.of(new Home(Map.of("XDG_DATA_HOME", folder.toString()))).remove(name);
+    }
+
+    /** Ends all VMs there, and then what still runs, so that the folder can be deleted. */
+    public void stopAll() throws Exception {
+        for (String name : done("ps", "-q").lines().toList()) {
+            run("stop", "--force", name);
+        }
+        endProcesses(folder);
+    }
+
+    /**
+     * Ends whatever has its sockets in a folder, and waits for it: a daemon that a command has
+     * started would stay for minutes, and a VM that a killed daemon was starting is in no list yet.
+     */
+    public static void endProcesses(Path runtimeFolder) {
+        List<ProcessHandle> all =
+                ProcessHandle.allProcesses()
+                        .filter(each ->
+                                runtimeFolder
+                                        .toString()
+                                        .equals(
+                                                ProcessText.environment(each)
+                                                        .get("XDG_RUNTIME_DIR")))
+                        .toList();
+        all.forEach(ProcessHandle::destroyForcibly);
+        all.forEach(each -> each.onExit().join());
+    }
+}
