@@ -21,7 +21,7 @@ public final class KvmBed {
     public static final String QEMU_WITHOUT_XSAVE =
             "max,+svm,+npt,-xsave,-xsaveopt,-xgetbv1,-avx,-avx2,-fma,-f16c,-vaes,-pku,-mpx";
 
-    private static final Path SCRIPT = Path.of("../scripts/kvm-bed.sh").toAbsolutePath();
+    private static final Path SCRIPT = Path.of("../../scripts/kvm-bed.sh").toAbsolutePath();
     private static final Path QEMU = Path.of("/usr/bin/qemu-system-x86_64");
 
     private final Path job;
