@@ -1,4 +1,4 @@
-# A cluster of three nodes without privileges; see docs/use/containers.md.
+# A cluster of three nodes without privileges; see docs/use/deploy.md.
 x-node: &node
   image: ${QUEZTL_IMAGE:-localhost/queztl:latest}
   environment:

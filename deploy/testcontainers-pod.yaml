@@ -1,5 +1,5 @@
 # A CI pod whose tests use Testcontainers, with Queztl in place of a privileged Docker-in-Docker
-# container. Needs Kubernetes 1.29; see docs/use/kubernetes.md.
+# container. Needs Kubernetes 1.29; see docs/use/deploy.md.
 apiVersion: v1
 kind: Pod
 metadata:
