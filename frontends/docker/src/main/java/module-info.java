@@ -19,5 +19,4 @@ module io.queztl.docker {
 
     exports io.queztl.docker;
     exports io.queztl.docker.cluster;
-    exports io.queztl.docker.request;
 }

@@ -1,7 +1,7 @@
 package io.queztl.daemon;
 
-import io.queztl.docker.request.Connections;
-import io.queztl.docker.request.RequestException;
+import io.queztl.api.request.Connections;
+import io.queztl.api.request.RequestException;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 import org.eclipse.jetty.io.Connection;

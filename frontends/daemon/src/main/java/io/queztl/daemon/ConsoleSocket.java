@@ -2,10 +2,10 @@ package io.queztl.daemon;
 
 import io.queztl.api.control.ExecFrames;
 import io.queztl.api.control.VmStream;
+import io.queztl.api.request.Limit;
 import io.queztl.base.CommandException;
 import io.queztl.base.DebugLog;
 import io.queztl.base.json.Json;
-import io.queztl.docker.request.Limit;
 import java.io.IOException;
 import java.io.InterruptedIOException;
 import java.nio.ByteBuffer;

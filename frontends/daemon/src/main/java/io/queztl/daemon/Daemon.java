@@ -2,6 +2,7 @@ package io.queztl.daemon;
 
 import io.queztl.api.DaemonService;
 import io.queztl.api.Node;
+import io.queztl.api.request.Limit;
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
 import io.queztl.base.QueztlVersion;
@@ -13,7 +14,6 @@ import io.queztl.base.process.QueztlProgram;
 import io.queztl.base.process.ShutdownHook;
 import io.queztl.cluster.ClusterHost;
 import io.queztl.docker.DockerService;
-import io.queztl.docker.request.Limit;
 import io.queztl.node.Launcher;
 import io.queztl.node.LocalNode;
 import io.queztl.node.StartQueue;

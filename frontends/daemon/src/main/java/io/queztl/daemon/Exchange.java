@@ -1,7 +1,7 @@
 package io.queztl.daemon;
 
+import io.queztl.api.request.JsonBody;
 import io.queztl.base.json.Json;
-import io.queztl.docker.request.JsonBody;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.io.PushbackInputStream;

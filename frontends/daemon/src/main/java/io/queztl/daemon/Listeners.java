@@ -1,9 +1,9 @@
 package io.queztl.daemon;
 
 import io.queztl.api.DaemonService;
+import io.queztl.api.request.Limit;
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
-import io.queztl.docker.request.Limit;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;

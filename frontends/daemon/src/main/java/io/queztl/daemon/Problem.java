@@ -1,8 +1,8 @@
 package io.queztl.daemon;
 
+import io.queztl.api.request.Failures;
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
-import io.queztl.docker.request.Failures;
 import io.queztl.vmm.config.VmException;
 import java.util.LinkedHashMap;
 import java.util.Map;

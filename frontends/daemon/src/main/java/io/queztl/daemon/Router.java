@@ -1,9 +1,9 @@
 package io.queztl.daemon;
 
+import io.queztl.api.request.Limit;
+import io.queztl.api.request.RequestException;
 import io.queztl.base.CommandException;
 import io.queztl.base.json.Json;
-import io.queztl.docker.request.Limit;
-import io.queztl.docker.request.RequestException;
 import io.queztl.vmm.config.VmException;
 import java.io.IOException;
 import java.nio.ByteBuffer;

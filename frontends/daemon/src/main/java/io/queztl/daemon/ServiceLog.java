@@ -1,10 +1,10 @@
 package io.queztl.daemon;
 
 import io.queztl.api.Node;
+import io.queztl.api.request.Failures;
 import io.queztl.base.json.Json;
 import io.queztl.base.json.RecordJson;
 import io.queztl.base.process.ServiceLoop;
-import io.queztl.docker.request.Failures;
 import io.queztl.store.vm.StoredVm;
 import java.io.PrintStream;
 import java.time.Instant;

@@ -3,7 +3,7 @@ package io.queztl.daemon;
 import io.queztl.api.Node;
 import io.queztl.api.VmDefinition;
 import io.queztl.api.VmRef;
-import io.queztl.docker.request.Limit;
+import io.queztl.api.request.Limit;
 import io.queztl.node.LocalNode;
 import java.io.IOException;
 import java.util.HashMap;

@@ -2,9 +2,9 @@ package io.queztl.daemon;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.queztl.api.request.Limit;
 import io.queztl.base.files.RuntimeFolder;
 import io.queztl.base.json.Json;
-import io.queztl.docker.request.Limit;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;

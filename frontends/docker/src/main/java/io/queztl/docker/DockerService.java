@@ -1,6 +1,8 @@
 package io.queztl.docker;
 
 import io.queztl.api.VmEvent;
+import io.queztl.api.request.Connections;
+import io.queztl.api.request.RequestException;
 import io.queztl.base.DebugLog;
 import io.queztl.base.process.ServiceLoop;
 import io.queztl.docker.archive.ArchiveRoutes;
@@ -23,8 +25,6 @@ import io.queztl.docker.image.ImageArchives;
 import io.queztl.docker.image.ImageRoutes;
 import io.queztl.docker.image.PushRoutes;
 import io.queztl.docker.image.RegistryRoutes;
-import io.queztl.docker.request.Connections;
-import io.queztl.docker.request.RequestException;
 import io.queztl.docker.stream.ExecRoutes;
 import io.queztl.docker.stream.StatisticsRoutes;
 import io.queztl.docker.stream.StreamRoutes;

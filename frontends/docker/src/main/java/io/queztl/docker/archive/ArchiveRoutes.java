@@ -1,5 +1,6 @@
 package io.queztl.docker.archive;
 
+import io.queztl.api.request.GuestOutput;
 import io.queztl.base.json.Json;
 import io.queztl.base.process.InputSource;
 import io.queztl.base.process.ShellText;
@@ -11,7 +12,6 @@ import io.queztl.docker.http.HttpExchange;
 import io.queztl.docker.http.Routes;
 import io.queztl.docker.image.StageConfig;
 import io.queztl.docker.image.StoredImages;
-import io.queztl.docker.request.GuestOutput;
 import io.queztl.guests.oci.ChangedDisk;
 import io.queztl.guests.oci.DiskChanges;
 import io.queztl.guests.oci.DiskFolder;

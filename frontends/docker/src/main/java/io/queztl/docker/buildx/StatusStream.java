@@ -1,10 +1,10 @@
 package io.queztl.docker.buildx;
 
+import io.queztl.api.request.Failures;
 import io.queztl.api.spec.Digest;
 import io.queztl.docker.build.BuildProgress;
 import io.queztl.docker.grpc.IncomingCall;
 import io.queztl.docker.grpc.Message;
-import io.queztl.docker.request.Failures;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.time.Instant;

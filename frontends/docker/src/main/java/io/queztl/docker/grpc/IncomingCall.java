@@ -1,6 +1,6 @@
 package io.queztl.docker.grpc;
 
-import io.queztl.docker.request.Failures;
+import io.queztl.api.request.Failures;
 import java.io.IOException;
 import java.util.Objects;
 import java.util.Optional;

@@ -1,7 +1,7 @@
 package io.queztl.docker.http;
 
-import io.queztl.docker.request.Deadline;
-import io.queztl.docker.request.RequestException;
+import io.queztl.api.request.Deadline;
+import io.queztl.api.request.RequestException;
 import java.io.Closeable;
 import java.io.IOException;
 import java.io.InputStream;

@@ -1,8 +1,8 @@
 package io.queztl.docker.http;
 
+import io.queztl.api.request.JsonBody;
+import io.queztl.api.request.RequestException;
 import io.queztl.base.json.Json;
-import io.queztl.docker.request.JsonBody;
-import io.queztl.docker.request.RequestException;
 import java.io.Closeable;
 import java.io.FilterOutputStream;
 import java.io.IOException;

@@ -1,7 +1,7 @@
 package io.queztl.docker.http;
 
-import io.queztl.docker.request.Limit;
-import io.queztl.docker.request.RequestException;
+import io.queztl.api.request.Limit;
+import io.queztl.api.request.RequestException;
 import java.io.IOException;
 import java.io.InputStream;
 import java.util.Map;

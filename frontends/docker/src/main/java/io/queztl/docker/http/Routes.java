@@ -1,9 +1,9 @@
 package io.queztl.docker.http;
 
+import io.queztl.api.request.Failures;
+import io.queztl.api.request.RequestException;
 import io.queztl.base.CommandException;
 import io.queztl.base.files.CacheFolder;
-import io.queztl.docker.request.Failures;
-import io.queztl.docker.request.RequestException;
 import io.queztl.vmm.config.VmException;
 import java.io.IOException;
 import java.nio.file.FileSystemException;

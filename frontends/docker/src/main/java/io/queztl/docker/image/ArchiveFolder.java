@@ -1,11 +1,11 @@
 package io.queztl.docker.image;
 
+import io.queztl.api.request.RequestException;
 import io.queztl.base.CommandException;
 import io.queztl.base.DebugLog;
 import io.queztl.base.files.CacheFolder;
 import io.queztl.base.files.Home;
 import io.queztl.base.files.WorkFolder;
-import io.queztl.docker.request.RequestException;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;

@@ -1,11 +1,11 @@
 package io.queztl.docker.image;
 
+import io.queztl.api.request.Limit;
 import io.queztl.api.spec.Digest;
 import io.queztl.api.spec.JsonDocument;
 import io.queztl.base.json.Json;
 import io.queztl.docker.http.DockerException;
 import io.queztl.docker.http.Fields;
-import io.queztl.docker.request.Limit;
 import io.queztl.guests.oci.ManifestChoice;
 import io.queztl.guests.registry.ImageSource;
 import java.io.IOException;

@@ -1,8 +1,8 @@
 package io.queztl.docker.image;
 
+import io.queztl.api.request.Limit;
+import io.queztl.api.request.RequestException;
 import io.queztl.docker.http.DockerException;
-import io.queztl.docker.request.Limit;
-import io.queztl.docker.request.RequestException;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.file.FileSystemException;

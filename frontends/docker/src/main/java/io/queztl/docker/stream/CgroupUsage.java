@@ -1,8 +1,8 @@
 package io.queztl.docker.stream;
 
+import io.queztl.api.request.GuestOutput;
 import io.queztl.docker.container.Container;
 import io.queztl.docker.container.Containers;
-import io.queztl.docker.request.GuestOutput;
 import java.nio.charset.StandardCharsets;
 import java.util.Map;
 import java.util.TreeMap;

@@ -1,4 +1,4 @@
-package io.queztl.docker.request;
+package io.queztl.api.request;
 
 import io.queztl.api.spec.UserText;
 import io.queztl.base.json.Json;

@@ -1,4 +1,4 @@
-package io.queztl.docker.request;
+package io.queztl.api.request;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatIOException;

@@ -1,12 +1,10 @@
-package io.queztl.docker.request;
+package io.queztl.api.request;
 
-import java.util.logging.Level;
-import java.util.logging.Logger;
 import org.jspecify.annotations.Nullable;
 
 /** Formats and logs the failures of requests. */
 public final class Failures {
-    private static final Logger LOG = Logger.getLogger(Failures.class.getName());
+    private static final System.Logger LOG = System.getLogger(Failures.class.getName());
     private static final int MAX_MESSAGE = 4096;
 
     private Failures() {}
@@ -34,7 +32,7 @@ public final class Failures {
      */
     public static void log(String what, @Nullable String message, @Nullable Throwable bug) {
         LOG.log(
-                Level.SEVERE,
+                System.Logger.Level.ERROR,
                 shortened("%s failed with status 500: %s".formatted(what, message)),
                 bug);
     }
