@@ -13,7 +13,6 @@ module io.queztl.devices {
     exports io.queztl.devices.irq;
     exports io.queztl.devices.legacy;
     exports io.queztl.devices.net;
-    exports io.queztl.devices.net.balancer;
     exports io.queztl.devices.net.migration;
     exports io.queztl.devices.net.user;
     exports io.queztl.devices.pci;

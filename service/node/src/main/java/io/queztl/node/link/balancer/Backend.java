@@ -1,4 +1,4 @@
-package io.queztl.devices.net.balancer;
+package io.queztl.node.link.balancer;
 
 import io.queztl.devices.net.PortNetwork;
 import java.util.HashMap;

@@ -1,6 +1,6 @@
-package io.queztl.devices.net.balancer;
+package io.queztl.node.link.balancer;
 
-import io.queztl.devices.net.balancer.Backend.Binding;
+import io.queztl.node.link.balancer.Backend.Binding;
 import java.util.ArrayList;
 import java.util.List;
 

@@ -1,7 +1,7 @@
-package io.queztl.devices.net.balancer;
+package io.queztl.node.link.balancer;
 
 import io.queztl.devices.net.PortNetwork;
-import io.queztl.devices.net.balancer.Backend.Binding;
+import io.queztl.node.link.balancer.Backend.Binding;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.HashMap;

@@ -1,9 +1,9 @@
-package io.queztl.devices.net.balancer;
+package io.queztl.node.link.balancer;
 
-import static io.queztl.devices.net.balancer.Packet.ACK;
-import static io.queztl.devices.net.balancer.Packet.FIN;
-import static io.queztl.devices.net.balancer.Packet.RST;
-import static io.queztl.devices.net.balancer.Packet.SYN;
+import static io.queztl.node.link.balancer.Packet.ACK;
+import static io.queztl.node.link.balancer.Packet.FIN;
+import static io.queztl.node.link.balancer.Packet.RST;
+import static io.queztl.node.link.balancer.Packet.SYN;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.queztl.devices.net.InternetChecksum;

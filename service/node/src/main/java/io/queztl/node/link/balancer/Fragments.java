@@ -1,4 +1,4 @@
-package io.queztl.devices.net.balancer;
+package io.queztl.node.link.balancer;
 
 import java.util.LinkedHashMap;
 import org.jspecify.annotations.Nullable;

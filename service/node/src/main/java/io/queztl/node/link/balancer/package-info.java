@@ -1,2 +1,2 @@
 /** Spreads connections over the members of a group, by translating addresses and ports. */
-package io.queztl.devices.net.balancer;
+package io.queztl.node.link.balancer;
