@@ -16,6 +16,7 @@ import io.queztl.node.SpecResolver;
 import io.queztl.node.StartQueue;
 import io.queztl.node.Supervisor;
 import io.queztl.store.cluster.MemberFile;
+import io.queztl.store.vm.OwnedVms;
 import io.queztl.store.vm.VmStore;
 import java.io.IOException;
 import java.util.List;

@@ -14,7 +14,6 @@ import io.queztl.api.spec.VolumePaths;
 import io.queztl.base.CommandException;
 import io.queztl.base.DebugLog;
 import io.queztl.base.ErrorCode;
-import io.queztl.base.files.DataFolder;
 import io.queztl.base.process.Checkpoints;
 import io.queztl.cluster.content.ContentPeer;
 import io.queztl.cluster.content.ContentSender;
@@ -32,9 +31,9 @@ import io.queztl.node.migration.MigrationEndpoint;
 import io.queztl.store.transfer.ContentStore;
 import io.queztl.store.transfer.FileSender;
 import io.queztl.store.transfer.TreeSender;
+import io.queztl.store.vm.OwnedVms;
 import io.queztl.store.vm.Place;
 import io.queztl.store.vm.StoredVm;
-import java.io.File;
 import java.io.IOException;
 import java.io.InterruptedIOException;
 import java.nio.file.Path;
@@ -45,7 +44,6 @@ import java.util.Objects;
 import java.util.UUID;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
-import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -154,7 +152,9 @@ final class Coordinator {
         }
         vm.requireHere();
         runner = vm.running() ? endpoint.describe(vm.id()) : null;
-        if (!options.byOwner() && (runner != null && runner.parent() != null || hasOwner())) {
+        if (!options.byOwner()
+                && (runner != null && runner.parent() != null
+                        || OwnedVms.hasOwner(cluster.home(), vm.id()))) {
             throw new CommandException(
                     ErrorCode.CONFLICT,
                     "it belongs to a Java program on its node, and ends with that program.");
@@ -165,13 +165,6 @@ final class Coordinator {
         MigrationPlan plan = new MigrationPlan(cluster.local(), vm, runner, options);
         new VmNetworking(cluster).prepareMigration(vm.id(), true);
         return plan;
-    }
-
-    /** The library lists its VMs, stopped ones too ({@code docs/formats/vms.md}). */
-    private boolean hasOwner() {
-        File[] owners = DataFolder.of(cluster.home()).resolve("owners").toFile().listFiles();
-        return owners != null
-                && Stream.of(owners).anyMatch(owner -> new File(owner, vm.id()).exists());
     }
 
     private Migration begin() throws IOException, InterruptedException {

@@ -1,4 +1,4 @@
-package io.queztl;
+package io.queztl.store.vm;
 
 import io.queztl.api.Node;
 import io.queztl.api.VmInfo;
@@ -16,17 +16,18 @@ import java.util.Set;
 import java.util.UUID;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Supplier;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The VMs that this program has created and not yet closed. They are stored like any other, so that
- * they can be stopped and started, but must not outlive the program: a shutdown hook removes them,
- * and if the program is killed, the next program that creates a VM does.
+ * The VMs that this Java program has created and not yet closed. They are stored like any other, so
+ * that they can be stopped and started, but must not outlive the program: a shutdown hook removes
+ * them, and if the program is killed, the next program that creates a VM does.
  *
  * <p>In the data folder, {@code owners/TOKEN/ID} is an empty file for each VM, and {@code
  * owners/TOKEN.lock} is locked while the owner lives. Both exist only while it has VMs.
  */
-final class OwnedVms {
+public final class OwnedVms {
     private final Supplier<Node> node;
     private final Path root;
     private Path folder;
@@ -34,22 +35,35 @@ final class OwnedVms {
     private final Thread hook = new Thread(this::removeAll, "queztl-remove-vms");
     private @Nullable LockFile lock;
 
-    OwnedVms(Supplier<Node> node, Home home) {
+    /** Starts with no VMs. */
+    public OwnedVms(Supplier<Node> node, Home home) {
         this.node = node;
-        root = DataFolder.of(home).resolve("owners");
+        root = root(home);
         folder = root;
     }
 
-    boolean contains(String id) {
+    private static Path root(Home home) {
+        return DataFolder.of(home).resolve("owners");
+    }
+
+    /** Whether any program owns the VM with this id, which may be stopped. */
+    public static boolean hasOwner(Home home, String id) {
+        File[] owners = root(home).toFile().listFiles();
+        return owners != null && Stream.of(owners).anyMatch(owner -> new File(owner, id).exists());
+    }
+
+    /** Whether this program owns the VM. */
+    public boolean contains(String id) {
         return ids.contains(id);
     }
 
-    boolean isEmpty() {
+    /** Whether this program owns no VM. */
+    public boolean isEmpty() {
         return ids.isEmpty();
     }
 
     /** Takes ownership of a VM, which may not exist yet. */
-    synchronized void add(String id) throws IOException {
+    public synchronized void add(String id) throws IOException {
         if (lock == null) {
             DataFolder.createPrivate(root);
             folder = root.resolve(UUID.randomUUID().toString());
@@ -63,7 +77,7 @@ final class OwnedVms {
     }
 
     /** Force stops and deletes a VM, if it still exists. */
-    void remove(String id) throws IOException, InterruptedException {
+    public void remove(String id) throws IOException, InterruptedException {
         delete(id);
         synchronized (this) {
             Files.deleteIfExists(folder.resolve(id));
@@ -110,7 +124,7 @@ final class OwnedVms {
     }
 
     /** Removes the VMs of programs that were killed. */
-    void removeAbandoned() throws InterruptedException {
+    public void removeAbandoned() throws InterruptedException {
         File[] owners = root.toFile().listFiles(File::isDirectory);
         for (File owner : owners == null ? new File[0] : owners) {
             try {
