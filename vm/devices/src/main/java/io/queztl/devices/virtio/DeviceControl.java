@@ -10,8 +10,8 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * The control plane of a {@link VirtioDevice}: status, features, configuration space and queues'
- * registers as a driver finds them on every bus (VirtIO 1.2, sections 2 and 3.1), resets, and how a
- * VM pauses the device. Any thread.
+ * registers as a driver finds them (VirtIO 1.2, sections 2 and 3.1), resets, and how a VM pauses
+ * the device. Any thread.
  *
  * <p>Lock order: {@code lock}, the queues' locks in order of their number, {@code leaf}.
  */
@@ -216,7 +216,7 @@ final class DeviceControl {
         return queues.has(index) ? queues.get(index).registers : null;
     }
 
-    int queueMaximum(int index) {
+    private int queueMaximum(int index) {
         return queues.has(index) ? queues.get(index).maximum : 0;
     }
 
@@ -272,22 +272,9 @@ final class DeviceControl {
 
     /** Resets one queue (2.6.1); like the reset of a device, it may be done later. */
     void resetQueue(int index) {
-        if (queues.has(index) && negotiated(VirtioFeatures.RING_RESET)) {
-            takeBack(index, false);
+        if (!queues.has(index) || !negotiated(VirtioFeatures.RING_RESET)) {
+            return;
         }
-    }
-
-    /**
-     * The driver takes a queue back without a reset (4.2.2.2): nothing more is taken from it, and
-     * it reads as enabled until the request that the device is at is done.
-     */
-    void disableQueue(int index) {
-        if (queues.has(index) && queues.get(index).registers.enabled()) {
-            takeBack(index, true);
-        }
-    }
-
-    private void takeBack(int index, boolean keepRegisters) {
         lock.lock();
         try {
             DeviceQueue q = queues.get(index);
@@ -297,12 +284,12 @@ final class DeviceControl {
             q.stop();
             q.resetting = true;
             if (q.tryLockIdle(RESET_WAIT_NANOS)) {
-                finishQueueReset(index, keepRegisters);
+                finishQueueReset(index);
                 return;
             }
             later(() -> {
                 q.lockIdle();
-                finishQueueReset(index, keepRegisters);
+                finishQueueReset(index);
             });
         } finally {
             lock.unlock();
@@ -310,14 +297,10 @@ final class DeviceControl {
     }
 
     /** With the queue's lock held, which is released. */
-    private void finishQueueReset(int index, boolean keepRegisters) {
+    private void finishQueueReset(int index) {
         DeviceQueue q = queues.get(index);
         try {
-            VirtqueueState before = q.registers;
             q.reset();
-            if (keepRegisters) {
-                q.registers = before.ofSize(before.size());
-            }
             device.queueReset(index);
         } finally {
             q.resetting = false;

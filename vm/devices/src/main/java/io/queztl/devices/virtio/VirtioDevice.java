@@ -9,8 +9,8 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * A VirtIO device without its bus (VirtIO 1.2, section 2). A subclass offers features, fills the
- * configuration space and serves queues in {@link #process}; a transport ({@link VirtioPci}, {@link
- * VirtioMmio}) passes on what the driver does, most of it to {@link DeviceControl}.
+ * configuration space and serves queues in {@link #process}; the transport ({@link VirtioPci})
+ * passes on what the driver does, most of it to {@link DeviceControl}.
  *
  * <p>The life of a device, as its status shows:
  *

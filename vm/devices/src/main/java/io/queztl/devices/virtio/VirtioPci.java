@@ -291,7 +291,7 @@ public final class VirtioPci implements BusDevice, Snapshottable<VirtioPciState>
         }
     }
 
-    static long half(long old, int at, long value) {
+    private static long half(long old, int at, long value) {
         return (at & 4) == 0
                 ? old & ~0xffff_ffffL | value & 0xffff_ffffL
                 : old & 0xffff_ffffL | value << 32;

@@ -14,7 +14,6 @@ import java.util.concurrent.locks.LockSupport;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** What every VirtIO device must do, whatever the driver does. */
@@ -54,26 +53,6 @@ public abstract class VirtioDeviceContract extends VirtioDeviceFixture {
     }
 
     @Test
-    void requests_splitRing_comeBack() throws Exception {
-        exchange(0);
-    }
-
-    @Test
-    void requests_packedRing_comeBack() throws Exception {
-        exchange(VirtioFeatures.PACKED_RING);
-    }
-
-    @Test
-    void requests_packedRingWithEventIndex_comeBack() throws Exception {
-        exchange(VirtioFeatures.PACKED_RING | VirtioFeatures.EVENT_INDEX);
-    }
-
-    @Test
-    void requests_packedRingIndirect_comeBack() throws Exception {
-        exchange(VirtioFeatures.PACKED_RING | VirtioFeatures.INDIRECT_DESCRIPTORS);
-    }
-
-    @Test
     void requests_splitRingIndirect_comeBack() throws Exception {
         start(VirtioFeatures.INDIRECT_DESCRIPTORS);
         for (int i = 0; i < 40; i++) {
@@ -93,44 +72,30 @@ public abstract class VirtioDeviceContract extends VirtioDeviceFixture {
                 VirtioFeatures.PACKED_RING | VirtioFeatures.EVENT_INDEX,
                 VirtioFeatures.PACKED_RING | VirtioFeatures.INDIRECT_DESCRIPTORS
             })
-    void requests_overMmio_comeBack(long features) throws Exception {
-        VirtioMmio mmio = attachMmio();
+    void requests_withEachRingFeature_comeBack(long features) throws Exception {
         exchange(features);
+        device.atRest(() -> features);
         assertThat(registers.takeInterrupts()).isEqualTo(1);
         assertThat(registers.takeInterrupts()).isZero();
-        registers.reset();
-        assertThat(mmio.state().interruptStatus()).isZero();
     }
 
     @Test
-    void restore_afterUseOverMmio_givesTheSavedState() throws Exception {
-        VirtioMmio mmio = attachMmio();
+    void reset_clearsAPendingInterrupt() throws Exception {
         exchange(0);
-        Record saved = state(device);
-        VirtioMmioState bus = mmio.state();
+        assertThat(pci.state().isr()).isEqualTo(1);
         registers.reset();
-        assertThat(mmio.state()).isNotEqualTo(bus);
-        restore(device, saved);
-        mmio.restore(bus);
-        assertThat(state(device)).isEqualTo(saved);
-        assertThat(mmio.state()).isEqualTo(bus);
-        device.resume();
-        int id = queues[requestQueue()].add(request());
-        registers.notifyQueue(requestQueue());
-        assertThat(await(requestQueue()).id()).isEqualTo(id);
+        assertThat(pci.state().isr()).isZero();
     }
 
     @Test
-    void queueTakenBackOverMmio_isLeftAloneUntilItIsGivenAgain() throws Exception {
-        VirtioMmio mmio = attachMmio();
-        exchange(0);
+    void queue_afterItsReset_isIgnoredUntilItIsEnabledAgain() throws Exception {
+        exchange(VirtioFeatures.RING_RESET);
         int queue = requestQueue();
-        mmio.write(0x30, 4, queue);
-        mmio.write(0x44, 4, 0);
-        for (int i = 0; i < 10_000 && mmio.read(0x44, 4) != 0; i++) {
+        registers.resetQueue(queue);
+        for (int i = 0; i < 10_000 && registers.isResetting(queue); i++) {
             Thread.sleep(1);
         }
-        assertThat(mmio.read(0x44, 4)).as("QueueReady").isZero();
+        assertThat(registers.isEnabled(queue)).as("queue_enable").isFalse();
         queues[queue].add(request());
         registers.notifyQueue(queue);
         device.atRest(() -> queue);
@@ -154,13 +119,8 @@ public abstract class VirtioDeviceContract extends VirtioDeviceFixture {
         return registers.takeInterrupts();
     }
 
-    @ParameterizedTest
-    @ValueSource(booleans = {false, true})
-    void eventIndex_splitRing_interruptsAndNotificationsComeWhenAskedFor(boolean overMmio)
-            throws Exception {
-        if (overMmio) {
-            attachMmio();
-        }
+    @Test
+    void eventIndex_splitRing_interruptsAndNotificationsComeWhenAskedFor() throws Exception {
         start(VirtioFeatures.EVENT_INDEX);
         assertThat(oneRequest()).isEqualTo(1);
         memory.write16(queues[requestQueue()].driver() + 4 + 2L * QUEUE, 3);
@@ -233,13 +193,15 @@ public abstract class VirtioDeviceContract extends VirtioDeviceFixture {
         assertThat(registers.status() & bit).isEqualTo(bit);
     }
 
-    @Test
-    void restore_afterUse_givesTheSavedState() throws Exception {
-        exchange(VirtioFeatures.PACKED_RING);
+    @ParameterizedTest
+    @ValueSource(longs = {0, VirtioFeatures.PACKED_RING})
+    void restore_afterUse_givesTheSavedState(long features) throws Exception {
+        exchange(features);
         Record saved = state(device);
         VirtioPciState bus = pci.state();
         registers.reset();
         assertThat(state(device)).isNotEqualTo(saved);
+        assertThat(pci.state()).isNotEqualTo(bus);
         restore(device, saved);
         pci.restore(bus);
         assertThat(state(device)).isEqualTo(saved);
@@ -250,20 +212,13 @@ public abstract class VirtioDeviceContract extends VirtioDeviceFixture {
         assertThat(await(requestQueue()).id()).isEqualTo(id);
     }
 
-    /** Every way to break the rules, over both transports and both rings. */
+    /** Every way to break the rules, over both rings. */
     @ParameterizedTest
-    @CsvSource({"false,false", "false,true", "true,false", "true,true"})
+    @ValueSource(booleans = {false, true})
     @Timeout(3600)
-    void hostileDriver_neverHarmsTheHost(boolean overMmio, boolean packed) throws Exception {
+    void hostileDriver_neverHarmsTheHost(boolean packed) throws Exception {
         String name =
-                "%s over %s, %s ring"
-                        .formatted(
-                                getClass().getSimpleName(),
-                                overMmio ? "MMIO" : "PCI",
-                                packed ? "packed" : "split");
-        if (overMmio) {
-            attachMmio();
-        }
+                "%s, %s ring".formatted(getClass().getSimpleName(), packed ? "packed" : "split");
         Random random = new Random(Seeds.seed(name));
         int cases = Seeds.all() ? 1_000_000 : 5_000;
         long started = System.nanoTime();
@@ -278,7 +233,7 @@ public abstract class VirtioDeviceContract extends VirtioDeviceFixture {
                 long features = random.nextLong() & 0x1_3fff_ffffL;
                 start(features | (packed ? VirtioFeatures.PACKED_RING : 0));
             }
-            step(random, overMmio);
+            step(random);
             if (random.nextInt(4) == 0) {
                 LockSupport.parkNanos(20_000); // or the device sees little of what was done
             }
@@ -291,23 +246,15 @@ public abstract class VirtioDeviceContract extends VirtioDeviceFixture {
         exchange(packed ? VirtioFeatures.PACKED_RING : 0);
     }
 
-    private void step(Random random, boolean overMmio) throws InterruptedException {
+    private void step(Random random) throws InterruptedException {
         int q = random.nextInt(queues.length);
         int bytes = 1 << random.nextInt(4);
         switch (random.nextInt(16)) {
             case 0 -> queues[q].poke(random.nextInt(600), random.nextInt());
-            case 1 ->
-                    window.write(
-                            overMmio ? 4 * random.nextInt(64) : random.nextInt(64),
-                            overMmio && random.nextInt(4) != 0 ? 4 : bytes,
-                            random.nextLong());
-            case 2 ->
-                    window.write(
-                            (overMmio ? 0x100 : 0x2000) + random.nextInt(80),
-                            bytes,
-                            random.nextLong());
+            case 1 -> pci.write(random.nextInt(64), bytes, random.nextLong());
+            case 2 -> pci.write(0x2000 + random.nextInt(80), bytes, random.nextLong());
             case 3 -> {
-                window.read(random.nextInt(overMmio ? 0x1000 : 0x4000), bytes);
+                long _ = pci.read(random.nextInt(0x4000), bytes);
             }
             case 12 -> {
                 // A loop, through all descriptors or one.

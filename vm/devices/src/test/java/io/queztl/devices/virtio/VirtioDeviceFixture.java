@@ -4,7 +4,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.queztl.devices.pci.PciConfigSpace;
 import io.queztl.machine.bus.Bus;
-import io.queztl.machine.bus.BusDevice;
 import io.queztl.machine.irq.IrqLine;
 import io.queztl.machine.memory.GuestMemory;
 import io.queztl.testkit.virtio.VirtioRegisters;
@@ -26,7 +25,6 @@ public abstract class VirtioDeviceFixture {
     protected VirtioDevice device;
     protected VirtioPci pci;
     protected VirtioRegisters registers;
-    BusDevice window;
     protected final Semaphore interrupts = new Semaphore(0);
     protected VirtqueueDriver[] queues = new VirtqueueDriver[0];
 
@@ -45,7 +43,6 @@ public abstract class VirtioDeviceFixture {
         pci = new VirtioPci(device, 0xff0000, new Bus(), new Bus(), (a, d) -> {}, line());
         pci.pci().writeConfig(PciConfigSpace.COMMAND, 2, 6);
         registers = new VirtioRegisters(pci);
-        window = pci;
     }
 
     private IrqLine line() {
@@ -54,14 +51,6 @@ public abstract class VirtioDeviceFixture {
                 interrupts.release();
             }
         };
-    }
-
-    /** Puts the device behind MMIO registers instead of the PCI bus. */
-    final VirtioMmio attachMmio() {
-        VirtioMmio mmio = new VirtioMmio(device, line());
-        registers = VirtioRegisters.mmio(mmio);
-        window = mmio;
-        return mmio;
     }
 
     @AfterEach
