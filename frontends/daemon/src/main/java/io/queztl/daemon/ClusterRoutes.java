@@ -1,11 +1,13 @@
 package io.queztl.daemon;
 
 import io.queztl.api.Node;
+import io.queztl.api.VmDefinitionJson;
 import io.queztl.api.VmRef;
 import io.queztl.api.cluster.ClusterStatus;
 import io.queztl.api.cluster.MigrationOptions;
 import io.queztl.api.cluster.NodeInfo;
 import io.queztl.api.spec.AcceleratorChoice;
+import io.queztl.base.json.JsonObject;
 import io.queztl.base.json.RecordJson;
 import java.io.IOException;
 import java.time.Duration;
@@ -83,7 +85,7 @@ final class ClusterRoutes {
     }
 
     private void token(Exchange exchange) throws Problem, IOException, InterruptedException {
-        Body body = exchange.body();
+        JsonObject body = exchange.body();
         Duration validity =
                 Duration.ofSeconds(
                         body.number(
@@ -96,8 +98,8 @@ final class ClusterRoutes {
     }
 
     private void label(Exchange exchange) throws Problem, IOException, InterruptedException {
-        Body body = exchange.body();
-        Map<String, String> set = body.labels();
+        JsonObject body = exchange.body();
+        Map<String, String> set = VmDefinitionJson.readLabels(body.get("labels"));
         List<String> remove = body.texts("removeLabels");
         body.finish();
         node.cluster().label(member(exchange.path("node")).name(), set, remove);
@@ -115,7 +117,7 @@ final class ClusterRoutes {
     }
 
     private void configure(Exchange exchange) throws Problem, IOException, InterruptedException {
-        Body body = exchange.body();
+        JsonObject body = exchange.body();
         String value = body.requiredText("value");
         body.finish();
         exchange.json(
@@ -130,7 +132,7 @@ final class ClusterRoutes {
     // ---- migrations
 
     /** Reads the rest of a body. */
-    private static MigrationOptions options(Body body, boolean check) throws Problem {
+    private static MigrationOptions options(JsonObject body, boolean check) throws Problem {
         boolean postCopy = body.flag("postCopy");
         long linger =
                 body.number(
@@ -141,7 +143,7 @@ final class ClusterRoutes {
         long bytesPerSecond = body.number("bytesPerSecond", 0, Long.MAX_VALUE, 0);
         List<String> shared = body.texts("shared");
         AcceleratorChoice accelerator =
-                switch (body.text("accelerator")) {
+                switch (body.textOrNull("accelerator")) {
                     case null -> null;
                     case "auto" -> AcceleratorChoice.AUTO;
                     case "software" -> AcceleratorChoice.SOFTWARE;
@@ -155,8 +157,8 @@ final class ClusterRoutes {
     }
 
     private void migrate(Exchange exchange) throws Problem, IOException, InterruptedException {
-        Body body = exchange.body();
-        String target = body.text("node");
+        JsonObject body = exchange.body();
+        String target = body.textOrNull("node");
         MigrationOptions options = options(body, body.flag("check"));
         VmRef vm = node.resolve(exchange.path("vm"));
         if (target != null) {

@@ -2,12 +2,12 @@ package io.queztl.daemon;
 
 import io.queztl.api.request.JsonBody;
 import io.queztl.base.json.Json;
+import io.queztl.base.json.JsonObject;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.io.PushbackInputStream;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
-import java.util.LinkedHashMap;
 import java.util.Map;
 import java.util.Objects;
 import org.eclipse.jetty.http.HttpHeader;
@@ -101,18 +101,17 @@ final class Exchange {
     }
 
     /** The JSON object that was sent; empty if nothing was. */
-    Body body() throws Problem, IOException {
-        Map<String, @Nullable Object> members = bodyOrNull();
-        return new Body(members == null ? new LinkedHashMap<>() : members);
+    JsonObject body() throws Problem, IOException {
+        return JsonObject.tracked(bodyOrNull());
     }
 
     /** The JSON object that must have been sent. */
-    Body requiredBody() throws Problem, IOException {
+    JsonObject requiredBody() throws Problem, IOException {
         Map<String, @Nullable Object> members = bodyOrNull();
         if (members == null) {
             throw new Problem(400, "the body is empty; send a JSON object, {} for all defaults.");
         }
-        return new Body(members);
+        return JsonObject.tracked(members);
     }
 
     private @Nullable Map<String, @Nullable Object> bodyOrNull() throws Problem, IOException {

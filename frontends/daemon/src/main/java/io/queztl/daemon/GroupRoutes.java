@@ -5,6 +5,7 @@ import io.queztl.api.VmDefinition;
 import io.queztl.api.cluster.GroupPolicy;
 import io.queztl.api.spec.Guest;
 import io.queztl.base.files.Home;
+import io.queztl.base.json.JsonObject;
 import io.queztl.base.json.RecordJson;
 import java.io.IOException;
 import org.jspecify.annotations.Nullable;
@@ -42,10 +43,10 @@ final class GroupRoutes {
     }
 
     private void create(Exchange exchange) throws Problem, IOException, InterruptedException {
-        Body body = exchange.requiredBody();
+        JsonObject body = exchange.requiredBody();
         String name = body.requiredText("name");
-        Body limits = body.object("policy");
-        Body vm = body.object("vm");
+        JsonObject limits = body.objectOrNull("policy");
+        JsonObject vm = body.objectOrNull("vm");
         body.finish();
         if (vm == null) {
             throw new Problem(400, "'vm' is missing; add it as an object with an 'image'.");
@@ -67,7 +68,7 @@ final class GroupRoutes {
                 200, RecordJson.PLAIN.write(node.groups().scale(exchange.path("group"), patch)));
     }
 
-    private static GroupPolicy.Patch patch(Body body) throws Problem {
+    private static GroupPolicy.Patch patch(JsonObject body) {
         GroupPolicy.Patch patch =
                 new GroupPolicy.Patch(
                         count(body, "min"),
@@ -80,15 +81,15 @@ final class GroupRoutes {
         return patch;
     }
 
-    private static @Nullable Integer count(Body body, String name) throws Problem {
+    private static @Nullable Integer count(JsonObject body, String name) {
         long value = body.number(name, 0, Integer.MAX_VALUE, -1);
         return value < 0 ? null : (int) value;
     }
 
     private void update(Exchange exchange) throws Problem, IOException, InterruptedException {
-        Body body = exchange.body();
-        String image = body.text("image");
-        Body vm = body.object("vm");
+        JsonObject body = exchange.body();
+        String image = body.textOrNull("image");
+        JsonObject vm = body.objectOrNull("vm");
         body.finish();
         if (image != null && vm != null) {
             throw new Problem(

@@ -6,12 +6,12 @@ import io.queztl.api.RestoreOptions;
 import io.queztl.api.SnapshotInfo;
 import io.queztl.api.control.Operation;
 import io.queztl.api.spec.PublishedPorts;
+import io.queztl.base.json.JsonObject;
 import io.queztl.store.snapshot.SnapshotStore;
 import java.io.IOException;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.Objects;
 
 /** {@code /v1/snapshots}, and the routes that snapshot, fork and roll back a VM. */
 final class SnapshotRoutes {
@@ -61,7 +61,7 @@ final class SnapshotRoutes {
 
     private void take(Exchange exchange) throws Problem, IOException, InterruptedException {
         String vm = exchange.path("vm");
-        String name = exchange.body().text("name");
+        String name = exchange.body().textOrNull("name");
         if (name != null) {
             SnapshotStore.checkName(name); // before the task, so that the request itself fails
         }
@@ -81,10 +81,10 @@ final class SnapshotRoutes {
     }
 
     private void restore(Exchange exchange) throws Problem, IOException, InterruptedException {
-        Body body = exchange.body();
+        JsonObject body = exchange.body();
         List<String> ports = body.texts("ports");
         RestoreOptions options =
-                RestoreOptions.named(body.text("name"))
+                RestoreOptions.named(body.textOrNull("name"))
                         .withPorts(MemberErrors.parse("ports", () -> PublishedPorts.parse(ports)));
         String snapshot = existing(exchange.path("snapshot"));
         tasks.start(
@@ -96,7 +96,7 @@ final class SnapshotRoutes {
 
     private void fork(Exchange exchange) throws Problem, IOException, InterruptedException {
         String vm = exchange.path("vm");
-        long copies = Objects.requireNonNullElse(exchange.body().number("copies"), 1L);
+        long copies = exchange.body().number("copies", 1);
         if (copies < 1 || copies > MAX_COPIES) {
             throw new Problem(400, "'copies' must be a number from 1 to %d.".formatted(MAX_COPIES));
         }
@@ -110,7 +110,7 @@ final class SnapshotRoutes {
 
     private void rollback(Exchange exchange) throws Problem, IOException, InterruptedException {
         String vm = node.resolve(exchange.path("vm")).key();
-        Body body = exchange.body();
+        JsonObject body = exchange.body();
         String name = body.requiredText("snapshot");
         body.finish();
         String snapshot = existing(name);

@@ -1,11 +1,13 @@
 package io.queztl.daemon;
 
 import io.queztl.api.Node;
+import io.queztl.api.VmDefinitionJson;
 import io.queztl.api.resource.ImageSummary;
 import io.queztl.api.resource.NetworkInfo;
 import io.queztl.api.resource.NetworkRequest;
 import io.queztl.api.resource.VolumeInfo;
 import io.queztl.api.spec.ImageReference;
+import io.queztl.base.json.JsonObject;
 import io.queztl.vmm.config.Membership;
 import java.io.IOException;
 import java.util.ArrayList;
@@ -86,15 +88,15 @@ final class StoreRoutes {
     }
 
     private void createNetwork(Exchange exchange) throws Problem, IOException {
-        Body body = exchange.body();
+        JsonObject body = exchange.body();
         NetworkRequest request =
                 new NetworkRequest(
                         body.requiredText("name"),
-                        body.text("subnet"),
-                        body.text("gateway"),
+                        body.textOrNull("subnet"),
+                        body.textOrNull("gateway"),
                         body.flag("internal"),
-                        body.labels(),
-                        body.text("bridge"));
+                        VmDefinitionJson.readLabels(body.get("labels")),
+                        body.textOrNull("bridge"));
         body.finish();
         NetworkInfo network = node.networks().create(request);
         exchange.header("Location", "/v1/networks/" + network.name());
@@ -112,10 +114,10 @@ final class StoreRoutes {
     }
 
     private void connect(Exchange exchange) throws Problem, IOException {
-        Body body = exchange.body();
+        JsonObject body = exchange.body();
         String vm = body.requiredText("vm");
         List<String> aliases = body.texts("aliases");
-        String address = body.text("address");
+        String address = body.textOrNull("address");
         body.finish();
         String network = exchange.path("network");
         MemberErrors.parse("aliases", () -> new Membership(network, aliases, null));
@@ -126,7 +128,7 @@ final class StoreRoutes {
     }
 
     private void disconnect(Exchange exchange) throws Problem, IOException {
-        Body body = exchange.body();
+        JsonObject body = exchange.body();
         String vm = body.requiredText("vm");
         body.finish();
         node.networks().disconnect(vm, exchange.path("network"));
@@ -149,11 +151,11 @@ final class StoreRoutes {
     }
 
     private void createVolume(Exchange exchange) throws Problem, IOException {
-        Body body = exchange.body();
+        JsonObject body = exchange.body();
         String name = body.requiredText("name");
-        Map<String, String> labels = body.labels();
+        Map<String, String> labels = VmDefinitionJson.readLabels(body.get("labels"));
         boolean disk = body.flag("disk");
-        Long bytes = body.number("sizeBytes");
+        Long bytes = body.numberOrNull("sizeBytes");
         body.finish();
         if (bytes != null && !disk) {
             throw new Problem(400, "'sizeBytes' needs 'disk': a folder volume has no size.");
@@ -177,8 +179,8 @@ final class StoreRoutes {
     }
 
     private void resizeVolume(Exchange exchange) throws Problem, IOException {
-        Body body = exchange.body();
-        Long bytes = body.number("sizeBytes");
+        JsonObject body = exchange.body();
+        Long bytes = body.numberOrNull("sizeBytes");
         body.finish();
         if (bytes == null) {
             throw new Problem(400, "'sizeBytes' is missing; add it as a number.");

@@ -6,6 +6,7 @@ import io.queztl.api.VmUpdate;
 import io.queztl.api.control.Operation;
 import io.queztl.api.spec.PlacementSpec;
 import io.queztl.base.files.Home;
+import io.queztl.base.json.JsonObject;
 import io.queztl.vmm.config.Limits;
 import io.queztl.vmm.config.MemorySize;
 import java.nio.file.Path;
@@ -23,13 +24,13 @@ final class VmJson {
      *
      * @param home resolves the names of networks and volumes
      */
-    static VmDefinition definition(Body body, Home home) throws Problem {
-        String name = body.text("name");
-        String node = body.text("node");
-        Object restart = body.take("restart");
-        Object health = body.take("health");
-        Object placement = body.take("placement");
-        Map<String, String> labels = body.labels();
+    static VmDefinition definition(JsonObject body, Home home) throws Problem {
+        String name = body.textOrNull("name");
+        String node = body.textOrNull("node");
+        Object restart = body.get("restart");
+        Object health = body.get("health");
+        Object placement = body.get("placement");
+        Map<String, String> labels = VmDefinitionJson.readLabels(body.get("labels"));
         VmDefinition vm = machine(body, home);
         if (restart != null) {
             vm = vm.withRestart(VmDefinitionJson.readRestart(restart));
@@ -51,11 +52,11 @@ final class VmJson {
                 .withFolder(Path.of(System.getProperty("user.home")));
     }
 
-    private static VmDefinition machine(Body body, Home home) throws Problem {
+    private static VmDefinition machine(JsonObject body, Home home) throws Problem {
         if (!body.unread().containsKey("spec")) {
             return VmDefinition.of(VmRequest.read(body.unread()).spec(home));
         }
-        if (!(body.take("spec") instanceof Map<?, ?> description)) {
+        if (!(body.get("spec") instanceof Map<?, ?> description)) {
             throw new Problem(400, "'spec' must be an object.");
         }
         body.finish();
@@ -63,13 +64,13 @@ final class VmJson {
     }
 
     /** Reads the body of {@code PATCH /v1/vms/NAME}. */
-    static VmUpdate update(Body body) throws Problem {
-        String name = body.text("name");
-        Object restart = body.take("restart");
-        String limits = body.text("limits");
-        Long cpus = body.number("cpus");
-        String memory = body.text("memory");
-        String ha = body.text("ha");
+    static VmUpdate update(JsonObject body) {
+        String name = body.textOrNull("name");
+        Object restart = body.get("restart");
+        String limits = body.textOrNull("limits");
+        Long cpus = body.numberOrNull("cpus");
+        String memory = body.textOrNull("memory");
+        String ha = body.textOrNull("ha");
         body.finish();
         if (limits != null) {
             MemberErrors.parse("limits", () -> Limits.NONE.parse(limits));
@@ -86,11 +87,11 @@ final class VmJson {
     }
 
     /** Reads the body of {@code POST /v1/vms/NAME/exec}, after its {@code input}. */
-    static Operation.Exec program(Body body) throws Problem {
+    static Operation.Exec program(JsonObject body) throws Problem {
         List<String> command = body.texts("command");
         List<String> environment = body.texts("environment");
-        String folder = body.text("workingFolder");
-        String user = body.text("user");
+        String folder = body.textOrNull("workingFolder");
+        String user = body.textOrNull("user");
         body.finish();
         if (command.isEmpty()) {
             throw new Problem(400, "'command' must be an array of at least one string.");

@@ -10,6 +10,7 @@ import io.queztl.api.control.VmStream;
 import io.queztl.api.request.GuestOutput;
 import io.queztl.base.CommandException;
 import io.queztl.base.files.Home;
+import io.queztl.base.json.JsonObject;
 import io.queztl.base.json.RecordJson;
 import io.queztl.base.process.InputSource;
 import java.io.ByteArrayInputStream;
@@ -74,8 +75,8 @@ final class VmRoutes {
     // ---- creating, updating and deleting
 
     private void create(Exchange exchange) throws Problem, IOException, InterruptedException {
-        Body body = exchange.requiredBody();
-        boolean start = !Boolean.FALSE.equals(body.take("start"));
+        JsonObject body = exchange.requiredBody();
+        boolean start = !Boolean.FALSE.equals(body.get("start"));
         VmDefinition definition = VmJson.definition(body, home);
         String key = exchange.request().getHeaders().get("Idempotency-Key");
         // Another node may first have to receive the image.
@@ -225,8 +226,8 @@ final class VmRoutes {
     }
 
     private void exec(Exchange exchange) throws Problem, IOException {
-        Body body = exchange.body();
-        String input = body.text("input");
+        JsonObject body = exchange.body();
+        String input = body.textOrNull("input");
         Operation.Exec program = VmJson.program(body);
         byte[] bytes = input == null ? new byte[0] : input.getBytes(StandardCharsets.UTF_8);
         InputSource in = InputSource.of(new ByteArrayInputStream(bytes));

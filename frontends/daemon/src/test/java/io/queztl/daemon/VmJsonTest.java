@@ -7,11 +7,9 @@ import io.queztl.api.VmDefinition;
 import io.queztl.api.spec.Restart;
 import io.queztl.base.files.Home;
 import io.queztl.base.json.Json;
+import io.queztl.base.json.JsonObject;
 import java.nio.file.Path;
-import java.util.LinkedHashMap;
 import java.util.Map;
-import java.util.Objects;
-import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -20,11 +18,8 @@ import org.junit.jupiter.params.provider.CsvSource;
 class VmJsonTest {
     @TempDir Path folder = Path.of("");
 
-    private static Body body(String json) throws Exception {
-        Map<String, @Nullable Object> members = new LinkedHashMap<>();
-        ((Map<?, ?>) Objects.requireNonNull(Json.parse(json.replace('\'', '"'))))
-                .forEach((name, value) -> members.put(String.valueOf(name), value));
-        return new Body(members);
+    private static JsonObject body(String json) throws Exception {
+        return JsonObject.tracked(Json.parse(json.replace('\'', '"')));
     }
 
     private VmDefinition definition(String json) throws Exception {

@@ -1,6 +1,7 @@
 package io.queztl.docker;
 
 import io.queztl.api.VmEvent;
+import io.queztl.base.CommandException;
 import io.queztl.base.DebugLog;
 import io.queztl.base.json.Json;
 import io.queztl.docker.cluster.Engines;
@@ -89,7 +90,7 @@ final class EventStream {
             EngineEvent converted = convert(event);
             writeOfRequests(converted.time(), out);
             write(converted, out);
-        } catch (DockerException e) {
+        } catch (CommandException e) {
             DebugLog.ended(EventStream.class, "an event of a damaged container", e);
         }
     }
@@ -113,7 +114,7 @@ final class EventStream {
         }
     }
 
-    private EngineEvent convert(VmEvent event) throws DockerException {
+    private EngineEvent convert(VmEvent event) {
         String action =
                 switch (event.event()) {
                     case "end" -> "die";

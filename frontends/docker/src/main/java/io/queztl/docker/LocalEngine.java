@@ -44,11 +44,7 @@ final class LocalEngine implements Engine {
     @Override
     public @Nullable ContainerState find(String name) {
         Container container = containers.find(name);
-        try {
-            return container == null ? null : container.state();
-        } catch (DockerException e) {
-            throw failure(e);
-        }
+        return container == null ? null : container.state();
     }
 
     @Override

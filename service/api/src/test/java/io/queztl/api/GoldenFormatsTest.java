@@ -4,13 +4,13 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.queztl.api.control.Arguments;
 import io.queztl.api.control.Operation;
 import io.queztl.api.control.Operations;
 import io.queztl.api.spec.VmSpec;
 import io.queztl.api.spec.VmSpecJson;
 import io.queztl.base.files.Home;
 import io.queztl.base.json.Json;
+import io.queztl.base.json.JsonObject;
 import io.queztl.base.json.RecordJson;
 import java.io.IOException;
 import java.io.InputStream;
@@ -46,12 +46,12 @@ class GoldenFormatsTest {
     @ParameterizedTest
     @MethodSource("controlMessages")
     void controlMessage_isWrittenBackWithEveryMember(String line) throws Exception {
-        Arguments golden = Arguments.parse(line);
-        Arguments arguments = golden.object("arguments");
-        Operation<?> operation = Operations.read(golden.string("command"), arguments);
-        assertRetains(json((Record) operation), arguments.values(), "arguments");
+        JsonObject golden = JsonObject.of(Json.parse(line));
+        JsonObject arguments = golden.object("arguments");
+        Operation<?> operation = Operations.read(golden.requiredText("command"), arguments);
+        assertRetains(json((Record) operation), arguments.members(), "arguments");
 
-        Map<String, @Nullable Object> result = golden.object("result").values();
+        Map<String, @Nullable Object> result = golden.object("result").members();
         assertRetains(json(RecordJson.PLAIN.read(operation.result(), result)), result, "result");
     }
 

@@ -2,12 +2,12 @@ package io.queztl.docker.archive;
 
 import io.queztl.api.request.GuestOutput;
 import io.queztl.base.json.Json;
+import io.queztl.base.json.JsonObject;
 import io.queztl.base.process.InputSource;
 import io.queztl.base.process.ShellText;
 import io.queztl.docker.container.Container;
 import io.queztl.docker.container.Containers;
 import io.queztl.docker.http.DockerException;
-import io.queztl.docker.http.Fields;
 import io.queztl.docker.http.HttpExchange;
 import io.queztl.docker.http.Routes;
 import io.queztl.docker.image.StageConfig;
@@ -261,8 +261,8 @@ public final class ArchiveRoutes {
     }
 
     /** A container's configuration with what a request to commit it adds or replaces. */
-    private static Fields committed(Fields config, Fields requested) throws DockerException {
-        Fields all = Fields.of(config.members());
+    private static JsonObject committed(JsonObject config, JsonObject requested) {
+        JsonObject all = JsonObject.of(config.members());
         for (String name : requested.members().keySet()) {
             if (!requested.isSet(name)) {
                 continue;
@@ -270,14 +270,14 @@ public final class ArchiveRoutes {
             switch (name) {
                 case "Env" -> {
                     Map<String, String> variables = new LinkedHashMap<>();
-                    for (Fields each : List.of(config, requested)) {
-                        each.texts(name)
+                    for (JsonObject each : List.of(config, requested)) {
+                        each.textOrTexts(name)
                                 .forEach(text -> variables.put(text.split("=", 2)[0], text));
                     }
                     all.members().put(name, List.copyOf(variables.values()));
                 }
                 case "Labels", "ExposedPorts", "Volumes" -> {
-                    Fields both = config.object(name);
+                    JsonObject both = config.object(name);
                     both.members().putAll(requested.object(name).members());
                     all.members().put(name, both.members());
                 }
@@ -291,7 +291,7 @@ public final class ArchiveRoutes {
     private void commit(HttpExchange exchange) throws DockerException, IOException {
         Container container = containers.get(exchange.query("container"));
         StageConfig config =
-                new StageConfig(committed(container.config(), new Fields(exchange.json())));
+                new StageConfig(committed(container.config(), new JsonObject(exchange.json())));
         config.change(exchange.query("changes"));
         Path folder = container.vm().folder();
         Map<String, @Nullable Object> document =
@@ -299,7 +299,7 @@ public final class ArchiveRoutes {
                         exchange.query("author"),
                         exchange.query("comment"),
                         StoredImages.documentOf(folder).objects("history"),
-                        String.join(" ", container.config().texts("Cmd")));
+                        String.join(" ", container.config().textOrTexts("Cmd")));
         ImageStore.Image base = containers.images().baseOf(folder);
         String repository = exchange.query("repo");
         ImageStore.Image created;

@@ -3,6 +3,7 @@ package io.queztl.docker.build;
 import io.queztl.api.spec.Digest;
 import io.queztl.api.spec.ImageReference;
 import io.queztl.base.json.Json;
+import io.queztl.base.json.JsonObject;
 import io.queztl.docker.container.Containers;
 import io.queztl.docker.copy.CopyStep;
 import io.queztl.docker.copy.FileStep;
@@ -12,7 +13,6 @@ import io.queztl.docker.dockerfile.Instruction;
 import io.queztl.docker.dockerfile.Lexer;
 import io.queztl.docker.dockerfile.Stage;
 import io.queztl.docker.http.DockerException;
-import io.queztl.docker.http.Fields;
 import io.queztl.docker.image.StoredImages;
 import io.queztl.guests.oci.BuildDisks;
 import io.queztl.guests.oci.ImageStore;
@@ -272,7 +272,8 @@ public final class Build {
         if (folder != null || image.equals("scratch")) {
             progress.detail("");
             BuildStage stage =
-                    new BuildStage("scratch", null, RULES + "scratch", null, new Fields(Map.of()));
+                    new BuildStage(
+                            "scratch", null, RULES + "scratch", null, new JsonObject(Map.of()));
             if (folder != null) {
                 CopyStep copy =
                         StepMounts.copy(

@@ -1,8 +1,8 @@
 package io.queztl.docker.build;
 
 import io.queztl.base.json.Json;
+import io.queztl.base.json.JsonObject;
 import io.queztl.docker.http.DockerException;
-import io.queztl.docker.http.Fields;
 import io.queztl.docker.http.HttpExchange;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
@@ -97,7 +97,7 @@ public record BuildOptions(
     private static Map<String, String> strings(HttpExchange exchange, String name)
             throws DockerException {
         Map<String, String> strings = new LinkedHashMap<>();
-        Fields.of(json(exchange, name))
+        JsonObject.of(json(exchange, name))
                 .members()
                 .forEach((key, value) -> {
                     if (value != null) {

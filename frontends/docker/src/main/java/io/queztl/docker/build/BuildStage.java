@@ -1,8 +1,7 @@
 package io.queztl.docker.build;
 
+import io.queztl.base.json.JsonObject;
 import io.queztl.docker.dockerfile.Instruction;
-import io.queztl.docker.http.DockerException;
-import io.queztl.docker.http.Fields;
 import io.queztl.docker.image.StageConfig;
 import io.queztl.docker.image.StoredImages;
 import io.queztl.guests.oci.BuildDisks;
@@ -59,8 +58,7 @@ final class BuildStage {
             ImageStore.@Nullable Image image,
             String key,
             BuildDisks.@Nullable Disk disk,
-            Fields document)
-            throws DockerException {
+            JsonObject document) {
         this.base = base;
         this.image = image;
         this.key = key;
@@ -69,7 +67,7 @@ final class BuildStage {
         config = new StageConfig(document.object("config"));
         config.addDefaultPath();
         config.author(document.text("author"));
-        for (Fields each : document.objects("history")) {
+        for (JsonObject each : document.objects("history")) {
             Map<String, Object> line = new LinkedHashMap<>();
             each.members()
                     .forEach((name, value) -> {
@@ -82,7 +80,7 @@ final class BuildStage {
     }
 
     /** A stage that begins where an earlier one has ended, and inherits its arguments. */
-    BuildStage(BuildStage earlier, BuildDisks.Disk disk) throws DockerException {
+    BuildStage(BuildStage earlier, BuildDisks.Disk disk) {
         base = earlier.base;
         image = earlier.image;
         ranCommands = earlier.ranCommands;

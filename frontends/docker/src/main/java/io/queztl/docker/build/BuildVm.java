@@ -1,5 +1,6 @@
 package io.queztl.docker.build;
 
+import io.queztl.base.json.JsonObject;
 import io.queztl.api.spec.HealthCheckSpec;
 import io.queztl.api.spec.ImageConfig;
 import io.queztl.base.CommandException;
@@ -7,7 +8,6 @@ import io.queztl.base.DebugLog;
 import io.queztl.docker.container.Container;
 import io.queztl.docker.container.Containers;
 import io.queztl.docker.http.DockerException;
-import io.queztl.docker.http.Fields;
 import io.queztl.docker.image.StoredImages;
 import io.queztl.docker.stream.StreamRoutes;
 import io.queztl.guests.oci.Account;
@@ -62,7 +62,7 @@ public final class BuildVm {
                 "",
                 List.of(),
                 new ImageStore.Image("build", "", disk, config, root, 0),
-                new Fields(Map.of()));
+                new JsonObject(Map.of()));
     }
 
     /**
@@ -90,7 +90,7 @@ public final class BuildVm {
         Container container =
                 containers.create(
                         plain(Path.of(disks.config(disk).location())),
-                        new Fields(body),
+                        new JsonObject(body),
                         mounts,
                         folder -> {
                             disks.lend(disk, folder);
@@ -107,7 +107,7 @@ public final class BuildVm {
             if (status != 0) {
                 String words =
                         String.join(
-                                " ", StepSecrets.withoutVariables(container.config().texts("Cmd")));
+                                " ", StepSecrets.withoutVariables(container.config().textOrTexts("Cmd")));
                 throw new DockerException(
                         DockerException.FAILED,
                         "The command '%s' returned a non-zero code: %d".formatted(words, status),

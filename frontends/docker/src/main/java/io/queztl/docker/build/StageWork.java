@@ -248,7 +248,7 @@ final class StageWork {
     }
 
     private Map<String, @Nullable Object> container(
-            BuildStage stage, List<String> words, boolean offline) throws DockerException {
+            BuildStage stage, List<String> words, boolean offline) {
         Map<String, String> variables = new LinkedHashMap<>(options.arguments());
         variables.keySet().removeIf(name -> !isProxy(name));
         variables.putAll(stage.variables());

@@ -8,9 +8,9 @@ import io.queztl.base.CommandException;
 import io.queztl.base.DebugLog;
 import io.queztl.base.files.Home;
 import io.queztl.base.json.Json;
+import io.queztl.base.json.JsonObject;
 import io.queztl.docker.cluster.ContainerState;
 import io.queztl.docker.http.DockerException;
-import io.queztl.docker.http.Fields;
 import io.queztl.linux.DurableFiles;
 import io.queztl.node.VmDamage;
 import io.queztl.store.vm.OutputLog;
@@ -35,7 +35,7 @@ import org.jspecify.annotations.Nullable;
  * @param about the request that created it, merged with the image's configuration: {@code Image},
  *     {@code Config}, {@code HostConfig}, {@code Mounts}
  */
-public record Container(StoredVm vm, Fields about, Home home) {
+public record Container(StoredVm vm, JsonObject about, Home home) {
     private static final String FILE = VmDamage.CONTAINER;
 
     /**
@@ -47,7 +47,7 @@ public record Container(StoredVm vm, Fields about, Home home) {
         try {
             Object about = Json.parse(Files.readString(vm.folder().resolve(FILE)));
             if (about instanceof Map<?, ?> members && VmDamage.isKnown(members)) {
-                return new Container(vm, Fields.of(members), home);
+                return new Container(vm, JsonObject.of(members), home);
             }
         } catch (IOException | Json.SyntaxException e) {
             // Another front end has created it, or the file is damaged: use the VM's spec.
@@ -61,7 +61,7 @@ public record Container(StoredVm vm, Fields about, Home home) {
             return vm.exists()
                     ? new Container(
                             vm,
-                            Fields.of(
+                            JsonObject.of(
                                     Map.of(
                                             "Image",
                                             "",
@@ -126,8 +126,8 @@ public record Container(StoredVm vm, Fields about, Home home) {
     }
 
     /** What the engines of all nodes can know of it. */
-    public ContainerState state() throws DockerException {
-        Fields config = config();
+    public ContainerState state() {
+        JsonObject config = config();
         long runs = runs();
         return new ContainerState(
                 id(),
@@ -160,15 +160,15 @@ public record Container(StoredVm vm, Fields about, Home home) {
     }
 
     /** The image's name as the client gave it. */
-    public String image() throws DockerException {
+    public String image() {
         return about.text("Image");
     }
 
-    public Fields config() throws DockerException {
+    public JsonObject config() {
         return about.object("Config");
     }
 
-    public Fields host() throws DockerException {
+    public JsonObject host() {
         return about.object("HostConfig");
     }
 
@@ -176,7 +176,7 @@ public record Container(StoredVm vm, Fields about, Home home) {
      * "bridge", "host" or "none"; null if it was created in a named network, or in another
      * container's.
      */
-    @Nullable String builtInNetwork() throws DockerException {
+    @Nullable String builtInNetwork() {
         return switch (host().text("NetworkMode")) {
             case "", "default", "bridge" -> "bridge";
             case "none" -> "none";
@@ -186,7 +186,7 @@ public record Container(StoredVm vm, Fields about, Home home) {
     }
 
     /** The id of the container whose network it has joined; null if there is none. */
-    @Nullable String networkOwner() throws DockerException {
+    @Nullable String networkOwner() {
         String mode = host().text("NetworkMode");
         return mode.startsWith(SharedNetwork.CONTAINER)
                 ? mode.substring(SharedNetwork.CONTAINER.length())
@@ -229,17 +229,17 @@ public record Container(StoredVm vm, Fields about, Home home) {
     public List<MountPoint> mounts() throws DockerException {
         List<MountPoint> mounts = new ArrayList<>();
         if (about.members().containsKey("Mounts")) {
-            for (Fields each : about.objects("Mounts")) {
+            for (JsonObject each : about.objects("Mounts")) {
                 mounts.add(MountPoint.ofStored(each));
             }
             return mounts;
         }
         // Older versions stored no list; a mount without a source is then a folder on the
         // container's own disk.
-        for (String bind : host().texts("Binds")) {
+        for (String bind : host().textOrTexts("Binds")) {
             mounts.add(MountPoint.ofBind(bind));
         }
-        for (Fields each : host().objects("Mounts")) {
+        for (JsonObject each : host().objects("Mounts")) {
             if (!each.text("Type").equals("tmpfs") && each.isSet("Source")) {
                 mounts.add(MountPoint.ofMount(each));
             }
@@ -253,23 +253,23 @@ public record Container(StoredVm vm, Fields about, Home home) {
     }
 
     /** Whether it has a terminal, whose output is not multiplexed. */
-    public boolean terminal() throws DockerException {
+    public boolean terminal() {
         return config().flag("Tty");
     }
 
     /** Whether it is removed when it exits ({@code --rm}). */
-    boolean autoRemove() throws DockerException {
+    boolean autoRemove() {
         return host().flag("AutoRemove");
     }
 
-    public Map<String, String> labels() throws DockerException {
+    public Map<String, String> labels() {
         return config().strings("Labels");
     }
 
     /** The program and its arguments. */
-    List<String> arguments() throws DockerException {
-        List<String> arguments = new ArrayList<>(config().texts("Entrypoint"));
-        arguments.addAll(config().texts("Cmd"));
+    List<String> arguments() {
+        List<String> arguments = new ArrayList<>(config().textOrTexts("Entrypoint"));
+        arguments.addAll(config().textOrTexts("Cmd"));
         return arguments;
     }
 }

@@ -1,13 +1,13 @@
 package io.queztl.docker.container;
 
+import io.queztl.base.json.JsonObject;
 import io.queztl.docker.http.DockerException;
-import io.queztl.docker.http.Fields;
 import java.util.Set;
 
 /**
  * The devices of {@code --device}. Those without hardware behind them come from the guest's kernel.
  */
-record ContainerDevices(Fields host) {
+record ContainerDevices(JsonObject host) {
     private static final Set<String> ALWAYS =
             Set.of(
                     "/dev/null",
@@ -28,9 +28,9 @@ record ContainerDevices(Fields host) {
     boolean needDrivers() throws DockerException {
         boolean needed =
                 host.flag("Privileged")
-                        || host.texts("CapAdd").stream()
+                        || host.textOrTexts("CapAdd").stream()
                                 .anyMatch(name -> name.matches("(?i)(cap_)?net_admin|all"));
-        for (Fields device : host.objects("Devices")) {
+        for (JsonObject device : host.objects("Devices")) {
             String path = device.text("PathOnHost");
             String inside = device.text("PathInContainer");
             if (!ALWAYS.contains(path) && !WITH_DRIVERS.contains(path)

@@ -1,10 +1,10 @@
 package io.queztl.docker.container;
 
 import io.queztl.api.VmInfo;
+import io.queztl.base.json.JsonObject;
 import io.queztl.docker.cluster.ContainerQuery;
 import io.queztl.docker.cluster.Engines;
 import io.queztl.docker.http.DockerException;
-import io.queztl.docker.http.Fields;
 import io.queztl.docker.http.Filters;
 import io.queztl.docker.http.HttpExchange;
 import io.queztl.docker.http.NameFilters;
@@ -118,9 +118,9 @@ public final class ContainerList {
                             && number <= range.last());
         }
         for (Iterator<Map<String, @Nullable Object>> each = lines.iterator(); each.hasNext(); ) {
-            List<Fields> ports = new Fields(each.next()).objects("Ports");
+            List<JsonObject> ports = new JsonObject(each.next()).objects("Ports");
             if (tests.stream()
-                    .noneMatch(test -> ports.stream().map(Fields::members).anyMatch(test))) {
+                    .noneMatch(test -> ports.stream().map(JsonObject::members).anyMatch(test))) {
                 each.remove();
             }
         }

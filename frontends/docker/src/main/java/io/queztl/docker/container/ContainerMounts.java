@@ -3,8 +3,8 @@ package io.queztl.docker.container;
 import io.queztl.api.resource.VolumeInfo;
 import io.queztl.api.spec.RelaySettings;
 import io.queztl.api.spec.Volume;
+import io.queztl.base.json.JsonObject;
 import io.queztl.docker.http.DockerException;
-import io.queztl.docker.http.Fields;
 import io.queztl.docker.volume.Volumes;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -62,21 +62,22 @@ final class ContainerMounts {
      * @param image the configuration of the image
      * @param body of the request
      */
-    ContainerMounts(Fields image, Fields body, Others others) throws DockerException, IOException {
-        Fields host = body.object("HostConfig");
-        for (String bind : host.texts("Binds")) {
+    ContainerMounts(JsonObject image, JsonObject body, Others others)
+            throws DockerException, IOException {
+        JsonObject host = body.object("HostConfig");
+        for (String bind : host.textOrTexts("Binds")) {
             add(MountPoint.ofBind(bind), Map.of());
         }
         for (Map.Entry<String, String> each : host.strings("Tmpfs").entrySet()) {
             tmpfs.put(free(absolute(each.getKey())), each.getValue());
         }
-        for (Fields mount : host.objects("Mounts")) {
+        for (JsonObject mount : host.objects("Mounts")) {
             addMount(mount);
         }
-        for (String text : host.texts("VolumesFrom").reversed()) {
+        for (String text : host.textOrTexts("VolumesFrom").reversed()) {
             inherit(text, others);
         }
-        for (Fields config : List.of(image, body)) {
+        for (JsonObject config : List.of(image, body)) {
             for (String path : config.object("Volumes").members().keySet()) {
                 declared.put(path, Map.of());
                 String target = MountPoint.clean(path);
@@ -153,14 +154,14 @@ final class ContainerMounts {
         }
     }
 
-    private void addMount(Fields mount) throws DockerException {
+    private void addMount(JsonObject mount) throws DockerException {
         String type = mount.text("Type");
         String target = absolute(mount.text("Target"));
         String source = mount.text("Source");
         String wrong = "invalid mount config for type \"%s\": ".formatted(type);
         for (String kind : List.of("Bind", "Volume", "Tmpfs")) {
             if (!kind.equalsIgnoreCase(type)
-                    && Fields.isNonZero(mount.members().get(kind + "Options"))) {
+                    && JsonObject.isNonZero(mount.members().get(kind + "Options"))) {
                 throw DockerException.invalid(
                         wrong + "field %sOptions must not be specified".formatted(kind));
             }
@@ -192,8 +193,8 @@ final class ContainerMounts {
         add(point, mount.object("VolumeOptions").strings("Labels"));
     }
 
-    private static String tmpfsOptions(Fields mount) throws DockerException {
-        Fields requested = mount.object("TmpfsOptions");
+    private static String tmpfsOptions(JsonObject mount) {
+        JsonObject requested = mount.object("TmpfsOptions");
         List<String> options = new ArrayList<>();
         if (mount.flag("ReadOnly")) {
             options.add("ro");
@@ -208,7 +209,9 @@ final class ContainerMounts {
             for (Object option : more) {
                 // Each is a name alone, or a name and a value.
                 options.add(
-                        String.join("=", Fields.of(Map.of("Options", option)).texts("Options")));
+                        String.join(
+                                "=",
+                                JsonObject.of(Map.of("Options", option)).textOrTexts("Options")));
             }
         }
         return String.join(",", options);

@@ -2,11 +2,11 @@ package io.queztl.docker.container;
 
 import io.queztl.api.resource.NetworkInfo;
 import io.queztl.api.spec.VmSpecBuilder;
+import io.queztl.base.json.JsonObject;
 import io.queztl.devices.net.MacAddress;
 import io.queztl.devices.net.user.PortForward;
 import io.queztl.devices.net.user.UserNetworkOptions;
 import io.queztl.docker.http.DockerException;
-import io.queztl.docker.http.Fields;
 import io.queztl.docker.network.Networks;
 import io.queztl.vmm.config.DeviceConfig;
 import io.queztl.vmm.config.Membership;
@@ -28,9 +28,9 @@ final class ContainerNetwork {
     private final Networks networks;
     private final Memberships memberships;
     private final PortRanges ranges;
-    private final Fields config;
-    private final Fields host;
-    private final Fields endpoints;
+    private final JsonObject config;
+    private final JsonObject host;
+    private final JsonObject endpoints;
     private final Consumer<String> warnings;
     private final @Nullable SharedNetwork shared;
 
@@ -39,7 +39,7 @@ final class ContainerNetwork {
      * @param warnings receives what is not applied because of other options
      */
     ContainerNetwork(
-            Fields body,
+            JsonObject body,
             Networks networks,
             Memberships memberships,
             PortRanges ranges,
@@ -110,8 +110,8 @@ final class ContainerNetwork {
             return;
         }
         // Clients call a network by its name or by its id; the first has the default route.
-        Map<String, Fields> joined = new LinkedHashMap<>();
-        Fields ofDefault = Fields.of(null);
+        Map<String, JsonObject> joined = new LinkedHashMap<>();
+        JsonObject ofDefault = JsonObject.of(null);
         if (!DEFAULT.contains(mode)) {
             joined.put(networks.get(mode).name(), ofDefault);
         }
@@ -137,7 +137,7 @@ final class ContainerNetwork {
             }
             devices.add(addressed(DEFAULT_CARD, ofDefault, true));
         }
-        for (Map.Entry<String, Fields> each : joined.entrySet()) {
+        for (Map.Entry<String, JsonObject> each : joined.entrySet()) {
             NetworkInfo network = networks.get(each.getKey());
             NetConfig card =
                     NetConfig.named(network.name())
@@ -146,7 +146,7 @@ final class ContainerNetwork {
                                             memberships.of(
                                                     network,
                                                     each.getValue(),
-                                                    host.texts("Links"))));
+                                                    host.textOrTexts("Links"))));
             devices.add(addressed(card, each.getValue(), devices.isEmpty()));
         }
         spec.devices(devices).publish(ports);
@@ -156,7 +156,7 @@ final class ContainerNetwork {
      * Before version 1.44, clients send the address of the first interface in the container's
      * configuration.
      */
-    private NetConfig addressed(NetConfig card, Fields endpoint, boolean first)
+    private NetConfig addressed(NetConfig card, JsonObject endpoint, boolean first)
             throws DockerException {
         String text =
                 (first && !endpoint.isSet("MacAddress") ? config : endpoint).text("MacAddress");

@@ -11,8 +11,8 @@ import io.queztl.api.spec.RelaySettings;
 import io.queztl.api.spec.Restart;
 import io.queztl.api.spec.VmSpec;
 import io.queztl.api.spec.VmSpecBuilder;
+import io.queztl.base.json.JsonObject;
 import io.queztl.docker.http.DockerException;
-import io.queztl.docker.http.Fields;
 import io.queztl.docker.image.StoredImages;
 import io.queztl.docker.volume.Volumes;
 import io.queztl.linux.HostFolder;
@@ -35,17 +35,16 @@ import org.jspecify.annotations.Nullable;
  */
 final class ContainerRequest {
     private final StoredImages.Stored image;
-    private final Fields config;
-    private final Fields host;
+    private final JsonObject config;
+    private final JsonObject host;
     private final ContainerMounts mounts;
     private final ContainerNetwork network;
 
     ContainerRequest(
             StoredImages.Stored image,
-            Fields body,
+            JsonObject body,
             ContainerMounts mounts,
-            ContainerNetwork network)
-            throws DockerException {
+            ContainerNetwork network) {
         this.image = image;
         config = body;
         host = body.object("HostConfig");
@@ -86,7 +85,7 @@ final class ContainerRequest {
                 .withFolder(Path.of(System.getProperty("user.home")));
     }
 
-    private Map<String, String> labels() throws DockerException {
+    private Map<String, String> labels() {
         Map<String, String> labels = new LinkedHashMap<>(image.config().strings("Labels"));
         labels.putAll(config.strings("Labels"));
         return labels;
@@ -95,7 +94,7 @@ final class ContainerRequest {
     /**
      * The content of {@code container.json}: the request, merged with the image's configuration.
      */
-    Fields about(String id) throws DockerException {
+    JsonObject about(String id) {
         Map<String, @Nullable Object> merged = new LinkedHashMap<>(config.members());
         merged.remove("HostConfig");
         Object networking = merged.remove("NetworkingConfig");
@@ -103,8 +102,9 @@ final class ContainerRequest {
         merged.put("Cmd", command());
         merged.put("Labels", labels());
         Map<String, String> variables = new LinkedHashMap<>();
-        for (Fields source : List.of(image.config(), config)) {
-            source.texts("Env").forEach(each -> variables.put(each.replaceFirst("=.*", ""), each));
+        for (JsonObject source : List.of(image.config(), config)) {
+            source.textOrTexts("Env")
+                    .forEach(each -> variables.put(each.replaceFirst("=.*", ""), each));
         }
         merged.put("Env", List.copyOf(variables.values()));
         if (!mounts.declared().isEmpty()) {
@@ -136,7 +136,7 @@ final class ContainerRequest {
                         : host.members());
         about.put("NetworkingConfig", networking == null ? Map.of() : networking);
         about.put("Mounts", mounts.points().stream().map(MountPoint::stored).toList());
-        return new Fields(about);
+        return new JsonObject(about);
     }
 
     // ---- the command
@@ -152,23 +152,23 @@ final class ContainerRequest {
     }
 
     /** The entrypoint; an empty list, or a single empty string, removes the image's. */
-    List<String> entrypoint() throws DockerException {
-        List<String> own = config.texts("Entrypoint");
+    List<String> entrypoint() {
+        List<String> own = config.textOrTexts("Entrypoint");
         return config.members().get("Entrypoint") == null
-                ? image.config().texts("Entrypoint")
+                ? image.config().textOrTexts("Entrypoint")
                 : own.equals(List.of("")) ? List.of() : own;
     }
 
     /** The command; the image's applies unless the request has words for either. */
-    List<String> command() throws DockerException {
-        List<String> own = config.texts("Cmd");
-        boolean changed = !config.texts("Entrypoint").isEmpty();
-        return own.isEmpty() && !changed ? image.config().texts("Cmd") : own;
+    List<String> command() {
+        List<String> own = config.textOrTexts("Cmd");
+        boolean changed = !config.textOrTexts("Entrypoint").isEmpty();
+        return own.isEmpty() && !changed ? image.config().textOrTexts("Cmd") : own;
     }
 
     private Guest guest(String hostName, Path engine) throws DockerException {
         Map<String, Optional<String>> variables = new LinkedHashMap<>();
-        for (String each : config.texts("Env")) {
+        for (String each : config.textOrTexts("Env")) {
             int equals = each.indexOf('=');
 
             variables.put(
@@ -199,7 +199,7 @@ final class ContainerRequest {
     private ContainerSetup surroundings(Path engine) throws DockerException {
         SharedNetwork sharing = network.shared();
         // As in Docker, the owner of a network has the names for all that join it.
-        Fields names =
+        JsonObject names =
                 sharing != null && sharing.owner() instanceof Container owner ? owner.host() : host;
         List<String> settings = new ArrayList<>();
         host.strings("Sysctls").forEach((name, value) -> settings.add(name + "=" + value));
@@ -211,7 +211,7 @@ final class ContainerRequest {
                         host.flag("ReadonlyRootfs"),
                         mounts.tmpfs(),
                         shared == 0 ? null : String.valueOf(shared),
-                        names.texts("ExtraHosts"),
+                        names.textOrTexts("ExtraHosts"),
                         settings)
                 .with(process())
                 .with(
@@ -219,14 +219,15 @@ final class ContainerRequest {
                                 mounts.sockets(engine), sharing == null ? null : sharing.peer()))
                 .with(
                         new DnsSettings(
-                                names.texts("Dns"),
-                                (host.isSet("DnsSearch") ? host : names).texts("DnsSearch"),
-                                (host.isSet("DnsOptions") ? host : names).texts("DnsOptions")));
+                                names.textOrTexts("Dns"),
+                                (host.isSet("DnsSearch") ? host : names).textOrTexts("DnsSearch"),
+                                (host.isSet("DnsOptions") ? host : names)
+                                        .textOrTexts("DnsOptions")));
     }
 
     private ProcessSettings process() throws DockerException {
         List<String> ulimits = new ArrayList<>();
-        for (Fields each : host.objects("Ulimits")) {
+        for (JsonObject each : host.objects("Ulimits")) {
             ulimits.add(
                     "%s=%d:%d"
                             .formatted(
@@ -235,10 +236,10 @@ final class ContainerRequest {
         String signal = config.text("StopSignal");
         return new ProcessSettings(
                 ulimits,
-                host.texts("GroupAdd"),
-                host.flag("Privileged") ? List.of() : host.texts("CapDrop"),
-                host.texts("CapAdd"),
-                host.texts("SecurityOpt").stream()
+                host.textOrTexts("GroupAdd"),
+                host.flag("Privileged") ? List.of() : host.textOrTexts("CapDrop"),
+                host.textOrTexts("CapAdd"),
+                host.textOrTexts("SecurityOpt").stream()
                         .anyMatch(option -> option.matches("no-new-privileges([:=](true|1))?")),
                 orNull(signal),
                 host.flag("Init"),
@@ -247,9 +248,9 @@ final class ContainerRequest {
     }
 
     /** The exposed ports, such as {@code 80/tcp}. */
-    Set<String> exposed() throws DockerException {
+    Set<String> exposed() {
         Set<String> ports = new LinkedHashSet<>();
-        for (Fields each :
+        for (JsonObject each :
                 List.of(
                         image.config().object("ExposedPorts"),
                         config.object("ExposedPorts"),
@@ -260,12 +261,12 @@ final class ContainerRequest {
     }
 
     /** The container's health check, completed by the image's. */
-    HealthCheckSpec health() throws DockerException {
+    HealthCheckSpec health() {
         return HealthRequest.parse(config).or(image.image().config().health());
     }
 
     /** Parses a {@code RestartPolicy}. */
-    static Restart restart(Fields policy) throws DockerException {
+    static Restart restart(JsonObject policy) throws DockerException {
         long times = policy.number("MaximumRetryCount");
         try {
             return Restart.parse(policy.text("Name") + (times > 0 ? ":" + times : ""));

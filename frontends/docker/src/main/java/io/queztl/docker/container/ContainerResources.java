@@ -1,8 +1,8 @@
 package io.queztl.docker.container;
 
 import io.queztl.api.spec.VmSpec;
+import io.queztl.base.json.JsonObject;
 import io.queztl.docker.http.DockerException;
-import io.queztl.docker.http.Fields;
 import io.queztl.vmm.config.Limits;
 import java.util.Arrays;
 import java.util.LinkedHashMap;
@@ -11,7 +11,7 @@ import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /** Translates a container's CPU and memory options into a VM's. */
-record ContainerResources(Fields host) {
+record ContainerResources(JsonObject host) {
     /** Enough for most programs; the host allocates only the pages in use. */
     private static final long MEMORY = 1L << 30;
 
@@ -43,7 +43,7 @@ record ContainerResources(Fields host) {
     }
 
     /** The CPU limit, where 100 is one core; 0 for no limit. */
-    private long percent() throws DockerException {
+    private long percent() {
         long quota = host.number("CpuQuota");
         long period = host.number("CpuPeriod");
         return quota > 0
@@ -51,24 +51,24 @@ record ContainerResources(Fields host) {
                 : host.number("NanoCpus") / NANOS_OF_A_PERCENT;
     }
 
-    int cpus() throws DockerException {
+    int cpus() {
         return Math.clamp((percent() + 99) / 100, 1, Runtime.getRuntime().availableProcessors());
     }
 
-    long memory() throws DockerException {
+    long memory() {
         long memory = host.number("Memory");
         return memory == 0 ? MEMORY : Math.max(memory + KERNEL_MEMORY, LEAST_MEMORY) & -(1L << 20);
     }
 
     /** The part of {@link #memory} that the client did not ask for; null without a limit. */
-    @Nullable Long kernelMemory() throws DockerException {
+    @Nullable Long kernelMemory() {
         return host.number("Memory") == 0 ? null : KERNEL_MEMORY;
     }
 
     /** Whether {@code --gpus} asks for the one GPU that a container can have. */
     boolean hasGpu() throws DockerException {
-        List<Fields> requests = host.objects("DeviceRequests");
-        for (Fields request : requests) {
+        List<JsonObject> requests = host.objects("DeviceRequests");
+        for (JsonObject request : requests) {
             if (request.members().get("Capabilities") instanceof List<?> alternatives
                     && !alternatives.isEmpty()
                     && alternatives.stream()
@@ -79,14 +79,14 @@ record ContainerResources(Fields host) {
                         "a container's GPU can only compute; use --gpus all.");
             }
             if (request.number("Count") > 1
-                    || !List.of("0").containsAll(request.texts("DeviceIDs"))) {
+                    || !List.of("0").containsAll(request.textOrTexts("DeviceIDs"))) {
                 throw DockerException.invalid("a container has at most one GPU; use --gpus all.");
             }
         }
         return !requests.isEmpty();
     }
 
-    Limits limits() throws DockerException {
+    Limits limits() {
         long shares = host.number("CpuShares");
         return Limits.NONE
                 .withCpu((int) Math.min(percent(), Integer.MAX_VALUE))
@@ -94,7 +94,7 @@ record ContainerResources(Fields host) {
     }
 
     /** The members of {@code HostConfig} that a VM no longer matches, with their present values. */
-    Map<String, Object> changesIn(VmSpec spec) throws DockerException {
+    Map<String, Object> changesIn(VmSpec spec) {
         Map<String, Object> members = new LinkedHashMap<>();
         if (spec.memoryBytes() != memory()) {
             members.put("Memory", Math.max(spec.memoryBytes() - KERNEL_MEMORY, 0));

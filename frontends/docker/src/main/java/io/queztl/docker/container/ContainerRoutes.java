@@ -8,11 +8,11 @@ import io.queztl.base.CommandException;
 import io.queztl.base.DebugLog;
 import io.queztl.base.ErrorCode;
 import io.queztl.base.json.Json;
+import io.queztl.base.json.JsonObject;
 import io.queztl.docker.cluster.ContainerQuery;
 import io.queztl.docker.cluster.Engines;
 import io.queztl.docker.cluster.MigratedContainers;
 import io.queztl.docker.http.DockerException;
-import io.queztl.docker.http.Fields;
 import io.queztl.docker.http.Filters;
 import io.queztl.docker.http.HttpExchange;
 import io.queztl.docker.http.Routes;
@@ -78,7 +78,7 @@ public final class ContainerRoutes {
         Container created =
                 containers.create(
                         exchange.query("name").replaceFirst("^/", ""),
-                        new Fields(exchange.json()),
+                        new JsonObject(exchange.json()),
                         exchange::warn);
         exchange.json(201, Map.of("Id", created.id(), "Warnings", exchange.warnings()));
     }
@@ -149,7 +149,7 @@ public final class ContainerRoutes {
     /** The container's stop signal and grace period, unless the request overrides them. */
     private static StopOptions stopOptions(Container container, HttpExchange exchange)
             throws DockerException {
-        Fields config = container.config();
+        JsonObject config = container.config();
         String requested = exchange.query("signal");
         int signal =
                 Signals.number(
@@ -254,7 +254,7 @@ public final class ContainerRoutes {
     private void update(HttpExchange exchange)
             throws DockerException, IOException, InterruptedException {
         Container container = containers.get(exchange);
-        ContainerUpdate.apply(node, container, new Fields(exchange.json()));
+        ContainerUpdate.apply(node, container, new JsonObject(exchange.json()));
         containers.report(container, "update", Map.of());
         exchange.json(200, Map.of("Warnings", exchange.warnings()));
     }

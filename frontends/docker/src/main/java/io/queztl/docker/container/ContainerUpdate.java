@@ -5,8 +5,8 @@ import io.queztl.api.VmUpdate;
 import io.queztl.api.spec.VmSpec;
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
+import io.queztl.base.json.JsonObject;
 import io.queztl.docker.http.DockerException;
-import io.queztl.docker.http.Fields;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.HashSet;
@@ -34,7 +34,7 @@ final class ContainerUpdate {
     }
 
     /** Applies a request. */
-    static void apply(Node node, Container container, Fields body)
+    static void apply(Node node, Container container, JsonObject body)
             throws DockerException, IOException, InterruptedException {
         ContainerUpdate update = new ContainerUpdate(container);
         for (Map.Entry<String, @Nullable Object> each : body.members().entrySet()) {
@@ -43,7 +43,7 @@ final class ContainerUpdate {
             }
         }
         VmUpdate change = update.resources.isEmpty() ? VmUpdate.NONE : update.resourceChange();
-        Fields policy = body.object("RestartPolicy");
+        JsonObject policy = body.object("RestartPolicy");
         if (!policy.text("Name").isEmpty()) {
             change = change.withRestart(ContainerRequest.restart(policy));
         }
@@ -65,12 +65,13 @@ final class ContainerUpdate {
         // Only containers that a Docker client created have container.json.
         if (about.containsKey("version")) {
             about.put("HostConfig", update.host);
-            new Container(container.vm(), new Fields(about), container.home()).save();
+            new Container(container.vm(), new JsonObject(about), container.home()).save();
         }
     }
 
     private void take(String name, @Nullable Object value) {
-        if (name.equals("RestartPolicy") && Fields.isNonZero(value) || name.equals("MemorySwap")) {
+        if (name.equals("RestartPolicy") && JsonObject.isNonZero(value)
+                || name.equals("MemorySwap")) {
             host.put(name, value);
         } else if (CPU_TIME.contains(name) || name.equals(SHARES) || name.equals(MEMORY)) {
             // There are two ways to limit CPU time; the latest one applies.
@@ -85,8 +86,8 @@ final class ContainerUpdate {
         }
     }
 
-    private VmUpdate resourceChange() throws DockerException {
-        ContainerResources requested = new ContainerResources(new Fields(host));
+    private VmUpdate resourceChange() {
+        ContainerResources requested = new ContainerResources(new JsonObject(host));
         VmSpec now = container.spec();
         Long cpus = null;
         List<String> limits = new ArrayList<>();

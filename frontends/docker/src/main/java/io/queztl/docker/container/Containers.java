@@ -7,13 +7,14 @@ import io.queztl.api.spec.VmSpecBuilder;
 import io.queztl.base.CommandException;
 import io.queztl.base.DebugLog;
 import io.queztl.base.ErrorCode;
+import io.queztl.base.json.JsonObject;
 import io.queztl.base.process.InputSource;
 import io.queztl.docker.cluster.ClusterEngines;
 import io.queztl.docker.cluster.ContainerQuery;
 import io.queztl.docker.cluster.MigratedContainers;
 import io.queztl.docker.event.RequestEvents;
+import io.queztl.docker.http.ConsoleSize;
 import io.queztl.docker.http.DockerException;
-import io.queztl.docker.http.Fields;
 import io.queztl.docker.http.HttpExchange;
 import io.queztl.docker.image.ImageUse;
 import io.queztl.docker.image.StoredImages;
@@ -107,8 +108,7 @@ public final class Containers implements ImageUse {
     }
 
     /** Records an event of a container, with further attributes. */
-    public void report(Container container, String action, Map<String, String> more)
-            throws DockerException {
+    public void report(Container container, String action, Map<String, String> more) {
         Map<String, String> attributes = new LinkedHashMap<>(container.labels());
         attributes.put("image", container.image());
         attributes.put("name", container.vm().title());
@@ -185,7 +185,7 @@ public final class Containers implements ImageUse {
      * @param name empty for any free name
      * @param warnings receives the options that are not applied because of other options
      */
-    Container create(String name, Fields body, Consumer<String> warnings)
+    Container create(String name, JsonObject body, Consumer<String> warnings)
             throws DockerException, IOException {
         StoredImages.Stored image = images.get(body.text("Image"));
         return create(
@@ -207,7 +207,7 @@ public final class Containers implements ImageUse {
      * @param more further disks of its VM
      */
     public Container create(
-            StoredImages.Stored image, Fields body, List<DiskConfig> more, Disk disk)
+            StoredImages.Stored image, JsonObject body, List<DiskConfig> more, Disk disk)
             throws DockerException, IOException {
         return create("", image, body, more, warning -> {}, disk);
     }
@@ -215,7 +215,7 @@ public final class Containers implements ImageUse {
     private Container create(
             String name,
             StoredImages.Stored image,
-            Fields body,
+            JsonObject body,
             List<DiskConfig> more,
             Consumer<String> warnings,
             Disk disk)
@@ -312,7 +312,7 @@ public final class Containers implements ImageUse {
         if (failure != null) {
             throw DockerException.of(failure);
         }
-        Terminal.Size size = container.terminal() ? container.host().size("ConsoleSize") : null;
+        Terminal.Size size = container.terminal() ? ConsoleSize.of(container.host()) : null;
         try {
             if (size != null) {
                 node.call(container.id(), new Operation.Resize(size.rows(), size.columns()));
@@ -335,7 +335,7 @@ public final class Containers implements ImageUse {
         }
     }
 
-    private void requireNetworkOwner(Container container) throws DockerException {
+    private void requireNetworkOwner(Container container) {
         if (container.networkOwner() instanceof String id
                 && !(find(id) instanceof Container owner && owner.vm().running())) {
             throw new CommandException(
@@ -350,7 +350,7 @@ public final class Containers implements ImageUse {
         for (Container container : list()) {
             try {
                 autoRemoval.watch(container, Duration.ZERO);
-            } catch (DockerException e) {
+            } catch (CommandException | DockerException e) {
                 DebugLog.ended(Containers.class, "a container with --rm", e);
             }
         }
@@ -391,7 +391,7 @@ public final class Containers implements ImageUse {
             if (container != null) {
                 autoRemoval.watch(container, ARRIVAL_GRACE);
             }
-        } catch (DockerException e) {
+        } catch (CommandException | DockerException e) {
             DebugLog.ended(Containers.class, "a container with --rm", e);
         }
     }

@@ -5,7 +5,7 @@ import io.queztl.api.spec.ImageOverrides;
 import io.queztl.api.spec.ProcessSettings;
 import io.queztl.api.spec.VmSpec;
 import io.queztl.base.files.Home;
-import io.queztl.docker.http.Fields;
+import io.queztl.base.json.JsonObject;
 import io.queztl.docker.image.StoredImages;
 import io.queztl.store.vm.StoredVm;
 import io.queztl.store.vm.VmMetadata;
@@ -24,7 +24,7 @@ final class DerivedRequest {
     private DerivedRequest() {}
 
     /** What a Docker client would have sent to create this VM. */
-    static Fields of(StoredVm vm, VmSpec spec, Guest.Image image, Home home) {
+    static JsonObject of(StoredVm vm, VmSpec spec, Guest.Image image, Home home) {
         VmMetadata metadata = vm.metadata();
         Map<String, @Nullable Object> about = new LinkedHashMap<>();
         about.put("Image", image.image());
@@ -36,7 +36,7 @@ final class DerivedRequest {
             mounts.add(MountPoint.ofShare(share, target, metadata.folder(), home).stored());
         }
         about.put("Mounts", mounts);
-        return new Fields(about);
+        return new JsonObject(about);
     }
 
     private static Map<String, @Nullable Object> config(
@@ -57,7 +57,7 @@ final class DerivedRequest {
         config.put("StopSignal", process == null ? null : process.stopSignal());
         config.put("User", changes.user());
         config.put("WorkingDir", changes.workingFolder());
-        Fields ofImage = StoredImages.configOf(vm.folder());
+        JsonObject ofImage = StoredImages.configOf(vm.folder());
         for (String name : List.of("StopSignal", "User", "WorkingDir")) {
             if (config.get(name) == null && ofImage.members().get(name) instanceof String value) {
                 config.put(name, value);

@@ -2,9 +2,9 @@ package io.queztl.docker.container;
 
 import io.queztl.api.resource.NetworkInfo;
 import io.queztl.api.resource.NetworkService;
+import io.queztl.base.json.JsonObject;
 import io.queztl.docker.cluster.Engines;
 import io.queztl.docker.http.DockerException;
-import io.queztl.docker.http.Fields;
 import io.queztl.docker.http.HttpExchange;
 import io.queztl.docker.http.Routes;
 import io.queztl.docker.network.NetworkRoutes;
@@ -67,7 +67,7 @@ public final class EndpointRoutes {
     private void connect(HttpExchange exchange)
             throws DockerException, IOException, InterruptedException {
         NetworkInfo network = networks.get(exchange.name("id"));
-        Fields body = new Fields(exchange.json());
+        JsonObject body = new JsonObject(exchange.json());
         Engines.Located container = engines.get(body.text("Container"));
         service(container)
                 .connect(
@@ -81,7 +81,7 @@ public final class EndpointRoutes {
     private void disconnect(HttpExchange exchange)
             throws DockerException, IOException, InterruptedException {
         NetworkInfo network = networks.get(exchange.name("id"));
-        Engines.Located container = engines.get(new Fields(exchange.json()).text("Container"));
+        Engines.Located container = engines.get(new JsonObject(exchange.json()).text("Container"));
         service(container).disconnect(container.state().id(), network.name());
         networks.report(network, "disconnect", Map.of("container", container.state().id()));
         exchange.empty(200);

@@ -2,8 +2,8 @@ package io.queztl.docker.container;
 
 import io.queztl.api.spec.HealthCheck;
 import io.queztl.api.spec.HealthCheckSpec;
+import io.queztl.base.json.JsonObject;
 import io.queztl.docker.http.DockerException;
-import io.queztl.docker.http.Fields;
 import io.queztl.store.vm.Health;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
@@ -16,11 +16,11 @@ final class HealthRequest {
     private HealthRequest() {}
 
     /** The health check in a container's configuration. */
-    static HealthCheckSpec parse(Fields config) throws DockerException {
-        Fields health = config.object("Healthcheck");
+    static HealthCheckSpec parse(JsonObject config) {
+        JsonObject health = config.object("Healthcheck");
         return new HealthCheckSpec(
-                health.texts("Test"),
-                config.texts("Shell"),
+                health.textOrTexts("Test"),
+                config.textOrTexts("Shell"),
                 config.text("User"),
                 health.number("Interval"),
                 health.number("Timeout"),

@@ -1,9 +1,9 @@
 package io.queztl.docker.container;
 
 import io.queztl.api.resource.NetworkInfo;
+import io.queztl.base.json.JsonObject;
 import io.queztl.devices.net.NetworkMember;
 import io.queztl.docker.http.DockerException;
-import io.queztl.docker.http.Fields;
 import io.queztl.store.vm.StoredVm;
 import io.queztl.store.vm.VmStore;
 import io.queztl.vmm.config.Membership;
@@ -25,10 +25,10 @@ final class Memberships {
      * @param moreLinks in addition to the endpoint's, each {@code CONTAINER} or {@code
      *     CONTAINER:NAME}
      */
-    Membership of(NetworkInfo network, Fields endpoint, List<String> moreLinks)
+    Membership of(NetworkInfo network, JsonObject endpoint, List<String> moreLinks)
             throws DockerException {
         Map<String, String> links = new HashMap<>();
-        for (List<String> list : List.of(endpoint.texts("Links"), moreLinks)) {
+        for (List<String> list : List.of(endpoint.textOrTexts("Links"), moreLinks)) {
             for (String link : list) {
                 String[] parts = link.split(":", 2);
                 String name = parts[0].replaceFirst("^/", "");
@@ -38,7 +38,7 @@ final class Memberships {
         String address = endpoint.object("IPAMConfig").text("IPv4Address");
         return new Membership(
                 network.name(),
-                endpoint.texts("Aliases"),
+                endpoint.textOrTexts("Aliases"),
                 address.isEmpty() ? null : address,
                 links);
     }

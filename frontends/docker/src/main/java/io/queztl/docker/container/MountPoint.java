@@ -4,8 +4,8 @@ import io.queztl.api.resource.VolumeInfo;
 import io.queztl.api.resource.VolumeService;
 import io.queztl.api.spec.VolumePaths;
 import io.queztl.base.files.Home;
+import io.queztl.base.json.JsonObject;
 import io.queztl.docker.http.DockerException;
-import io.queztl.docker.http.Fields;
 import io.queztl.vmm.config.ShareConfig;
 import java.nio.file.Path;
 import java.util.ArrayDeque;
@@ -61,8 +61,8 @@ public record MountPoint(
     }
 
     /** Reads an entry of {@code HostConfig.Mounts} of the type {@code bind} or {@code volume}. */
-    static MountPoint ofMount(Fields mount) throws DockerException {
-        Fields volume = mount.object("VolumeOptions");
+    static MountPoint ofMount(JsonObject mount) {
+        JsonObject volume = mount.object("VolumeOptions");
         List<String> options = new ArrayList<>();
         if (mount.flag("ReadOnly")) {
             options.add("ro");
@@ -100,11 +100,11 @@ public record MountPoint(
     }
 
     /** Reads what {@link #stored} has written. */
-    static MountPoint ofStored(Fields stored) throws DockerException {
+    static MountPoint ofStored(JsonObject stored) {
         return new MountPoint(
                 stored.text("Source"),
                 stored.text("Target"),
-                stored.texts("Options"),
+                stored.textOrTexts("Options"),
                 stored.text("Subpath"),
                 stored.flag("Anonymous"));
     }

@@ -1,8 +1,8 @@
 package io.queztl.docker.container;
 
+import io.queztl.base.json.JsonObject;
 import io.queztl.devices.net.user.PortForward;
 import io.queztl.docker.http.DockerException;
-import io.queztl.docker.http.Fields;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.util.ArrayList;
@@ -14,7 +14,7 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
 /** Translates {@code PortBindings} and {@code PublishAllPorts} into port forwards. */
-record PortBindings(Fields host, PortRanges ranges) {
+record PortBindings(JsonObject host, PortRanges ranges) {
     private static final int MAX_PORT = 65_535;
     private static final Pattern RANGE = Pattern.compile("([0-9]{1,5})(?:-([0-9]{1,5}))?");
 
@@ -53,25 +53,25 @@ record PortBindings(Fields host, PortRanges ranges) {
      * @param exposed the container's ports, such as {@code 80/tcp}
      */
     List<PortForward> forwards(Set<String> exposed) throws DockerException {
-        Fields requested = host.object("PortBindings");
-        Map<String, List<Fields>> bindings = new HashMap<>();
+        JsonObject requested = host.object("PortBindings");
+        Map<String, List<JsonObject>> bindings = new HashMap<>();
         for (String port : requested.members().keySet()) {
             bindings.put(withProtocol(port), requested.objects(port));
         }
         List<PortForward> forwards = new ArrayList<>();
         for (String port : exposed) {
-            List<Fields> ofPort = bindings.getOrDefault(port, List.of());
-            for (Fields binding : ofPort) {
+            List<JsonObject> ofPort = bindings.getOrDefault(port, List.of());
+            for (JsonObject binding : ofPort) {
                 forwards.addAll(forwards(binding, port));
             }
             if (ofPort.isEmpty() && host.flag("PublishAllPorts")) {
-                forwards.addAll(forwards(Fields.of(null), port));
+                forwards.addAll(forwards(JsonObject.of(null), port));
             }
         }
         return forwards;
     }
 
-    private List<PortForward> forwards(Fields binding, String port) throws DockerException {
+    private List<PortForward> forwards(JsonObject binding, String port) throws DockerException {
         String[] parts = port.split("/", 2);
         boolean udp = parts[1].equals("udp");
         if (!udp && !parts[1].equals("tcp")) {

@@ -1,8 +1,8 @@
 package io.queztl.docker.container;
 
 import io.queztl.api.spec.RelaySettings;
+import io.queztl.base.json.JsonObject;
 import io.queztl.docker.http.DockerException;
-import io.queztl.docker.http.Fields;
 import java.util.LinkedHashMap;
 import java.util.Map;
 import java.util.function.Consumer;
@@ -29,9 +29,9 @@ record SharedNetwork(@Nullable Container owner) {
      *
      * @throws DockerException if other options contradict the mode
      */
-    static @Nullable SharedNetwork of(Fields body, Others others, Consumer<String> warnings)
+    static @Nullable SharedNetwork of(JsonObject body, Others others, Consumer<String> warnings)
             throws DockerException {
-        Fields host = body.object("HostConfig");
+        JsonObject host = body.object("HostConfig");
         String mode = host.text("NetworkMode");
         if (body.flag("NetworkDisabled") || !mode.equals(HOST) && !mode.startsWith(CONTAINER)) {
             return null;
@@ -62,7 +62,7 @@ record SharedNetwork(@Nullable Container owner) {
         refuseIf(host.isSet("ExtraHosts"), "custom host-to-IP mapping");
         Container owner = others.get(mode.substring(CONTAINER.length()));
         // Traffic that is meant for a VPN must not leave by another way.
-        if (owner.host().texts("CapAdd").stream()
+        if (owner.host().textOrTexts("CapAdd").stream()
                 .anyMatch(name -> name.matches("(?i)(CAP_)?NET_ADMIN"))) {
             throw new DockerException(
                     DockerException.NOT_IMPLEMENTED,
@@ -86,7 +86,7 @@ record SharedNetwork(@Nullable Container owner) {
     }
 
     /** Returns a request's {@code HostConfig} as it is stored: with the owner's id for its name. */
-    Map<String, @Nullable Object> stored(Fields host) {
+    Map<String, @Nullable Object> stored(JsonObject host) {
         Map<String, @Nullable Object> members = new LinkedHashMap<>(host.members());
         members.put("NetworkMode", owner == null ? HOST : CONTAINER + owner.id());
         return members;

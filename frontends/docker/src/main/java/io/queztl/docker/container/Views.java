@@ -3,10 +3,10 @@ package io.queztl.docker.container;
 import io.queztl.api.VmInfo;
 import io.queztl.api.resource.NetworkInfo;
 import io.queztl.api.resource.NetworkService;
+import io.queztl.base.json.JsonObject;
 import io.queztl.docker.http.Ages;
 import io.queztl.docker.http.Defaults;
 import io.queztl.docker.http.DockerException;
-import io.queztl.docker.http.Fields;
 import io.queztl.docker.image.StoredImages;
 import io.queztl.docker.network.Networks;
 import io.queztl.docker.volume.Volumes;
@@ -151,8 +151,7 @@ public final class Views {
     }
 
     /** The exposed ports that are not published. */
-    private static List<Map<String, Object>> exposed(Container container, List<Port> published)
-            throws DockerException {
+    private static List<Map<String, Object>> exposed(Container container, List<Port> published) {
         List<Map<String, Object>> ports = new ArrayList<>();
         for (String text : container.config().object("ExposedPorts").members().keySet()) {
             String[] parts = text.split("/", 2);
@@ -168,7 +167,7 @@ public final class Views {
         return ports;
     }
 
-    private static String mode(Container container) throws DockerException {
+    private static String mode(Container container) {
         String mode = container.host().text("NetworkMode");
         return mode.isEmpty() ? "default" : mode;
     }
@@ -177,7 +176,7 @@ public final class Views {
      * A container's endpoints. One on the default network has no address, since no other container
      * can reach it.
      */
-    private Map<String, Object> networks(Container container) throws DockerException {
+    private Map<String, Object> networks(Container container) {
         Map<String, Object> all = new LinkedHashMap<>();
         if (container.networkOwner() != null) {
             return all; // clients look at the owner's
@@ -235,7 +234,7 @@ public final class Views {
     private List<Map<String, Object>> mounts(Container container) throws DockerException {
         List<Map<String, Object>> mounts = new ArrayList<>();
         container.mounts().forEach(point -> mounts.add(point.describe(volumes.service())));
-        for (Fields each : container.host().objects("Mounts")) {
+        for (JsonObject each : container.host().objects("Mounts")) {
             if (each.text("Type").equals("tmpfs")) {
                 Map<String, Object> mount = new LinkedHashMap<>();
                 List.of("Name", "Source", "Driver", "Mode", "Propagation")
@@ -318,8 +317,7 @@ public final class Views {
         return members;
     }
 
-    private Map<String, @Nullable Object> network(Container container, @Nullable VmInfo line)
-            throws DockerException {
+    private Map<String, @Nullable Object> network(Container container, @Nullable VmInfo line) {
         Map<String, @Nullable Object> ports = new LinkedHashMap<>();
         for (String exposed : container.config().object("ExposedPorts").members().keySet()) {
             ports.put(exposed, null);

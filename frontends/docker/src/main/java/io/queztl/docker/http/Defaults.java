@@ -1,6 +1,7 @@
 package io.queztl.docker.http;
 
 import io.queztl.base.json.Json;
+import io.queztl.base.json.JsonObject;
 import java.util.LinkedHashMap;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
@@ -15,7 +16,7 @@ public enum Defaults {
     NETWORK_SETTINGS("NetworkSettings"),
     ENDPOINT("Endpoint");
 
-    private static final Fields ALL = read();
+    private static final JsonObject ALL = read();
 
     private final String key;
 
@@ -23,9 +24,9 @@ public enum Defaults {
         this.key = key;
     }
 
-    private static Fields read() {
+    private static JsonObject read() {
         try {
-            return Fields.of(Json.parse(Resources.text("defaults.json")));
+            return JsonObject.of(Json.parse(Resources.text("defaults.json")));
         } catch (Json.SyntaxException e) {
             throw new IllegalStateException("defaults.json", e);
         }
@@ -33,15 +34,15 @@ public enum Defaults {
 
     /** An object with exactly the schema's members: the given values, else the defaults. */
     public Map<String, @Nullable Object> complete(Map<String, ? extends @Nullable Object> set) {
-        return merged(Fields.of(ALL.members().get(key)), Fields.of(set));
+        return merged(JsonObject.of(ALL.members().get(key)), JsonObject.of(set));
     }
 
-    private static Map<String, @Nullable Object> merged(Fields defaults, Fields set) {
+    private static Map<String, @Nullable Object> merged(JsonObject defaults, JsonObject set) {
         Map<String, @Nullable Object> members = new LinkedHashMap<>();
         for (Map.Entry<String, @Nullable Object> each : defaults.members().entrySet()) {
             Object value = set.members().get(each.getKey());
             if (each.getValue() instanceof Map<?, ?> within && !within.isEmpty()) {
-                members.put(each.getKey(), merged(Fields.of(within), Fields.of(value)));
+                members.put(each.getKey(), merged(JsonObject.of(within), JsonObject.of(value)));
             } else {
                 members.put(
                         each.getKey(), value == null || "".equals(value) ? each.getValue() : value);

@@ -151,7 +151,7 @@ public final class HttpExchange {
     }
 
     /** The members of the JSON body; none if the body is empty. */
-    public Map<String, @Nullable Object> json() throws DockerException, IOException {
+    public Map<String, @Nullable Object> json() throws IOException {
         Map<String, @Nullable Object> known = members;
         if (known == null) {
             Map<String, @Nullable Object> sent = JsonBody.read(body, body.length(), connection);

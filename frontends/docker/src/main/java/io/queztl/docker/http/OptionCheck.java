@@ -1,5 +1,6 @@
 package io.queztl.docker.http;
 
+import io.queztl.base.json.JsonObject;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
@@ -81,21 +82,21 @@ final class OptionCheck {
             if (known == null || !known.name.equals(each.getKey())) {
                 warn(warnings, unknown("query parameter", each.getKey()));
             } else {
-                judge(known, each.getValue(), new Fields(asked), warnings);
+                judge(known, each.getValue(), new JsonObject(asked), warnings);
             }
         }
-        return new Result(object(body, "", new Fields(own), warnings), List.copyOf(warnings));
+        return new Result(object(body, "", new JsonObject(own), warnings), List.copyOf(warnings));
     }
 
     private static Map<String, @Nullable Object> object(
-            Node node, String path, Fields given, Set<String> warnings) throws DockerException {
+            Node node, String path, JsonObject given, Set<String> warnings) throws DockerException {
         Map<String, @Nullable Object> checked = new LinkedHashMap<>();
         Node any = node.members.get("*");
         for (Map.Entry<String, @Nullable Object> each : given.members().entrySet()) {
             Node member = any == null ? node.members.get(each.getKey()) : any;
             Object value = each.getValue();
             if (member == null) {
-                if (Fields.isNonZero(value)) {
+                if (JsonObject.isNonZero(value)) {
                     warn(warnings, unknown("field", path + each.getKey()));
                 }
                 continue;
@@ -122,11 +123,13 @@ final class OptionCheck {
             }
             return checked;
         }
-        return value instanceof Map<?, ?> ? object(node, path, Fields.of(value), warnings) : value;
+        return value instanceof Map<?, ?>
+                ? object(node, path, JsonObject.of(value), warnings)
+                : value;
     }
 
     private static void judge(
-            Node node, @Nullable Object value, Fields siblings, Set<String> warnings)
+            Node node, @Nullable Object value, JsonObject siblings, Set<String> warnings)
             throws DockerException {
         for (OptionRule rule : node.rules) {
             String objection = rule.objection(value, siblings);

@@ -1,5 +1,6 @@
 package io.queztl.docker.http;
 
+import io.queztl.base.json.JsonObject;
 import java.util.List;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
@@ -36,15 +37,17 @@ record OptionRule(Verdict verdict, String field, String option, List<String> whe
      *
      * @param siblings the object that the value is a member of
      */
-    @Nullable String objection(@Nullable Object value, Fields siblings) {
-        if (verdict == Verdict.APPLIED || !Fields.isNonZero(value)) {
+    @Nullable String objection(@Nullable Object value, JsonObject siblings) {
+        if (verdict == Verdict.APPLIED || !JsonObject.isNonZero(value)) {
             return null;
         }
         if (when.isEmpty()) {
             return message("");
         }
         if (when.getFirst().equals("without")) {
-            return Fields.isNonZero(siblings.members().get(when.getLast())) ? null : message("");
+            return JsonObject.isNonZero(siblings.members().get(when.getLast()))
+                    ? null
+                    : message("");
         }
         boolean negated = when.getFirst().equals("not");
         List<String> patterns = when.subList(negated ? 1 : 0, when.size());

@@ -2,10 +2,9 @@ package io.queztl.docker.image;
 
 import io.queztl.api.request.Limit;
 import io.queztl.api.spec.Digest;
-import io.queztl.api.spec.JsonDocument;
 import io.queztl.base.json.Json;
+import io.queztl.base.json.JsonObject;
 import io.queztl.docker.http.DockerException;
-import io.queztl.docker.http.Fields;
 import io.queztl.guests.oci.ManifestChoice;
 import io.queztl.guests.registry.ImageSource;
 import java.io.IOException;
@@ -70,10 +69,10 @@ final class ArchiveIndex implements ImageSource {
         Map<String, @Nullable Object> all = new LinkedHashMap<>();
         all.put("images", json(MANIFEST));
         List<Entry> entries = new ArrayList<>();
-        for (Fields image : new Fields(all).objects("images")) {
-            List<String> names = image.texts("RepoTags");
+        for (JsonObject image : new JsonObject(all).objects("images")) {
+            List<String> names = image.textOrTexts("RepoTags");
             String config = image.text("Config");
-            List<String> layers = image.texts("Layers");
+            List<String> layers = image.textOrTexts("Layers");
             ManifestChoice manifest = null;
             for (Entry each : indexed) {
                 // Manifests of two formats can describe the same files.
@@ -90,14 +89,14 @@ final class ArchiveIndex implements ImageSource {
 
     private List<Entry> indexed() throws DockerException, IOException {
         List<Entry> entries = new ArrayList<>();
-        for (JsonDocument each : new JsonDocument(json(INDEX)).get("manifests").items()) {
+        for (JsonObject each : JsonObject.lenient(json(INDEX)).objects("manifests")) {
             try {
-                ManifestChoice choice = ManifestChoice.of(this, each.get("digest").text());
+                ManifestChoice choice = ManifestChoice.of(this, each.text("digest"));
                 entries.add(
                         new Entry(
-                                names(each.get("annotations")),
-                                member(choice.manifest().get("config")),
-                                choice.manifest().get("layers").items().stream()
+                                names(each.object("annotations")),
+                                member(choice.manifest().object("config")),
+                                choice.manifest().objects("layers").stream()
                                         .map(ArchiveIndex::member)
                                         .toList(),
                                 choice));
@@ -111,14 +110,14 @@ final class ArchiveIndex implements ImageSource {
         return entries;
     }
 
-    private static String member(JsonDocument descriptor) {
-        return path(descriptor.get("digest").text());
+    private static String member(JsonObject descriptor) {
+        return path(descriptor.text("digest"));
     }
 
     /** A tag without a repository names nothing. */
-    private static List<String> names(JsonDocument annotations) {
+    private static List<String> names(JsonObject annotations) {
         return Stream.of(FULL_NAME, REF_NAME)
-                .map(key -> annotations.get(key).text())
+                .map(key -> annotations.text(key))
                 .filter(name -> name.contains(":") || name.contains("/"))
                 .limit(1)
                 .map(StoredImages::familiar)

@@ -2,8 +2,8 @@ package io.queztl.docker.image;
 
 import io.queztl.api.spec.ImageReference;
 import io.queztl.base.json.Json;
+import io.queztl.base.json.JsonObject;
 import io.queztl.docker.http.DockerException;
-import io.queztl.docker.http.Fields;
 import io.queztl.docker.http.HttpExchange;
 import io.queztl.guests.registry.RegistryLogin;
 import java.nio.charset.StandardCharsets;
@@ -21,7 +21,7 @@ public record ClientLogins(@Nullable RegistryLogin one, Map<String, RegistryLogi
     /** Reads the logins from a request's headers. */
     public static ClientLogins of(HttpExchange exchange) throws DockerException {
         Map<String, RegistryLogin> all = new LinkedHashMap<>();
-        Fields many = header(exchange, "X-Registry-Config");
+        JsonObject many = header(exchange, "X-Registry-Config");
         for (String registry : many.members().keySet()) {
             RegistryLogin login = login(many.object(registry));
             if (login != null) {
@@ -31,7 +31,7 @@ public record ClientLogins(@Nullable RegistryLogin one, Map<String, RegistryLogi
         return new ClientLogins(login(header(exchange, "X-Registry-Auth")), all);
     }
 
-    private static @Nullable RegistryLogin login(Fields fields) throws DockerException {
+    private static @Nullable RegistryLogin login(JsonObject fields) {
         String user = fields.text("username");
         String token = fields.text("identitytoken");
         return user.isEmpty() && token.isEmpty()
@@ -40,11 +40,11 @@ public record ClientLogins(@Nullable RegistryLogin one, Map<String, RegistryLogi
     }
 
     /** A JSON object in either of the two alphabets of Base64. */
-    private static Fields header(HttpExchange exchange, String name) throws DockerException {
+    private static JsonObject header(HttpExchange exchange, String name) throws DockerException {
         String header = exchange.header(name.toLowerCase(Locale.ROOT));
         try {
             byte[] text = Base64.getUrlDecoder().decode(header.replace('+', '-').replace('/', '_'));
-            return Fields.of(
+            return JsonObject.of(
                     text.length == 0 ? null : Json.parse(new String(text, StandardCharsets.UTF_8)));
         } catch (IllegalArgumentException | Json.SyntaxException e) {
             throw new DockerException(

@@ -4,8 +4,8 @@ import io.queztl.api.spec.Digest;
 import io.queztl.api.spec.ImageReference;
 import io.queztl.base.CommandException;
 import io.queztl.base.json.Json;
+import io.queztl.base.json.JsonObject;
 import io.queztl.docker.http.DockerException;
-import io.queztl.docker.http.Fields;
 import io.queztl.docker.http.HttpExchange;
 import io.queztl.docker.http.JsonLines;
 import io.queztl.docker.http.Routes;
@@ -106,7 +106,7 @@ public final class ImageArchives {
 
     /** Creates an image from an archive of files; the query supplies its configuration. */
     void importFiles(HttpExchange exchange) throws DockerException, IOException {
-        StageConfig config = new StageConfig(new Fields(Map.of()));
+        StageConfig config = new StageConfig(new JsonObject(Map.of()));
         config.change(exchange.query("changes"));
         try (ArchiveFolder folder = new ArchiveFolder(images.home());
                 InputStream in = AnyCompression.open(source(exchange, folder))) {

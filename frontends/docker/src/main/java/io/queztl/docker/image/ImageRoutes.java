@@ -3,10 +3,10 @@ package io.queztl.docker.image;
 import io.queztl.api.spec.Digest;
 import io.queztl.api.spec.ImageReference;
 import io.queztl.base.CommandException;
+import io.queztl.base.json.JsonObject;
 import io.queztl.docker.http.Ages;
 import io.queztl.docker.http.Defaults;
 import io.queztl.docker.http.DockerException;
-import io.queztl.docker.http.Fields;
 import io.queztl.docker.http.Filters;
 import io.queztl.docker.http.HttpExchange;
 import io.queztl.docker.http.JsonLines;
@@ -98,8 +98,7 @@ public final class ImageRoutes {
     }
 
     /** The entries of a list of images. */
-    public static List<Map<String, @Nullable Object>> lines(List<StoredImages.Stored> images)
-            throws DockerException {
+    public static List<Map<String, @Nullable Object>> lines(List<StoredImages.Stored> images) {
         List<Map<String, @Nullable Object>> lines = new ArrayList<>();
         for (StoredImages.Stored each : images) {
             Map<String, @Nullable Object> line = new LinkedHashMap<>();
@@ -136,17 +135,17 @@ public final class ImageRoutes {
         return List.copyOf(digests);
     }
 
-    private static Instant created(Fields document) {
+    private static Instant created(JsonObject document) {
         try {
             return Instant.parse(document.text("created"));
-        } catch (DateTimeParseException | DockerException e) {
+        } catch (DateTimeParseException | CommandException e) {
             return Instant.EPOCH;
         }
     }
 
     private void inspect(HttpExchange exchange) throws DockerException, IOException {
         StoredImages.Stored image = images.get(exchange.name("name"));
-        Fields document = image.document();
+        JsonObject document = image.document();
         Map<String, @Nullable Object> members = new LinkedHashMap<>();
         members.put("Id", image.id());
         members.put("RepoTags", tags(image));
@@ -179,7 +178,7 @@ public final class ImageRoutes {
                         "BaseLayer",
                         "",
                         "Layers",
-                        document.object("rootfs").texts("diff_ids")));
+                        document.object("rootfs").textOrTexts("diff_ids")));
         members.put("Metadata", Map.of("LastTagTime", Ages.NEVER));
         exchange.json(200, members);
     }
@@ -189,12 +188,12 @@ public final class ImageRoutes {
         ImageBlobs blobs = images.store().blobs(image.image());
         Deque<Layer> layers = new ArrayDeque<>(blobs == null ? List.of() : blobs.layers());
         List<Map<String, Object>> lines = new ArrayList<>();
-        for (Fields each : image.document().objects("history").reversed()) {
+        for (JsonObject each : image.document().objects("history").reversed()) {
             Layer layer = each.isSet("empty_layer") ? null : layers.pollLast();
             lines.add(historyLine(each, layer == null ? 0 : layer.bytes()));
         }
         while (!layers.isEmpty()) { // the history is optional
-            lines.add(historyLine(Fields.of(null), layers.removeLast().bytes()));
+            lines.add(historyLine(JsonObject.of(null), layers.removeLast().bytes()));
         }
         if (!lines.isEmpty()) {
             lines.getFirst().put("Id", image.id());
@@ -206,7 +205,7 @@ public final class ImageRoutes {
         exchange.json(200, lines);
     }
 
-    private static Map<String, Object> historyLine(Fields step, long bytes) throws DockerException {
+    private static Map<String, Object> historyLine(JsonObject step, long bytes) {
         Map<String, Object> line = new LinkedHashMap<>();
         line.put("Id", "<missing>");
         line.put("Created", created(step).getEpochSecond());

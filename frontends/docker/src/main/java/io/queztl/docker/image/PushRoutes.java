@@ -3,8 +3,8 @@ package io.queztl.docker.image;
 import io.queztl.api.spec.ImageReference;
 import io.queztl.base.CommandException;
 import io.queztl.base.files.CacheFolder;
+import io.queztl.base.json.JsonObject;
 import io.queztl.docker.http.DockerException;
-import io.queztl.docker.http.Fields;
 import io.queztl.docker.http.HttpExchange;
 import io.queztl.docker.http.JsonLines;
 import io.queztl.docker.http.Routes;
@@ -34,7 +34,7 @@ public final class PushRoutes {
 
     /** Checks a login with its registry; the client stores the login itself. */
     private void auth(HttpExchange exchange) throws DockerException, IOException {
-        Fields login = new Fields(exchange.json());
+        JsonObject login = new JsonObject(exchange.json());
         String registry = login.text("serveraddress");
         boolean known =
                 LoginCheck.isKnown(

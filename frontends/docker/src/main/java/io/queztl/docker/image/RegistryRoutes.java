@@ -2,8 +2,8 @@ package io.queztl.docker.image;
 
 import io.queztl.api.spec.Digest;
 import io.queztl.api.spec.ImageReference;
-import io.queztl.api.spec.JsonDocument;
 import io.queztl.base.files.Home;
+import io.queztl.base.json.JsonObject;
 import io.queztl.docker.http.DockerException;
 import io.queztl.docker.http.HttpExchange;
 import io.queztl.docker.http.Routes;
@@ -36,16 +36,15 @@ public final class RegistryRoutes {
         try (Registry registry =
                 new Registry(image, home, login, RetryPolicy.DEFAULT, line -> {})) {
             byte[] bytes = registry.manifest(image.version());
-            JsonDocument document = JsonDocument.parse(bytes);
+            JsonObject document = JsonObject.parseDocument(bytes);
             List<Object> platforms = new ArrayList<>();
-            document.get("manifests")
-                    .items()
-                    .forEach(each -> platforms.add(platform(each.get("platform"))));
-            String config = document.get("config").get("digest").text();
+            document.objects("manifests")
+                    .forEach(each -> platforms.add(platform(each.object("platform"))));
+            String config = document.object("config").text("digest");
             if (Digest.isOne(config)) {
-                platforms.add(platform(JsonDocument.parse(registry.blob(config))));
+                platforms.add(platform(JsonObject.parseDocument(registry.blob(config))));
             }
-            String type = document.get("mediaType").text();
+            String type = document.text("mediaType");
             if (type.isEmpty()) { // only OCI's formats may omit it
                 type =
                         "application/vnd.oci.image.%s.v1+json"
@@ -65,10 +64,10 @@ public final class RegistryRoutes {
         }
     }
 
-    private static Map<String, String> platform(JsonDocument document) {
+    private static Map<String, String> platform(JsonObject document) {
         Map<String, String> members = new LinkedHashMap<>();
         for (String name : List.of("architecture", "os", "os.version", "variant")) {
-            members.put(name, document.get(name).text());
+            members.put(name, document.text(name));
         }
         members.values().removeIf(String::isEmpty);
         return members;

@@ -1,6 +1,7 @@
 package io.queztl.docker.image;
 
 import io.queztl.base.json.Json;
+import io.queztl.base.json.JsonObject;
 import io.queztl.docker.dockerfile.Budget;
 import io.queztl.docker.dockerfile.Dockerfile;
 import io.queztl.docker.dockerfile.DockerfileException;
@@ -9,7 +10,6 @@ import io.queztl.docker.dockerfile.IgnoreRules;
 import io.queztl.docker.dockerfile.Instruction;
 import io.queztl.docker.dockerfile.Lexer;
 import io.queztl.docker.http.DockerException;
-import io.queztl.docker.http.Fields;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Collections;
@@ -38,9 +38,9 @@ public final class StageConfig {
     private boolean ownCommand;
 
     /** Begins with the configuration of another image. */
-    public StageConfig(Fields other) throws DockerException {
+    public StageConfig(JsonObject other) {
         members = new LinkedHashMap<>(other.members());
-        for (String each : other.texts("Env")) {
+        for (String each : other.textOrTexts("Env")) {
             int equals = each.indexOf('=');
             if (equals > 0) { // images of other tools may have names alone
                 environment.put(each.substring(0, equals), each.substring(equals + 1));
@@ -53,19 +53,19 @@ public final class StageConfig {
         environmentChanged |= environment.putIfAbsent("PATH", PATH) == null;
     }
 
-    public Fields fields() {
+    public JsonObject fields() {
         if (environmentChanged) {
             List<String> lines = new ArrayList<>();
             environment.forEach((name, value) -> lines.add(name + "=" + value));
             members.put("Env", lines);
             environmentChanged = false;
         }
-        return new Fields(members);
+        return new JsonObject(members);
     }
 
     /** A member that is a string; empty if there is none. */
-    public String text(String member) throws DockerException {
-        return new Fields(members).text(member);
+    public String text(String member) {
+        return new JsonObject(members).text(member);
     }
 
     /** Takes over the author of the base image. */
@@ -99,7 +99,7 @@ public final class StageConfig {
      * @param command what has changed the files
      */
     public Map<String, @Nullable Object> document(
-            String madeBy, String comment, List<Fields> earlier, String command) {
+            String madeBy, String comment, List<JsonObject> earlier, String command) {
         String now = Instant.now().toString();
         List<Object> history = new ArrayList<>();
         earlier.forEach(each -> history.add(each.members()));
@@ -116,21 +116,21 @@ public final class StageConfig {
     }
 
     /** The program and the arguments of RUN, CMD or ENTRYPOINT. No variable is substituted. */
-    public List<String> words(Instruction each) throws DockerException {
+    public List<String> words(Instruction each) {
         List<String> array = each.array();
         return array == null ? inShell(each.textWithDocuments()) : array;
     }
 
     /** A command as the stage's shell runs it. */
-    public List<String> inShell(String command) throws DockerException {
-        List<String> own = new Fields(members).texts("Shell");
+    public List<String> inShell(String command) {
+        List<String> own = new JsonObject(members).textOrTexts("Shell");
         List<String> words = new ArrayList<>(own.isEmpty() ? SHELL : own);
         words.add(command);
         return words;
     }
 
     /** An absolute path of the image; a relative one starts at the working folder. */
-    public String inside(String path) throws DockerException {
+    public String inside(String path) {
         String whole = path.startsWith("/") ? path : text("WorkingDir") + "/" + path;
         if (whole.length() > IgnoreRules.MAX_PATTERN) {
             throw new DockerfileException(
@@ -141,14 +141,14 @@ public final class StageConfig {
     }
 
     /** Takes the ONBUILD instructions of the base image: they are not inherited any further. */
-    public List<Instruction> triggers() throws DockerException {
-        String all = String.join("\n", fields().texts("OnBuild"));
+    public List<Instruction> triggers() {
+        String all = String.join("\n", fields().textOrTexts("OnBuild"));
         members.remove("OnBuild");
         return Dockerfile.read(all);
     }
 
     /** Adds labels. */
-    public void label(Map<String, String> labels) throws DockerException {
+    public void label(Map<String, String> labels) {
         object("Labels").putAll(labels);
     }
 
@@ -214,7 +214,7 @@ public final class StageConfig {
             }
             case "HEALTHCHECK" -> set("Healthcheck", HealthInstruction.read(each, lexer));
             case "ONBUILD" -> {
-                List<String> all = new ArrayList<>(new Fields(members).texts("OnBuild"));
+                List<String> all = new ArrayList<>(new JsonObject(members).textOrTexts("OnBuild"));
                 all.add(each.textWithDocuments());
                 members.put("OnBuild", all);
                 yield all.getLast();
@@ -235,16 +235,16 @@ public final class StageConfig {
         return value;
     }
 
-    private List<String> add(String member, List<String> names) throws DockerException {
+    private List<String> add(String member, List<String> names) {
         Map<String, @Nullable Object> all = object(member);
         names.forEach(name -> all.put(name, Map.of()));
         return names;
     }
 
-    private Map<String, @Nullable Object> object(String member) throws DockerException {
+    private Map<String, @Nullable Object> object(String member) {
         Map<String, @Nullable Object> own = objects.get(member);
         if (own == null) {
-            own = new LinkedHashMap<>(new Fields(members).object(member).members());
+            own = new LinkedHashMap<>(new JsonObject(members).object(member).members());
             objects.put(member, own);
             members.put(member, own);
         }

@@ -6,9 +6,9 @@ import io.queztl.base.CommandException;
 import io.queztl.base.files.CacheFolder;
 import io.queztl.base.files.Home;
 import io.queztl.base.json.Json;
+import io.queztl.base.json.JsonObject;
 import io.queztl.docker.event.RequestEvents;
 import io.queztl.docker.http.DockerException;
-import io.queztl.docker.http.Fields;
 import io.queztl.guests.oci.ImageMetadata;
 import io.queztl.guests.oci.ImageStore;
 import io.queztl.guests.oci.StepStore;
@@ -63,7 +63,10 @@ public final class StoredImages {
      * @param document its configuration
      */
     public record Stored(
-            String id, List<ImageStore.Image> entries, ImageStore.Image image, Fields document) {
+            String id,
+            List<ImageStore.Image> entries,
+            ImageStore.Image image,
+            JsonObject document) {
         /** Its names in their short form, such as {@code alpine:3.20}. */
         public List<String> names() {
             return entries.stream().map(each -> familiar(each.reference())).toList();
@@ -75,7 +78,7 @@ public final class StoredImages {
         }
 
         /** The {@code config} object of the image's configuration. */
-        public Fields config() throws DockerException {
+        public JsonObject config() {
             return document.object("config");
         }
     }
@@ -131,16 +134,16 @@ public final class StoredImages {
     /**
      * The {@code config} object of the image that a VM was created from; empty if it is unknown.
      */
-    public static Fields configOf(Path vm) {
-        return Fields.of(documentOf(vm).members().get("config"));
+    public static JsonObject configOf(Path vm) {
+        return JsonObject.of(documentOf(vm).members().get("config"));
     }
 
     /** The whole configuration of the image that a VM was created from; empty if it is unknown. */
-    public static Fields documentOf(Path vm) {
+    public static JsonObject documentOf(Path vm) {
         try {
-            return Fields.of(Json.parse(Files.readString(vm.resolve(VM_IMAGE_CONFIG))));
+            return JsonObject.of(Json.parse(Files.readString(vm.resolve(VM_IMAGE_CONFIG))));
         } catch (IOException | Json.SyntaxException e) {
-            return Fields.of(null); // the VM has not started yet
+            return JsonObject.of(null); // the VM has not started yet
         }
     }
 
@@ -175,7 +178,8 @@ public final class StoredImages {
                 id,
                 List.of(damaged.placeholder()),
                 damaged.placeholder(),
-                Fields.of(Map.of("config", Map.of("Labels", Map.of(DAMAGED, damaged.reason())))));
+                JsonObject.of(
+                        Map.of("config", Map.of("Labels", Map.of(DAMAGED, damaged.reason())))));
     }
 
     private List<Stored> whole() {
@@ -203,7 +207,7 @@ public final class StoredImages {
                     id(bytes),
                     List.of(image),
                     image,
-                    Fields.of(Json.parse(new String(bytes, StandardCharsets.UTF_8))));
+                    JsonObject.of(Json.parse(new String(bytes, StandardCharsets.UTF_8))));
         } catch (IOException | Json.SyntaxException e) {
             return null; // the store has just read it, so it has been deleted since
         }
@@ -298,8 +302,7 @@ public final class StoredImages {
     }
 
     /** Deletes the unused images that have all of these labels. */
-    public void removeUnused(ImageUse use, Map<String, String> labels)
-            throws DockerException, IOException {
+    public void removeUnused(ImageUse use, Map<String, String> labels) throws IOException {
         for (Stored each : unused(use)) {
             if (each.config().strings("Labels").entrySet().containsAll(labels.entrySet())) {
                 for (String name : each.names()) {

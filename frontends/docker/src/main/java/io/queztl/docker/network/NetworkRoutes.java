@@ -2,9 +2,9 @@ package io.queztl.docker.network;
 
 import io.queztl.api.resource.NetworkInfo;
 import io.queztl.api.resource.NetworkRequest;
+import io.queztl.base.json.JsonObject;
 import io.queztl.docker.http.Ages;
 import io.queztl.docker.http.DockerException;
-import io.queztl.docker.http.Fields;
 import io.queztl.docker.http.Filters;
 import io.queztl.docker.http.HttpExchange;
 import io.queztl.docker.http.NameFilters;
@@ -200,7 +200,7 @@ public final class NetworkRoutes {
     // ---- changes
 
     private void create(HttpExchange exchange) throws DockerException, IOException {
-        Fields body = new Fields(exchange.json());
+        JsonObject body = new JsonObject(exchange.json());
         String name = body.text("Name");
         if (networks.service().list().stream().anyMatch(each -> each.name().equals(name))) {
             // Scripts match Docker's message, here and below.
@@ -208,14 +208,14 @@ public final class NetworkRoutes {
                     DockerException.CONFLICT,
                     "network with name %s already exists".formatted(name));
         }
-        List<Fields> addresses = new ArrayList<>();
-        for (Fields each : body.object("IPAM").objects("Config")) {
+        List<JsonObject> addresses = new ArrayList<>();
+        for (JsonObject each : body.object("IPAM").objects("Config")) {
             // The warning about --ipv6 covers its subnet.
             if (!body.flag("EnableIPv6") || !each.text("Subnet").contains(":")) {
                 addresses.add(each);
             }
         }
-        Fields first = addresses.isEmpty() ? new Fields(Map.of()) : addresses.getFirst();
+        JsonObject first = addresses.isEmpty() ? new JsonObject(Map.of()) : addresses.getFirst();
         if (addresses.size() > 1) {
             exchange.warn(
                     "--subnet (IPAM.Config) is applied only once: a network has one subnet; create a network for each.");

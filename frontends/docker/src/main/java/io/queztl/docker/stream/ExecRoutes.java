@@ -6,14 +6,15 @@ import io.queztl.api.control.VmStream;
 import io.queztl.api.request.GuestOutput;
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
+import io.queztl.base.json.JsonObject;
 import io.queztl.base.process.InputSource;
 import io.queztl.docker.cluster.ContainerState;
 import io.queztl.docker.cluster.Engines;
 import io.queztl.docker.container.Container;
 import io.queztl.docker.container.Containers;
 import io.queztl.docker.container.Views;
+import io.queztl.docker.http.ConsoleSize;
 import io.queztl.docker.http.DockerException;
-import io.queztl.docker.http.Fields;
 import io.queztl.docker.http.Frames;
 import io.queztl.docker.http.HttpConnection;
 import io.queztl.docker.http.HttpExchange;
@@ -58,7 +59,7 @@ public final class ExecRoutes {
     private static final class Exec {
         private final String id;
         private final ContainerState container;
-        private final Fields request;
+        private final JsonObject request;
         // guarded by this
         private boolean begun;
         private boolean running;
@@ -66,7 +67,7 @@ public final class ExecRoutes {
         private @Nullable ExecClient client;
         private Terminal.Size size = new Terminal.Size(24, 80);
 
-        Exec(String id, ContainerState container, Fields request) {
+        Exec(String id, ContainerState container, JsonObject request) {
             this.id = id;
             this.container = container;
             this.request = request;
@@ -143,8 +144,8 @@ public final class ExecRoutes {
                     "Container %s is paused, unpause the container before exec"
                             .formatted(exchange.name("id")));
         }
-        Fields request = new Fields(exchange.json());
-        if (request.texts("Cmd").isEmpty()) {
+        JsonObject request = new JsonObject(exchange.json());
+        if (request.textOrTexts("Cmd").isEmpty()) {
             throw new DockerException(DockerException.BAD_REQUEST, "No exec command specified");
         }
         DetachKeys _ = DetachKeys.parse(request.text("DetachKeys"));
@@ -160,8 +161,8 @@ public final class ExecRoutes {
     private void start(HttpExchange exchange)
             throws DockerException, IOException, InterruptedException {
         Exec exec = find(exchange);
-        Fields how = new Fields(exchange.json());
-        Fields request = exec.request;
+        JsonObject how = new JsonObject(exchange.json());
+        JsonObject request = exec.request;
         Engines.Located now = engines.locate(exec.container.id());
         requireRunning(exec.container.id(), now != null && now.state().running());
         boolean terminal = request.flag("Tty");
@@ -176,8 +177,8 @@ public final class ExecRoutes {
             send(exchange.hijack(raw), raw, message);
             return;
         }
-        for (Fields each : List.of(request, how)) {
-            Terminal.Size first = each.size("ConsoleSize");
+        for (JsonObject each : List.of(request, how)) {
+            Terminal.Size first = ConsoleSize.of(each);
             if (first != null) {
                 exec.resize(first);
             }
@@ -225,8 +226,8 @@ public final class ExecRoutes {
         }
     }
 
-    private static Operation.Exec operation(Exec exec, boolean detached) throws DockerException {
-        Fields request = exec.request;
+    private static Operation.Exec operation(Exec exec, boolean detached) {
+        JsonObject request = exec.request;
         boolean terminal = request.flag("Tty");
         String user = request.text("User");
         String own = exec.container.user();
@@ -235,9 +236,9 @@ public final class ExecRoutes {
             size = exec.size;
         }
         return new Operation.Exec(
-                request.texts("Cmd"),
+                request.textOrTexts("Cmd"),
                 null,
-                request.texts("Env"),
+                request.textOrTexts("Env"),
                 emptyAsNull(request.text("WorkingDir")),
                 emptyAsNull(user.isEmpty() ? own : user),
                 terminal ? (long) size.rows() : null,
@@ -274,7 +275,7 @@ public final class ExecRoutes {
 
     private void inspect(HttpExchange exchange) throws DockerException, IOException {
         Exec exec = find(exchange);
-        List<String> words = exec.request.texts("Cmd");
+        List<String> words = exec.request.textOrTexts("Cmd");
         Map<String, Object> process = new LinkedHashMap<>();
         process.put("tty", exec.request.flag("Tty"));
         process.put("entrypoint", words.getFirst());

@@ -1,12 +1,12 @@
 package io.queztl.docker.testcontainers;
 
 import io.queztl.api.spec.HostGateway;
+import io.queztl.base.json.JsonObject;
 import io.queztl.docker.container.Container;
 import io.queztl.docker.container.Containers;
 import io.queztl.docker.http.Ages;
 import io.queztl.docker.http.Defaults;
 import io.queztl.docker.http.DockerException;
-import io.queztl.docker.http.Fields;
 import io.queztl.docker.http.Frames;
 import io.queztl.docker.http.HttpExchange;
 import io.queztl.docker.http.JsonLines;
@@ -52,13 +52,13 @@ public final class BuiltinContainers {
     private enum Kind {
         RYUK("ryuk", "8080/tcp") {
             @Override
-            BuiltinContainer create(String name, Fields request, Containers containers) {
+            BuiltinContainer create(String name, JsonObject request, Containers containers) {
                 return new Reaper(containers, name);
             }
         },
         SSHD("sshd", "22/tcp") {
             @Override
-            BuiltinContainer create(String name, Fields request, Containers containers)
+            BuiltinContainer create(String name, JsonObject request, Containers containers)
                     throws DockerException {
                 return new PortForwarder(request, containers);
             }
@@ -74,7 +74,7 @@ public final class BuiltinContainers {
             this.port = port;
         }
 
-        abstract BuiltinContainer create(String name, Fields request, Containers containers)
+        abstract BuiltinContainer create(String name, JsonObject request, Containers containers)
                 throws DockerException;
 
         static @Nullable Kind of(String image) {
@@ -96,7 +96,7 @@ public final class BuiltinContainers {
             String id,
             String name,
             Kind kind,
-            Fields request,
+            JsonObject request,
             Instant created,
             BuiltinContainer part) {}
 
@@ -204,7 +204,7 @@ public final class BuiltinContainers {
     }
 
     private boolean create(HttpExchange exchange) throws DockerException, IOException {
-        Fields body = new Fields(exchange.json());
+        JsonObject body = new JsonObject(exchange.json());
         Kind kind = Kind.of(body.text("Image"));
         if (kind == null) {
             return false;
@@ -247,7 +247,9 @@ public final class BuiltinContainers {
             case "exec" -> {
                 // Tests check that its port is open before they connect.
                 if (!PORT_CHECK
-                        .matcher(String.join(" ", new Fields(exchange.json()).texts("Cmd")))
+                        .matcher(
+                                String.join(
+                                        " ", new JsonObject(exchange.json()).textOrTexts("Cmd")))
                         .find()) {
                     throw refused(what);
                 }
@@ -308,7 +310,7 @@ public final class BuiltinContainers {
         }
     }
 
-    private static Map<String, Object> describe(Entry entry) throws DockerException {
+    private static Map<String, Object> describe(Entry entry) {
         boolean runs = entry.part.runs();
         Map<String, Object> state = new LinkedHashMap<>();
         state.put("Status", runs ? "running" : "created");
@@ -343,7 +345,7 @@ public final class BuiltinContainers {
         members.put("Args", List.of());
         members.put("State", state);
         members.put("Image", entry.request.text("Image"));
-        members.put("HostConfig", Defaults.HOST_CONFIG.complete(Fields.of(host).members()));
+        members.put("HostConfig", Defaults.HOST_CONFIG.complete(JsonObject.of(host).members()));
         members.put("Mounts", List.of());
         members.put("Config", Defaults.CONFIG.complete(config));
         members.put(

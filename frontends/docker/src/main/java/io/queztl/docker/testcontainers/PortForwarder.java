@@ -4,10 +4,10 @@ import io.queztl.api.control.Operation;
 import io.queztl.api.spec.HostGateway;
 import io.queztl.base.CommandException;
 import io.queztl.base.DebugLog;
+import io.queztl.base.json.JsonObject;
 import io.queztl.docker.container.Container;
 import io.queztl.docker.container.Containers;
 import io.queztl.docker.http.DockerException;
-import io.queztl.docker.http.Fields;
 import io.queztl.docker.ssh.SshForwarder;
 import java.io.IOException;
 import java.util.Map;
@@ -31,11 +31,11 @@ final class PortForwarder implements BuiltinContainer {
     /**
      * @param request the request that created the container
      */
-    PortForwarder(Fields request, Containers containers) throws DockerException {
+    PortForwarder(JsonObject request, Containers containers) throws DockerException {
         this.containers = containers;
         session = BuiltinContainers.session(request.strings("Labels"));
         password =
-                request.texts("Env").stream()
+                request.textOrTexts("Env").stream()
                         .filter(each -> each.startsWith(PASSWORD))
                         .map(each -> each.substring(PASSWORD.length()))
                         .findFirst()
@@ -80,7 +80,7 @@ final class PortForwarder implements BuiltinContainer {
         }
         try {
             boolean asks =
-                    container.host().texts("ExtraHosts").stream()
+                    container.host().textOrTexts("ExtraHosts").stream()
                             .anyMatch(each -> each.endsWith(":" + HostGateway.CLOSED));
             if (!asks
                     || !BuiltinContainers.isOf(session, container.labels())
@@ -88,7 +88,7 @@ final class PortForwarder implements BuiltinContainer {
                 return;
             }
             containers.node().call(container.id(), new Operation.HostPorts(now));
-        } catch (CommandException | DockerException e) {
+        } catch (CommandException e) {
             DebugLog.ended(PortForwarder.class, "ports for a container", e);
         }
     }

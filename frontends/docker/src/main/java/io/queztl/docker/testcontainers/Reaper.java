@@ -235,7 +235,7 @@ final class Reaper implements BuiltinContainer {
                 containers.networks().removeUnused(labels);
                 containers.volumes().removeUnused(labels);
                 containers.images().removeUnused(containers, labels);
-            } catch (IOException | DockerException e) {
+            } catch (IOException | CommandException e) {
                 DebugLog.ended(Reaper.class, "removing the resources of a test session", e);
             }
         }

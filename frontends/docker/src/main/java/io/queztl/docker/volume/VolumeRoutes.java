@@ -1,8 +1,8 @@
 package io.queztl.docker.volume;
 
 import io.queztl.api.resource.VolumeInfo;
+import io.queztl.base.json.JsonObject;
 import io.queztl.docker.http.DockerException;
-import io.queztl.docker.http.Fields;
 import io.queztl.docker.http.Filters;
 import io.queztl.docker.http.HttpExchange;
 import io.queztl.docker.http.NameFilters;
@@ -110,7 +110,7 @@ public final class VolumeRoutes {
     }
 
     private void create(HttpExchange exchange) throws DockerException, IOException {
-        Fields body = new Fields(exchange.json());
+        JsonObject body = new JsonObject(exchange.json());
         boolean anonymous = body.text("Name").isEmpty();
         String name = anonymous ? Volumes.anonymousName() : body.text("Name");
         Map<String, String> labels =

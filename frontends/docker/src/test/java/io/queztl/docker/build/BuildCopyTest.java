@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.queztl.base.files.CacheFolder;
+import io.queztl.base.json.JsonObject;
 import io.queztl.docker.copy.BuildTree;
 import io.queztl.docker.copy.CopyStep;
 import io.queztl.docker.copy.StageFiles;
@@ -11,7 +12,6 @@ import io.queztl.docker.dockerfile.Budget;
 import io.queztl.docker.dockerfile.Dockerfile;
 import io.queztl.docker.dockerfile.Instruction;
 import io.queztl.docker.dockerfile.Lexer;
-import io.queztl.docker.http.Fields;
 import io.queztl.docker.image.StageConfig;
 import io.queztl.guests.oci.BuildDisks;
 import io.queztl.guests.oci.DiskFolder;
@@ -98,7 +98,7 @@ class BuildCopyTest {
         Instruction each = Dockerfile.read(line).getFirst();
         return new BuildCopy(each, new Lexer('\\', _ -> null, new Budget()), sources)
                 .step(
-                        new StageConfig(new Fields(Map.of())),
+                        new StageConfig(new JsonObject(Map.of())),
                         line.contains("--from")
                                 ? sources.ofDisk(disk(tar(0, "t/a.jar", "1", "t/x/b.jar", "2")))
                                 : sources.context());

@@ -5,10 +5,10 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.queztl.api.spec.RelaySettings;
 import io.queztl.base.json.Json;
+import io.queztl.base.json.JsonObject;
 import io.queztl.devices.net.user.PortForward;
 import io.queztl.docker.TestEngine;
 import io.queztl.docker.http.DockerException;
-import io.queztl.docker.http.Fields;
 import io.queztl.store.vm.StoredVm;
 import io.queztl.vmm.config.ShareConfig;
 import java.net.InetAddress;
@@ -24,8 +24,8 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
 class ContainerMountsTest {
-    private static Fields fields(String json) throws Exception {
-        return Fields.of(Json.parse(json));
+    private static JsonObject fields(String json) throws Exception {
+        return JsonObject.of(Json.parse(json));
     }
 
     private static ContainerMounts mounts(String image, String host) throws Exception {
@@ -102,7 +102,7 @@ class ContainerMountsTest {
 
     @Test
     void containerWithoutAListOfMounts_getsNoAnonymousVolumes() throws Exception {
-        Fields about =
+        JsonObject about =
                 fields(
                         """
                         {"version":1,"Config":{"Volumes":{"/db":{}}},"HostConfig":{

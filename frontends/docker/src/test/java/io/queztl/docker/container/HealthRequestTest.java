@@ -2,11 +2,13 @@ package io.queztl.docker.container;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.assertj.core.api.InstanceOfAssertFactories.throwable;
 
 import io.queztl.api.spec.HealthCheck;
+import io.queztl.base.CommandException;
 import io.queztl.base.json.Json;
+import io.queztl.base.json.JsonObject;
 import io.queztl.docker.http.DockerException;
-import io.queztl.docker.http.Fields;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
@@ -19,8 +21,8 @@ class HealthRequestTest {
 
     private static @Nullable HealthCheck check(String container, String image) throws Exception {
         return HealthRequest.check(
-                HealthRequest.parse(Fields.of(Json.parse(container)))
-                        .or(HealthRequest.parse(Fields.of(Json.parse(image)))));
+                HealthRequest.parse(JsonObject.of(Json.parse(container)))
+                        .or(HealthRequest.parse(JsonObject.of(Json.parse(image)))));
     }
 
     @Test
@@ -55,7 +57,9 @@ class HealthRequestTest {
                     """)
     void wrongOne_isASentence(String check, String message) {
         assertThatThrownBy(() -> check("{\"Healthcheck\":%s}".formatted(check), "{}"))
-                .isInstanceOf(DockerException.class)
+                .extracting(e -> e instanceof CommandException c ? DockerException.of(c) : e)
+                .asInstanceOf(throwable(DockerException.class))
+                .returns(DockerException.BAD_REQUEST, DockerException::status)
                 .hasMessageContaining(message);
     }
 }

@@ -3,9 +3,9 @@ package io.queztl.docker.container;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.queztl.base.json.JsonObject;
 import io.queztl.devices.net.user.PortForward;
 import io.queztl.docker.http.DockerException;
-import io.queztl.docker.http.Fields;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -17,7 +17,7 @@ class PortBindingsTest {
     private static List<PortForward> forwards(String address, String hostPort, String port)
             throws DockerException {
         Map<String, String> binding = Map.of("HostIp", address, "HostPort", hostPort);
-        Fields host = Fields.of(Map.of("PortBindings", Map.of(port, List.of(binding))));
+        JsonObject host = JsonObject.of(Map.of("PortBindings", Map.of(port, List.of(binding))));
         return new PortBindings(host, new PortRanges())
                 .forwards(Set.of(PortBindings.withProtocol(port)));
     }
@@ -62,7 +62,7 @@ class PortBindingsTest {
 
     @Test
     void publishAll_givesEachExposedPortAFreeOne() throws DockerException {
-        Fields host = Fields.of(Map.of("PublishAllPorts", true));
+        JsonObject host = JsonObject.of(Map.of("PublishAllPorts", true));
         assertThat(new PortBindings(host, new PortRanges()).forwards(Set.of("80/tcp")))
                 .containsExactly(PortForward.parse("80"));
     }

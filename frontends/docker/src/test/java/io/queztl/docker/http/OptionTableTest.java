@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.queztl.base.json.Json;
+import io.queztl.base.json.JsonObject;
 import io.queztl.docker.TestEngine;
 import io.queztl.testkit.oracle.DockerSchema;
 import java.nio.file.Files;
@@ -34,7 +35,7 @@ class OptionTableTest {
     private static OptionCheck.Result check(Map<String, String> query, String body)
             throws Exception {
         return new OptionCheck(OptionTable.ENGINE.rules(CREATE))
-                .check(query, Fields.of(Json.parse(body)).members());
+                .check(query, JsonObject.of(Json.parse(body)).members());
     }
 
     /** An object is never applied as a whole: each of its members needs a row. */

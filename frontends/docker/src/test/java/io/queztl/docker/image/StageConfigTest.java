@@ -4,22 +4,23 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.queztl.base.json.Json;
+import io.queztl.base.json.JsonObject;
 import io.queztl.docker.http.DockerException;
-import io.queztl.docker.http.Fields;
 import java.util.Map;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
 class StageConfigTest {
-    private static StageConfig changed(Fields base, String instructions) throws DockerException {
+    private static StageConfig changed(JsonObject base, String instructions)
+            throws DockerException {
         StageConfig config = new StageConfig(base);
         config.change(instructions);
         return config;
     }
 
     private static StageConfig changed(String instructions) throws DockerException {
-        return changed(new Fields(Map.of()), instructions);
+        return changed(new JsonObject(Map.of()), instructions);
     }
 
     @ParameterizedTest
@@ -55,9 +56,9 @@ class StageConfigTest {
 
     @Test
     void entrypoint_clearsOnlyAnInheritedCommand() throws DockerException {
-        Fields own = changed("CMD [\"a\"]\nENTRYPOINT [\"b\"]").fields();
-        assertThat(own.texts("Cmd")).containsExactly("a");
-        assertThat(changed(own, "ENTRYPOINT c").fields().texts("Cmd")).isEmpty();
+        JsonObject own = changed("CMD [\"a\"]\nENTRYPOINT [\"b\"]").fields();
+        assertThat(own.textOrTexts("Cmd")).containsExactly("a");
+        assertThat(changed(own, "ENTRYPOINT c").fields().textOrTexts("Cmd")).isEmpty();
     }
 
     @Test
@@ -66,7 +67,7 @@ class StageConfigTest {
                 changed(
                         changed("ENV A=1").fields(),
                         "ENV A=2 B=$A\nWORKDIR \"/x $A\"\nWORKDIR ../y$B");
-        assertThat(config.fields().texts("Env")).containsExactly("A=2", "B=1");
+        assertThat(config.fields().textOrTexts("Env")).containsExactly("A=2", "B=1");
         assertThat(config.text("WorkingDir")).isEqualTo("/y1");
     }
 

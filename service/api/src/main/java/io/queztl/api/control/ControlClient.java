@@ -4,6 +4,7 @@ import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
 import io.queztl.base.files.RuntimeFolder;
 import io.queztl.base.json.Json;
+import io.queztl.base.json.JsonObject;
 import java.io.IOException;
 import java.net.UnixDomainSocketAddress;
 import java.nio.channels.SocketChannel;
@@ -65,33 +66,34 @@ public final class ControlClient implements AutoCloseable {
      * @param seconds the timeout, after which the connection is unusable
      * @throws CommandException if the VM refuses the request or does not answer
      */
-    public Arguments request(String command, Map<String, ?> arguments, int seconds) {
+    public JsonObject request(String command, Map<String, ?> arguments, int seconds) {
         Map<String, Object> request = new HashMap<>();
         request.put("command", command);
         request.put("arguments", arguments);
+        String line =
+                within(
+                        seconds,
+                        () -> {
+                            connection.writeLine(Json.write(request));
+                            return connection.readLine();
+                        });
+        if (line == null) {
+            throw new CommandException(ErrorCode.NOT_FOUND, "VM '%s' has ended.".formatted(name));
+        }
+        String error;
         try {
-            String line =
-                    within(
-                            seconds,
-                            () -> {
-                                connection.writeLine(Json.write(request));
-                                return connection.readLine();
-                            });
-            if (line == null) {
-                throw new CommandException(
-                        ErrorCode.NOT_FOUND, "VM '%s' has ended.".formatted(name));
+            JsonObject answer = ControlConnection.message(line);
+            if (!answer.members().containsKey("error")) {
+                return answer.object("result");
             }
-            Arguments answer = Arguments.parse(line);
-            if (answer.values().containsKey("error")) {
-                throw new CommandException(ErrorCode.CONFLICT, answer.string("error"));
-            }
-            return answer.object("result");
-        } catch (ControlException e) {
+            error = answer.requiredText("error");
+        } catch (ControlException | CommandException e) {
             throw new CommandException(
                     ErrorCode.NOT_FOUND,
                     "invalid answer from VM '%s': %s".formatted(name, e.getMessage()),
                     e);
         }
+        throw new CommandException(ErrorCode.CONFLICT, error);
     }
 
     /**

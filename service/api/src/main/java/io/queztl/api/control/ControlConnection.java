@@ -1,6 +1,7 @@
 package io.queztl.api.control;
 
 import io.queztl.base.json.Json;
+import io.queztl.base.json.JsonObject;
 import java.io.EOFException;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -27,6 +28,18 @@ public final class ControlConnection implements AutoCloseable {
     /** Takes ownership of a blocking channel. */
     ControlConnection(SocketChannel channel) {
         this.channel = channel;
+    }
+
+    /** Parses a line, which must be a JSON object. */
+    static JsonObject message(String line) throws ControlException {
+        try {
+            if (Json.parse(line) instanceof Map<?, ?> members) {
+                return JsonObject.of(members);
+            }
+        } catch (Json.SyntaxException e) {
+            throw new ControlException("invalid JSON: " + e.getMessage() + ".", e);
+        }
+        throw new ControlException("invalid message: it is not a JSON object.");
     }
 
     /**

@@ -1,7 +1,9 @@
 package io.queztl.api.control;
 
+import io.queztl.base.CommandException;
 import io.queztl.base.DebugLog;
 import io.queztl.base.files.RuntimeFolder;
+import io.queztl.base.json.JsonObject;
 import java.io.IOException;
 import java.nio.channels.ClosedChannelException;
 import java.nio.channels.SocketChannel;
@@ -27,7 +29,7 @@ public final class ControlServer implements AutoCloseable {
          * @throws ControlException if the command fails; the message becomes the answer
          * @throws IOException to close the connection
          */
-        void serve(String command, Arguments arguments, ControlConnection connection)
+        void serve(String command, JsonObject arguments, ControlConnection connection)
                 throws ControlException, IOException, InterruptedException;
     }
 
@@ -121,9 +123,7 @@ public final class ControlServer implements AutoCloseable {
             while ((line = connection.readLine()) != null) {
                 peer.busy = true;
                 try {
-                    Arguments request = Arguments.parse(line);
-                    handler.serve(
-                            request.string("command"), request.object("arguments"), connection);
+                    dispatch(ControlConnection.message(line), connection);
                 } catch (ControlException e) {
                     connection.refuse(String.valueOf(e.getMessage()));
                 } catch (RuntimeException e) {
@@ -143,6 +143,19 @@ public final class ControlServer implements AutoCloseable {
         } finally {
             drop(peer);
         }
+    }
+
+    private void dispatch(JsonObject request, ControlConnection connection)
+            throws ControlException, IOException, InterruptedException {
+        String command;
+        JsonObject arguments;
+        try {
+            command = request.requiredText("command");
+            arguments = request.object("arguments");
+        } catch (CommandException e) {
+            throw new ControlException("the argument " + e.getMessage(), e);
+        }
+        handler.serve(command, arguments, connection);
     }
 
     /** Removes the socket and closes all connections. Thread-safe and idempotent. */

@@ -2,6 +2,7 @@ package io.queztl.api.control;
 
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
+import io.queztl.base.json.JsonObject;
 import io.queztl.base.json.RecordJson;
 import java.util.LinkedHashMap;
 import java.util.Map;
@@ -70,9 +71,9 @@ public final class Operations {
      */
     public static <R extends Record> R ask(ControlClient client, Operation<R> operation) {
         Map<String, ?> arguments = RecordJson.PLAIN.write((Record) operation);
-        Arguments answer = client.request(name(operation), arguments, operation.seconds());
+        JsonObject answer = client.request(name(operation), arguments, operation.seconds());
         try {
-            return RecordJson.PLAIN.read(operation.result(), answer.values());
+            return RecordJson.PLAIN.read(operation.result(), answer.members());
         } catch (RecordJson.ShapeException e) {
             throw new CommandException(
                     ErrorCode.NOT_FOUND,
@@ -86,7 +87,7 @@ public final class Operations {
      *
      * @throws ControlException if the operation is unknown, or its arguments are invalid
      */
-    public static Operation<?> read(String name, Arguments arguments) throws ControlException {
+    public static Operation<?> read(String name, JsonObject arguments) throws ControlException {
         Class<? extends Operation<?>> type = ALL.get(name);
         if (type == null) {
             throw new ControlException(
@@ -94,7 +95,7 @@ public final class Operations {
                             .formatted(name, String.join(", ", ALL.keySet())));
         }
         try {
-            return RecordJson.PLAIN.read(type, arguments.values());
+            return RecordJson.PLAIN.read(type, arguments.members());
         } catch (RecordJson.ShapeException e) {
             throw new ControlException("the argument " + e.getMessage() + ".", e);
         }

@@ -4,7 +4,6 @@ import io.queztl.api.Node;
 import io.queztl.api.PlacementJson;
 import io.queztl.api.VmDefinition;
 import io.queztl.api.VmDefinitionJson;
-import io.queztl.api.control.Arguments;
 import io.queztl.api.control.ControlException;
 import io.queztl.api.control.Operation;
 import io.queztl.api.control.Operations;
@@ -15,6 +14,7 @@ import io.queztl.api.spec.VmSpecJson;
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
 import io.queztl.base.files.Home;
+import io.queztl.base.json.JsonObject;
 import io.queztl.base.json.RecordJson;
 import java.lang.reflect.Method;
 import java.lang.reflect.ParameterizedType;
@@ -76,7 +76,7 @@ public final class RpcJson {
             if (members.get("arguments") instanceof Map<?, ?> values) {
                 values.forEach((name, value) -> arguments.put(String.valueOf(name), value));
             }
-            return Operations.read(String.valueOf(members.get("name")), new Arguments(arguments));
+            return Operations.read(String.valueOf(members.get("name")), new JsonObject(arguments));
         } catch (ControlException e) {
             throw new CommandException(ErrorCode.CONFLICT, String.valueOf(e.getMessage()), e);
         }

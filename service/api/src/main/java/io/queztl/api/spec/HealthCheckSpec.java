@@ -1,5 +1,6 @@
 package io.queztl.api.spec;
 
+import io.queztl.base.json.JsonObject;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -70,18 +71,18 @@ public record HealthCheckSpec(
      * Reads an image's configuration. An invalid check counts as not set, since it must not keep
      * the image from running.
      */
-    static HealthCheckSpec of(JsonDocument config) {
-        JsonDocument health = config.get("Healthcheck");
+    static HealthCheckSpec of(JsonObject config) {
+        JsonObject health = config.object("Healthcheck");
         HealthCheckSpec all =
                 new HealthCheckSpec(
-                        health.get("Test").texts(),
-                        config.get("Shell").texts(),
-                        config.get("User").text(),
-                        Math.max(health.get("Interval").number(), 0),
-                        Math.max(health.get("Timeout").number(), 0),
-                        Math.max(health.get("StartPeriod").number(), 0),
-                        Math.max(health.get("StartInterval").number(), 0),
-                        Math.max(health.get("Retries").number(), 0));
+                        health.texts("Test"),
+                        config.texts("Shell"),
+                        config.text("User"),
+                        Math.max(health.number("Interval"), 0),
+                        Math.max(health.number("Timeout"), 0),
+                        Math.max(health.number("StartPeriod"), 0),
+                        Math.max(health.number("StartInterval"), 0),
+                        Math.max(health.number("Retries"), 0));
         try {
             HealthCheck _ = all.check();
             return all;

@@ -1,5 +1,6 @@
 package io.queztl.api.spec;
 
+import io.queztl.base.json.JsonObject;
 import io.queztl.images.tree.FileTree;
 import java.io.IOException;
 import java.util.ArrayList;
@@ -77,37 +78,37 @@ public record ImageConfig(
      * @throws IOException if it is invalid, or for another platform
      */
     public static ImageConfig parse(byte[] document) throws IOException {
-        JsonDocument all = JsonDocument.parse(document);
-        String system = all.get("os").text();
-        String machine = all.get("architecture").text();
+        JsonObject all = JsonObject.parseDocument(document);
+        String system = all.text("os");
+        String machine = all.text("architecture");
         // Tools that leave both out mean their own machine.
         if (!system.matches("linux|") || !machine.matches("amd64|")) {
             throw new IOException(
                     "it is for %s on %s, not for linux on amd64"
                             .formatted(FileTree.shown(system), FileTree.shown(machine)));
         }
-        JsonDocument config = all.get("config");
+        JsonObject config = all.object("config");
         Map<String, String> environment = new LinkedHashMap<>();
         environment.put("PATH", PATH);
-        for (String each : config.get("Env").texts()) {
+        for (String each : config.texts("Env")) {
             int equals = each.indexOf('=');
             if (equals > 0) {
                 environment.put(each.substring(0, equals), each.substring(equals + 1));
             }
         }
-        String folder = config.get("WorkingDir").text();
+        String folder = config.text("WorkingDir");
         ImageConfig result =
                 new ImageConfig(
-                        config.get("Entrypoint").texts(),
-                        config.get("Cmd").texts(),
+                        config.texts("Entrypoint"),
+                        config.texts("Cmd"),
                         environment,
                         folder.startsWith("/") ? folder : "/" + folder,
-                        config.get("User").text(),
-                        config.get("Volumes").names(),
-                        config.get("ExposedPorts").names(),
-                        all.get("rootfs").get("diff_ids").texts(),
+                        config.text("User"),
+                        config.object("Volumes").names(),
+                        config.object("ExposedPorts").names(),
+                        all.object("rootfs").texts("diff_ids"),
                         HealthCheckSpec.of(config),
-                        config.get("StopSignal").text());
+                        config.text("StopSignal"));
         List<String> texts = new ArrayList<>(result.entrypoint);
         texts.addAll(result.command);
         texts.addAll(environment.values());

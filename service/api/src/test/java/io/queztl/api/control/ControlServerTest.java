@@ -7,6 +7,7 @@ import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
 import io.queztl.base.files.Home;
 import io.queztl.base.files.RuntimeFolder;
+import io.queztl.base.json.JsonObject;
 import java.io.IOException;
 import java.net.StandardProtocolFamily;
 import java.net.UnixDomainSocketAddress;
@@ -44,10 +45,10 @@ class ControlServerTest {
         return new ControlServer(folder, folder.listen(name), handler).start();
     }
 
-    private static void echo(String command, Arguments arguments, ControlConnection connection)
+    private static void echo(String command, JsonObject arguments, ControlConnection connection)
             throws Exception {
         switch (command) {
-            case "echo" -> connection.answer(Map.of("text", arguments.string("text")));
+            case "echo" -> connection.answer(Map.of("text", arguments.requiredText("text")));
             case "crash" -> throw new IllegalStateException("oops");
             default -> throw new ControlException("there is no such command.");
         }
@@ -69,7 +70,7 @@ class ControlServerTest {
 
     private String ask(String name, String text) throws Exception {
         try (ControlClient client = ControlClient.connect(folder, name)) {
-            return client.request("echo", Map.of("text", text), 20).string("text");
+            return client.request("echo", Map.of("text", text), 20).requiredText("text");
         }
     }
 
@@ -85,7 +86,7 @@ class ControlServerTest {
                                     e -> assertThat(e.code()).isEqualTo(ErrorCode.CONFLICT))
                             .hasMessageEndingWith(".");
                 }
-                assertThat(client.request("echo", Map.of("text", "x"), 20).string("text"))
+                assertThat(client.request("echo", Map.of("text", "x"), 20).requiredText("text"))
                         .isEqualTo("x");
             }
         }
@@ -143,7 +144,7 @@ class ControlServerTest {
                 ControlClient before = ControlClient.connect(folder, "old")) {
             folder.rename(endpoint, "new");
             assertThat(folder.names()).containsExactly("new");
-            assertThat(before.request("x", Map.of(), 10).values()).isEmpty();
+            assertThat(before.request("x", Map.of(), 10).members()).isEmpty();
             RuntimeFolder.Endpoint other = folder.listen("old");
             assertThatThrownBy(() -> folder.rename(endpoint, "old")).hasMessageContaining("old");
             assertThatThrownBy(() -> folder.rename(endpoint, "../x")).hasMessageContaining("../x");

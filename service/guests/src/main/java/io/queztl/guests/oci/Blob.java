@@ -1,7 +1,7 @@
 package io.queztl.guests.oci;
 
 import io.queztl.api.spec.Digest;
-import io.queztl.api.spec.JsonDocument;
+import io.queztl.base.json.JsonObject;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -49,8 +49,8 @@ public record Blob(String digest, long size, Path file) {
     }
 
     /** Parses a manifest or a configuration. */
-    JsonDocument document() throws IOException {
-        return JsonDocument.parse(Files.readAllBytes(file));
+    JsonObject document() throws IOException {
+        return JsonObject.parseDocument(Files.readAllBytes(file));
     }
 
     /** Returns how a manifest or an index refers to it (OCI image specification, "Descriptor"). */

@@ -1,8 +1,8 @@
 package io.queztl.guests.oci;
 
 import io.queztl.api.spec.Digest;
-import io.queztl.api.spec.JsonDocument;
 import io.queztl.base.files.CacheFolder;
+import io.queztl.base.json.JsonObject;
 import io.queztl.linux.DurableFiles;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -61,23 +61,21 @@ public record ImageBlobs(Blob manifest, Blob config, List<Layer> layers, String 
             if (!VERSION.equals(facts.getProperty("version")) || !manifest.isIntact()) {
                 return null;
             }
-            JsonDocument document = manifest.document();
+            JsonObject document = manifest.document();
             Blob config =
-                    blob(
-                            document.get("config").get("digest").text(),
-                            home.resolve(ImageFiles.CONFIG));
-            List<JsonDocument> diffIds = config.document().get("rootfs").get("diff_ids").items();
+                    blob(document.object("config").text("digest"), home.resolve(ImageFiles.CONFIG));
+            List<String> diffIds = config.document().object("rootfs").texts("diff_ids");
             List<Layer> layers = new ArrayList<>();
-            for (JsonDocument each : document.get("layers").items()) {
-                String sum = each.get("digest").text();
+            for (JsonObject each : document.objects("layers")) {
+                String sum = each.text("digest");
                 if (!Digest.isOne(sum)) {
                     return null;
                 }
                 int i = layers.size();
                 layers.add(
                         new Layer(
-                                new Blob(sum, each.get("size").number(), layerFile(home, sum)),
-                                i < diffIds.size() ? diffIds.get(i).text() : "",
+                                new Blob(sum, each.number("size", -1), layerFile(home, sum)),
+                                i < diffIds.size() ? diffIds.get(i) : "",
                                 Long.parseLong(facts.getProperty("bytes." + i, ""))));
             }
             return config.isIntact() && layers.stream().map(Layer::blob).allMatch(Blob::isPresent)

@@ -1,7 +1,7 @@
 package io.queztl.guests.oci;
 
-import io.queztl.api.spec.JsonDocument;
 import io.queztl.base.json.Json;
+import io.queztl.base.json.JsonObject;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.time.Instant;
@@ -18,26 +18,20 @@ import org.jspecify.annotations.Nullable;
 final class ImageHistory {
     private static final String EMPTY = "empty_layer";
 
-    private final JsonDocument config;
+    private final JsonObject config;
     private final List<Map<String, @Nullable Object>> inherited = new ArrayList<>();
     private final List<Map<String, @Nullable Object>> own = new ArrayList<>();
 
     /**
      * @param base the image whose history the configuration begins with; null for none
      */
-    ImageHistory(JsonDocument config, @Nullable ImageBlobs base) throws IOException {
+    ImageHistory(JsonObject config, @Nullable ImageBlobs base) throws IOException {
         this.config = config;
-        int count = base == null ? 0 : base.config().document().get("history").items().size();
-        for (JsonDocument each : config.get("history").items()) {
-            (inherited.size() < count ? inherited : own).add(members(each));
+        int count = base == null ? 0 : base.config().document().objects("history").size();
+        for (JsonObject each : config.objects("history")) {
+            (inherited.size() < count ? inherited : own).add(new LinkedHashMap<>(each.members()));
         }
         fit(inherited, base == null ? 0 : base.layers().size());
-    }
-
-    private static Map<String, @Nullable Object> members(JsonDocument object) {
-        Map<String, @Nullable Object> members = new LinkedHashMap<>();
-        object.names().forEach(name -> members.put(name, object.get(name).value()));
-        return members;
     }
 
     private static List<Map<String, @Nullable Object>> withFiles(
@@ -81,7 +75,7 @@ final class ImageHistory {
         files.put("diff_ids", layers.stream().map(Layer::diffId).toList());
         List<Object> history = new ArrayList<>(inherited);
         history.addAll(own);
-        Map<String, @Nullable Object> document = members(config);
+        Map<String, @Nullable Object> document = new LinkedHashMap<>(config.members());
         document.put("os", "linux");
         document.put("architecture", "amd64");
         document.put("history", history);

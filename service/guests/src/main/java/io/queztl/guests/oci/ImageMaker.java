@@ -2,7 +2,7 @@ package io.queztl.guests.oci;
 
 import io.queztl.api.spec.Digest;
 import io.queztl.api.spec.ImageConfig;
-import io.queztl.api.spec.JsonDocument;
+import io.queztl.base.json.JsonObject;
 import io.queztl.guests.registry.ImageErrors;
 import io.queztl.guests.registry.Registry;
 import io.queztl.images.ext4.Ext4Writer;
@@ -57,8 +57,8 @@ final class ImageMaker {
     }
 
     /** Whether a manifest describes an image rather than another kind of artifact. */
-    static boolean isImage(JsonDocument manifest) {
-        String type = manifest.get("config").get("mediaType").text();
+    static boolean isImage(JsonObject manifest) {
+        String type = manifest.object("config").text("mediaType");
         return type.isEmpty()
                 || type.startsWith("application/vnd.oci.image.config.")
                 || type.startsWith("application/vnd.docker.container.image.")
@@ -67,9 +67,9 @@ final class ImageMaker {
 
     /** Writes all files of the image's folder. */
     void make(ManifestChoice choice) throws IOException {
-        JsonDocument manifest = choice.manifest();
+        JsonObject manifest = choice.manifest();
         check(manifest);
-        byte[] document = registry.blob(manifest.get("config").get("digest").text());
+        byte[] document = registry.blob(manifest.object("config").text("digest"));
         ImageConfig config = ImageConfig.parse(document);
         List<Descriptor> layers = layers(manifest);
         if (!config.layers().isEmpty() && config.layers().size() != layers.size()) {
@@ -102,24 +102,22 @@ final class ImageMaker {
         }
     }
 
-    private static void check(JsonDocument manifest) throws IOException {
-        if (manifest.get("schemaVersion").number() == 1) {
+    private static void check(JsonObject manifest) throws IOException {
+        if (manifest.number("schemaVersion") == 1) {
             throw new IOException(
                     "its manifest uses Docker's obsolete schema 1; push the image again with a"
                             + " newer tool");
         }
-        JsonDocument config = manifest.get("config");
+        JsonObject config = manifest.object("config");
         if (!isImage(manifest)) {
-            String type = manifest.get("artifactType").text();
+            String type = manifest.text("artifactType");
             throw new IOException(
                     "it is not an image, but an artifact of type '%s'"
                             .formatted(
                                     FileTree.shown(
-                                            type.isEmpty()
-                                                    ? config.get("mediaType").text()
-                                                    : type)));
+                                            type.isEmpty() ? config.text("mediaType") : type)));
         }
-        if (!Digest.isOne(config.get("digest").text())) {
+        if (!Digest.isOne(config.text("digest"))) {
             throw new IOException("its manifest is not an image manifest");
         }
     }
@@ -134,14 +132,14 @@ final class ImageMaker {
         }
     }
 
-    private static List<Descriptor> layers(JsonDocument manifest) throws IOException {
-        List<JsonDocument> items = manifest.get("layers").items();
+    private static List<Descriptor> layers(JsonObject manifest) throws IOException {
+        List<JsonObject> items = manifest.objects("layers");
         checkCount(items.size());
         List<Descriptor> layers = new ArrayList<>();
-        for (JsonDocument item : items) {
+        for (JsonObject item : items) {
             int number = layers.size() + 1;
-            Descriptor layer = new Descriptor(item.get("digest").text(), item.get("size").number());
-            String type = item.get("mediaType").text();
+            Descriptor layer = new Descriptor(item.text("digest"), item.number("size", -1));
+            String type = item.text("mediaType");
             if (!Digest.isOne(layer.digest()) || layer.size() < 0) {
                 throw new IOException(
                         "its layer %d has an invalid size or digest".formatted(number));

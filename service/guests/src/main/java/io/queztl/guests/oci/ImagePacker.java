@@ -2,9 +2,9 @@ package io.queztl.guests.oci;
 
 import io.queztl.api.spec.Digest;
 import io.queztl.api.spec.ImageConfig;
-import io.queztl.api.spec.JsonDocument;
 import io.queztl.base.files.CacheFolder;
 import io.queztl.base.files.WorkFolder;
+import io.queztl.base.json.JsonObject;
 import java.io.BufferedOutputStream;
 import java.io.IOException;
 import java.io.OutputStream;
@@ -68,7 +68,7 @@ public final class ImagePacker implements AutoCloseable {
                             ? layer
                             : layer.with(compressed(blob.file())));
         }
-        ImageHistory history = new ImageHistory(JsonDocument.parse(document), base);
+        ImageHistory history = new ImageHistory(JsonObject.parseDocument(document), base);
         String origin = "";
         if (base == null || history.changesFiles()) {
             if (!result.id().isEmpty()) {
@@ -157,7 +157,7 @@ public final class ImagePacker implements AutoCloseable {
     private @Nullable ImageBlobs matching(
             ManifestChoice choice, Blob config, List<Path> archives, List<String> diffIds)
             throws IOException {
-        List<JsonDocument> descriptors = choice.manifest().get("layers").items();
+        List<JsonObject> descriptors = choice.manifest().objects("layers");
         if (descriptors.size() != archives.size()) {
             return null;
         }
@@ -168,14 +168,14 @@ public final class ImagePacker implements AutoCloseable {
         ImageBlobs blobs =
                 new ImageBlobs(
                         choice.writeTo(newFile()),
-                        claimed(choice.manifest().get("config"), config.file()),
+                        claimed(choice.manifest().object("config"), config.file()),
                         layers,
                         "");
         return blobs.all().stream().allMatch(Blob::isIntact) ? blobs : null;
     }
 
-    private static Blob claimed(JsonDocument descriptor, Path file) {
-        return new Blob(descriptor.get("digest").text(), descriptor.get("size").number(), file);
+    private static Blob claimed(JsonObject descriptor, Path file) {
+        return new Blob(descriptor.text("digest"), descriptor.number("size", -1), file);
     }
 
     // ---- files

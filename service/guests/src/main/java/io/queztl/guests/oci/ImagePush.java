@@ -2,11 +2,11 @@ package io.queztl.guests.oci;
 
 import io.queztl.api.spec.Digest;
 import io.queztl.api.spec.ImageReference;
-import io.queztl.api.spec.JsonDocument;
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
 import io.queztl.base.files.CacheFolder;
 import io.queztl.base.files.Home;
+import io.queztl.base.json.JsonObject;
 import io.queztl.guests.registry.ImageErrors;
 import io.queztl.guests.registry.LayerProgress;
 import io.queztl.guests.registry.Registry;
@@ -198,7 +198,7 @@ public final class ImagePush {
 
         /** Uploads a manifest; returns null if the registry refuses its format. */
         private @Nullable Pushed offer(byte[] manifest) throws IOException {
-            String type = ManifestFormat.typeOf(JsonDocument.parse(manifest));
+            String type = ManifestFormat.typeOf(JsonObject.parseDocument(manifest));
             return registry.manifest(target.version(), type, manifest)
                     ? new Pushed(Digest.of(manifest), manifest.length)
                     : null;
@@ -220,18 +220,18 @@ public final class ImagePush {
                 } catch (IOException e) {
                     continue; // it was never there, or has been deleted
                 }
-                return reuseAll(JsonDocument.parse(manifest)) ? offer(manifest) : null;
+                return reuseAll(JsonObject.parseDocument(manifest)) ? offer(manifest) : null;
             }
             return null;
         }
 
-        private boolean reuseAll(JsonDocument manifest) throws IOException {
-            for (JsonDocument layer : manifest.get("layers").items()) {
-                if (!reuse(layer.get("digest").text(), listener)) {
+        private boolean reuseAll(JsonObject manifest) throws IOException {
+            for (JsonObject layer : manifest.objects("layers")) {
+                if (!reuse(layer.text("digest"), listener)) {
                     return false;
                 }
             }
-            return reuse(manifest.get("config").get("digest").text(), LayerProgress.NONE);
+            return reuse(manifest.object("config").text("digest"), LayerProgress.NONE);
         }
     }
 }

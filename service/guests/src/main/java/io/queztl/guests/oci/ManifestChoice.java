@@ -1,7 +1,7 @@
 package io.queztl.guests.oci;
 
 import io.queztl.api.spec.Digest;
-import io.queztl.api.spec.JsonDocument;
+import io.queztl.base.json.JsonObject;
 import io.queztl.guests.registry.ImageSource;
 import io.queztl.images.tree.FileTree;
 import java.io.IOException;
@@ -30,12 +30,12 @@ public final class ManifestChoice {
 
     private final String digest;
     private final byte[] bytes;
-    private final JsonDocument manifest;
+    private final JsonObject manifest;
 
     private ManifestChoice(String digest, byte[] bytes) throws IOException {
         this.digest = digest;
         this.bytes = bytes;
-        manifest = JsonDocument.parse(bytes);
+        manifest = JsonObject.parseDocument(bytes);
     }
 
     String digest() {
@@ -43,7 +43,7 @@ public final class ManifestChoice {
     }
 
     /** Returns the parsed document. */
-    public JsonDocument manifest() {
+    public JsonObject manifest() {
         return manifest;
     }
 
@@ -82,22 +82,22 @@ public final class ManifestChoice {
         }
 
         @Nullable ManifestChoice in(ManifestChoice candidate, int depth) throws IOException {
-            JsonDocument document = candidate.manifest;
+            JsonObject document = candidate.manifest;
             if (!isIndex(document)) {
                 return candidate;
             }
-            List<JsonDocument> entries =
-                    document.get("manifests").items().stream()
+            List<JsonObject> entries =
+                    document.objects("manifests").stream()
                             .filter(entry -> rank(entry) >= 0)
                             .sorted(Comparator.comparingInt(Search::rank))
                             .toList();
-            for (JsonDocument each : document.get("manifests").items()) {
+            for (JsonObject each : document.objects("manifests")) {
                 if (rank(each) < 0 && !isNote(each)) {
-                    others.add(shown(each.get("platform")));
+                    others.add(shown(each.object("platform")));
                 }
             }
-            for (JsonDocument entry : entries) {
-                String next = entry.get("digest").text();
+            for (JsonObject entry : entries) {
+                String next = entry.text("digest");
                 boolean sure = rank(entry) < VARIANTS.size();
                 if (!Digest.isOne(next) || depth == 0 || !sure && ++tries > MAX_TRIES) {
                     continue;
@@ -113,22 +113,20 @@ public final class ManifestChoice {
             return null;
         }
 
-        private static boolean isIndex(JsonDocument document) {
-            return !document.get("manifests").items().isEmpty()
-                    || document.get("mediaType")
-                            .text()
-                            .matches(".*(image\\.index|manifest\\.list)\\..*");
+        private static boolean isIndex(JsonObject document) {
+            return !document.objects("manifests").isEmpty()
+                    || document.text("mediaType").matches(".*(image\\.index|manifest\\.list)\\..*");
         }
 
         /** Attestations, signatures and the like, which buildx and others put beside images. */
-        private static boolean isNote(JsonDocument entry) {
-            return !entry.get("annotations").get("vnd.docker.reference.type").text().isEmpty()
-                    || entry.get("platform").get("os").text().equals("unknown");
+        private static boolean isNote(JsonObject entry) {
+            return !entry.object("annotations").text("vnd.docker.reference.type").isEmpty()
+                    || entry.object("platform").text("os").equals("unknown");
         }
 
         /** Returns an entry's position in the search order; negative if it is unsuitable. */
-        private static int rank(JsonDocument entry) {
-            JsonDocument platform = entry.get("platform");
+        private static int rank(JsonObject entry) {
+            JsonObject platform = entry.object("platform");
             if (isNote(entry)) {
                 return -1;
             }
@@ -136,31 +134,31 @@ public final class ManifestChoice {
                 return VARIANTS.size();
             }
             boolean right =
-                    platform.get("os").text().equals("linux")
-                            && platform.get("architecture").text().equals("amd64");
-            return right ? VARIANTS.indexOf(platform.get("variant").text()) : -1;
+                    platform.text("os").equals("linux")
+                            && platform.text("architecture").equals("amd64");
+            return right ? VARIANTS.indexOf(platform.text("variant")) : -1;
         }
 
-        private static String shown(JsonDocument platform) {
-            String variant = platform.get("variant").text();
+        private static String shown(JsonObject platform) {
+            String variant = platform.text("variant");
             return FileTree.shown(
-                    platform.get("os").text()
+                    platform.text("os")
                             + "/"
-                            + platform.get("architecture").text()
+                            + platform.text("architecture")
                             + (variant.isEmpty() ? "" : "/" + variant));
         }
 
         /** Reads the platform from the image's configuration, when the index does not state it. */
-        private boolean isForThisMachine(JsonDocument manifest) throws IOException {
-            JsonDocument descriptor = manifest.get("config");
-            String config = descriptor.get("digest").text();
+        private boolean isForThisMachine(JsonObject manifest) throws IOException {
+            JsonObject descriptor = manifest.object("config");
+            String config = descriptor.text("digest");
             if (!Digest.isOne(config) || !ImageMaker.isImage(manifest)) {
                 return false;
             }
-            JsonDocument document = JsonDocument.parse(source.blob(config));
+            JsonObject document = JsonObject.parseDocument(source.blob(config));
             others.add(shown(document));
-            return document.get("os").text().equals("linux")
-                    && document.get("architecture").text().equals("amd64");
+            return document.text("os").equals("linux")
+                    && document.text("architecture").equals("amd64");
         }
     }
 }

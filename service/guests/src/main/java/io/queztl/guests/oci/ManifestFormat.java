@@ -1,7 +1,7 @@
 package io.queztl.guests.oci;
 
-import io.queztl.api.spec.JsonDocument;
 import io.queztl.base.json.Json;
+import io.queztl.base.json.JsonObject;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
@@ -38,8 +38,8 @@ enum ManifestFormat {
     }
 
     /** Returns the media type of a manifest; only OCI's need not state it. */
-    static String typeOf(JsonDocument manifest) {
-        boolean docker = manifest.get("mediaType").text().equals(DOCKER.manifestType);
+    static String typeOf(JsonObject manifest) {
+        boolean docker = manifest.text("mediaType").equals(DOCKER.manifestType);
         return (docker ? DOCKER : OCI).manifestType;
     }
 

@@ -1,8 +1,8 @@
 package io.queztl.guests.registry;
 
 import io.queztl.api.spec.ImageReference;
-import io.queztl.api.spec.JsonDocument;
 import io.queztl.base.files.Home;
+import io.queztl.base.json.JsonObject;
 import java.io.IOException;
 import java.io.InputStream;
 import java.net.URI;
@@ -194,10 +194,10 @@ final class RegistryAccess {
                     : new IOException(refusal.getMessage() + trouble(credentials), refusal);
         }
         try (InputStream in = client.body(response)) {
-            JsonDocument json = JsonDocument.parse(in.readNBytes(MAX_DOCUMENT_BYTES));
-            String token = json.get("token").text();
+            JsonObject json = JsonObject.parseDocument(in.readNBytes(MAX_DOCUMENT_BYTES));
+            String token = json.text("token");
             if (token.isEmpty()) {
-                token = json.get("access_token").text();
+                token = json.text("access_token");
             }
             if (!token.matches("[!-~]+")) {
                 throw new IOException("the registry returned no token");

@@ -1,7 +1,7 @@
 package io.queztl.guests.registry;
 
-import io.queztl.api.spec.JsonDocument;
 import io.queztl.base.files.Home;
+import io.queztl.base.json.JsonObject;
 import io.queztl.images.tree.FileTree;
 import java.io.EOFException;
 import java.io.IOException;
@@ -319,9 +319,9 @@ final class RegistryClient implements AutoCloseable {
             return "";
         }
         try (InputStream in = body(response)) {
-            JsonDocument all = JsonDocument.parse(in.readNBytes(MAX_ERROR_BYTES));
-            for (JsonDocument error : all.get("errors").items()) {
-                String text = error.get("message").text();
+            JsonObject all = JsonObject.parseDocument(in.readNBytes(MAX_ERROR_BYTES));
+            for (JsonObject error : all.objects("errors")) {
+                String text = error.text("message");
                 return FileTree.shown(text.replaceAll("[^ -~]", "?").replaceFirst("[. ]+$", ""));
             }
         } catch (IOException e) {

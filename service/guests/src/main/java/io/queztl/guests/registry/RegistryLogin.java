@@ -1,8 +1,8 @@
 package io.queztl.guests.registry;
 
 import io.queztl.api.spec.ImageReference;
-import io.queztl.api.spec.JsonDocument;
 import io.queztl.base.files.Home;
+import io.queztl.base.json.JsonObject;
 import io.queztl.base.process.HostProgram;
 import java.io.IOException;
 import java.io.OutputStream;
@@ -44,7 +44,7 @@ public record RegistryLogin(
                 continue;
             }
             try {
-                JsonDocument all = JsonDocument.parse(Files.readAllBytes(file));
+                JsonObject all = JsonObject.parseDocument(Files.readAllBytes(file));
                 RegistryLogin login = find(all, image, home);
                 if (login.trouble.isEmpty() && !login.equals(NONE)) {
                     return login;
@@ -95,15 +95,15 @@ public record RegistryLogin(
         }
     }
 
-    private static RegistryLogin find(JsonDocument all, ImageReference image, Home home) {
+    private static RegistryLogin find(JsonObject all, ImageReference image, Home home) {
         String helper = "";
-        for (String key : all.get("credHelpers").names()) {
+        for (String key : all.object("credHelpers").names()) {
             if (registry(key).equals(image.registry())) {
-                helper = all.get("credHelpers").get(key).text();
+                helper = all.object("credHelpers").text(key);
             }
         }
         if (helper.isEmpty()) {
-            helper = all.get("credsStore").text();
+            helper = all.text("credsStore");
         }
         String trouble = "";
         if (!helper.isEmpty()) {
@@ -116,8 +116,8 @@ public record RegistryLogin(
         // Podman also has logins for paths within a registry; the most specific one wins.
         String place = image.registry() + "/" + image.repository();
         while (true) {
-            for (String key : all.get("auths").names()) {
-                RegistryLogin login = stored(all.get("auths").get(key));
+            for (String key : all.object("auths").names()) {
+                RegistryLogin login = stored(all.object("auths").object(key));
                 if (registry(key).equals(place) && !login.equals(NONE)) {
                     return login;
                 }
@@ -139,17 +139,17 @@ public record RegistryLogin(
                 : name;
     }
 
-    private static RegistryLogin stored(JsonDocument entry) {
-        String basic = entry.get("auth").text();
-        if (basic.isEmpty() && !entry.get("username").text().isEmpty()) {
-            basic = encoded(entry.get("username").text(), entry.get("password").text());
+    private static RegistryLogin stored(JsonObject entry) {
+        String basic = entry.text("auth");
+        if (basic.isEmpty() && !entry.text("username").isEmpty()) {
+            basic = encoded(entry.text("username"), entry.text("password"));
         }
         try {
             boolean whole = Base64.getDecoder().decode(basic).length > 0;
             return new RegistryLogin(
                     whole ? basic : null,
-                    entry.get("identitytoken").text(),
-                    entry.get("registrytoken").text(),
+                    entry.text("identitytoken"),
+                    entry.text("registrytoken"),
                     "");
         } catch (IllegalArgumentException e) {
             return NONE;
@@ -195,9 +195,9 @@ public record RegistryLogin(
                 // Usually the helper has no login for this registry; each words that differently.
                 return NONE;
             }
-            JsonDocument answer = JsonDocument.parse(printed);
-            String user = answer.get("Username").text();
-            String secret = answer.get("Secret").text();
+            JsonObject answer = JsonObject.parseDocument(printed);
+            String user = answer.text("Username");
+            String secret = answer.text("Secret");
             if (secret.isEmpty()) {
                 return NONE;
             }

@@ -101,7 +101,7 @@ class ImageBlobsTest {
         ImageBlobs blobs =
                 Objects.requireNonNull(store.blobs(derive("{},{},{\"empty_layer\":true}")));
         assertThat(blobs.layers()).hasSize(2);
-        assertThat(blobs.config().document().get("history").items())
+        assertThat(blobs.config().document().objects("history"))
                 .extracting(each -> each.names().contains("empty_layer"))
                 .containsExactly(false, true, false, true);
     }

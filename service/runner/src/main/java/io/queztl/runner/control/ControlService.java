@@ -1,11 +1,11 @@
 package io.queztl.runner.control;
 
-import io.queztl.api.control.Arguments;
 import io.queztl.api.control.ControlConnection;
 import io.queztl.api.control.ControlException;
 import io.queztl.api.control.ControlServer;
 import io.queztl.api.control.Operation;
 import io.queztl.api.control.Operations;
+import io.queztl.base.json.JsonObject;
 import io.queztl.base.json.RecordJson;
 import io.queztl.runner.screen.ScreenService;
 import java.io.IOException;
@@ -47,7 +47,7 @@ public final class ControlService implements ControlServer.Handler {
     }
 
     @Override
-    public void serve(String name, Arguments arguments, ControlConnection connection)
+    public void serve(String name, JsonObject arguments, ControlConnection connection)
             throws ControlException, IOException, InterruptedException {
         serve(Operations.read(name, arguments), connection);
     }

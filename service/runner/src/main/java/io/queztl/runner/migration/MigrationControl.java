@@ -1,6 +1,5 @@
 package io.queztl.runner.migration;
 
-import io.queztl.api.control.Arguments;
 import io.queztl.api.control.ControlClient;
 import io.queztl.api.control.ControlConnection;
 import io.queztl.api.control.ControlException;
@@ -14,6 +13,7 @@ import io.queztl.api.migration.SendRequest;
 import io.queztl.base.CommandException;
 import io.queztl.base.files.CacheFolder;
 import io.queztl.base.files.RuntimeFolder;
+import io.queztl.base.json.JsonObject;
 import io.queztl.base.json.RecordJson;
 import io.queztl.runner.anchor.AnchorProcess;
 import io.queztl.runner.checkpoint.CheckpointExport;
@@ -90,7 +90,7 @@ public final class MigrationControl implements ControlServer.Handler {
     }
 
     @Override
-    public void serve(String name, Arguments arguments, ControlConnection connection)
+    public void serve(String name, JsonObject arguments, ControlConnection connection)
             throws ControlException, IOException, InterruptedException {
         Operation<?> operation = Operations.read(name, arguments);
         switch (operation) {
