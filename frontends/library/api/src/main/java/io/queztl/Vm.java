@@ -2,6 +2,8 @@ package io.queztl;
 
 import java.io.InputStream;
 import java.nio.file.Path;
+import java.time.Duration;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 
 public final class Vm implements AutoCloseable {
@@ -15,7 +17,29 @@ public final class Vm implements AutoCloseable {
 
     public native Vm boot();
 
+    public native Vm create();
+
+    public native void start();
+
+    public native void stop();
+
+    public native void stop(Duration grace);
+
+    public native void shutdown();
+
+    public native void close();
+
     public native String name();
+
+    public native boolean isRunning();
+
+    public native Optional<GuestExit> exit();
+
+    public native CompletableFuture<Vm> onExit();
+
+    public native Health health();
+
+    public native int port(int guestPort);
 
     public native ExecResult exec(String... command);
 
@@ -25,8 +49,6 @@ public final class Vm implements AutoCloseable {
 
     public native void copyOut(String from, Path to);
 
-    public native int port(int guestPort);
-
     public native String output();
 
     public native InputStream console();
@@ -35,25 +57,33 @@ public final class Vm implements AutoCloseable {
 
     public native void pause();
 
+    public native byte[] screenshot();
+
     public native void resume();
 
     public native void resize(int cpus, MiB memory);
 
     public native void limit(String limits);
 
+    public native void rename(String name);
+
+    public native void restartPolicy(RestartPolicy policy);
+
     public native void connect(String network);
 
+    public native void connect(Network network);
+
     public native void disconnect(String network);
+
+    public native Optional<String> node();
+
+    public native Migration.Result migrate(Migration how);
+
+    public native void checkMigration(Migration how);
+
+    public native void cancelMigration();
 
     public native void snapshot(String snapshot);
 
     public native Vm fork();
-
-    public native boolean isRunning();
-
-    public native void shutdown();
-
-    public native CompletableFuture<Vm> onExit();
-
-    public native void close();
 }

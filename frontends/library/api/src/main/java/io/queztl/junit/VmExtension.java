@@ -12,9 +12,9 @@ import org.junit.jupiter.api.extension.ParameterResolver;
 public final class VmExtension implements BeforeAllCallback, AfterAllCallback, ParameterResolver {
     private VmExtension() {}
 
-    public static native VmExtension of(VmBuilder wanted);
+    public static native VmExtension of(VmBuilder builder);
 
-    public static native VmExtension of(VmBuilder wanted, Consumer<Vm> preparation);
+    public static native VmExtension of(VmBuilder builder, Consumer<Vm> preparation);
 
     public native void beforeAll(ExtensionContext context);
 

@@ -1,0 +1,7 @@
+package io.queztl;
+
+public enum Accelerator {
+    AUTO,
+    SOFTWARE,
+    KVM
+}

@@ -1,0 +1,5 @@
+package io.queztl;
+
+import java.io.Serializable;
+
+public record GuestExit(int status, String reason) implements Serializable {}

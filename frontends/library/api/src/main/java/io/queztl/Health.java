@@ -1,0 +1,8 @@
+package io.queztl;
+
+public enum Health {
+    NONE,
+    STARTING,
+    HEALTHY,
+    UNHEALTHY
+}

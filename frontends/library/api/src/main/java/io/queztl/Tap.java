@@ -1,0 +1,11 @@
+package io.queztl;
+
+public final class Tap {
+    private Tap() {}
+
+    public static native Tap named(String name);
+
+    public native Tap bridge(String bridgeName);
+
+    public native Tap queues(int count);
+}
