@@ -1,8 +1,12 @@
 package io.queztl.images.tar;
 
+import io.queztl.images.archive.TarHeader;
+import io.queztl.images.tree.FileNode;
+import io.queztl.images.tree.TarReader;
 import io.queztl.linux.FileStatus;
 import io.queztl.linux.HostFolder;
 import io.queztl.linux.LinuxException;
+import java.io.EOFException;
 import java.io.IOException;
 import java.io.InputStream;
 import java.lang.foreign.Arena;
@@ -15,14 +19,17 @@ import java.util.UUID;
 /**
  * Extracts an archive from a guest. All entries must be beneath one top-level name, which is
  * renamed on extraction. Nothing outside it can be touched: {@link HostFolder} follows no symbolic
- * links, not even the archive's own. Devices, FIFOs and sockets are rejected, and setuid and setgid
- * bits are dropped. Existing files are replaced, and folders are merged.
+ * links, not even the archive's own. Devices, FIFOs, sockets and pax headers are rejected, and
+ * setuid and setgid bits are dropped. Existing files are replaced, and folders are merged.
  */
 public final class TarExtractor {
     private static final int BUFFER = 1 << 16;
     private static final int PERMISSIONS = 0777;
     private static final int WRITE_ONLY = 1;
     private static final int EEXIST = 17;
+
+    /** The bytes of a long name or link target, with its final zero. */
+    private static final int MAX_NAME_BYTES = 4096;
 
     private final HostFolder folder;
     private final String from;
@@ -50,27 +57,112 @@ public final class TarExtractor {
      * @throws IOException if writing fails or an entry is rejected; earlier entries stay extracted
      */
     public long unpack(InputStream in) throws IOException {
-        TarReader reader = new TarReader(in);
-        Deque<Later> folders = new ArrayDeque<>();
-        long count = 0;
         try (Arena arena = Arena.ofConfined()) {
-            MemorySegment memory = arena.allocate(BUFFER);
-            TarReader.Entry entry;
-            while ((entry = reader.next()) != null) {
-                String path = path(entry.name());
-                try {
-                    unpack(entry, path, reader, memory, folders);
-                } catch (LinuxException e) {
-                    throw new TarException(
-                            "cannot write '%s' (%s)".formatted(path, e.getMessage()));
-                }
-                count++;
+            Extraction extraction = new Extraction(arena.allocate(BUFFER));
+            TarReader.read(in, extraction);
+            extraction.folders.forEach(this::finish);
+            return extraction.count;
+        }
+    }
+
+    /** Creates the file {@code name} in a folder. */
+    private interface Creation {
+        void create(HostFolder.Entry parent, String name) throws IOException;
+    }
+
+    /** The entries of one archive. */
+    private final class Extraction implements TarReader.Entries {
+        private final MemorySegment memory;
+        private final Deque<Later> folders = new ArrayDeque<>();
+        private long count;
+
+        Extraction(MemorySegment memory) {
+            this.memory = memory;
+        }
+
+        @Override
+        public void check(TarHeader header) throws IOException {
+            byte type = header.type();
+            if (type == 'x' || type == 'g') {
+                throw new TarException("it has pax headers, which are not supported");
             }
-            while (!folders.isEmpty()) {
-                finish(folders.pop());
+            if ((type == 'L' || type == 'K') && header.size() > MAX_NAME_BYTES) {
+                throw new TarException("a name is too long");
+            }
+            if (type == 'V') {
+                throw new TarException("it has a volume label, which is not supported");
             }
         }
-        return count;
+
+        private void create(String path, Creation creation) throws IOException {
+            try (HostFolder.Entry parent = folder.find(parent(path))) {
+                creation.create(parent, last(path));
+            } catch (LinuxException e) {
+                throw new TarException("cannot write '%s' (%s)".formatted(path, e.getMessage()));
+            }
+            count++;
+        }
+
+        @Override
+        public void file(String entry, FileNode node, InputStream in, long size)
+                throws IOException {
+            create(path(entry), (parent, name) -> write(node, parent, name, in, size));
+        }
+
+        @Override
+        public void add(String entry, FileNode node) throws IOException {
+            String path = path(entry);
+            switch (node.kind()) {
+                case DIRECTORY -> {
+                    create(path, TarExtractor::makeFolder);
+                    folders.push(new Later(path, node.permissions() & PERMISSIONS, node.seconds()));
+                }
+                case SYMBOLIC_LINK ->
+                        create(
+                                path,
+                                (parent, name) -> {
+                                    remove(parent, name);
+                                    parent.symlink(name, node.target());
+                                });
+                default -> throw new TarException("'%s' is a device or a FIFO".formatted(path));
+            }
+        }
+
+        @Override
+        public void link(String entry, String existing) throws IOException {
+            String path = path(entry);
+            String target = path(existing);
+            create(
+                    path,
+                    (parent, name) -> {
+                        if (!target.equals(path)) {
+                            remove(parent, name);
+                            try (HostFolder.Entry other = folder.find(parent(target))) {
+                                other.link(last(target), parent, name);
+                            }
+                        }
+                    });
+        }
+
+        /** An existing file is replaced only when the new one is complete. */
+        private void write(
+                FileNode node, HostFolder.Entry parent, String name, InputStream in, long size)
+                throws IOException {
+            String part = ".queztl-" + UUID.randomUUID();
+            boolean done = false;
+            // Private until it has its final mode.
+            try (HostFolder.OpenFile file = parent.create(part, WRITE_ONLY, 0600)) {
+                copy(in, size, file, memory);
+                file.mode(node.permissions() & PERMISSIONS);
+                file.times(times(node.seconds()));
+                parent.rename(part, parent, name);
+                done = true;
+            } finally {
+                if (!done) {
+                    remove(parent, part);
+                }
+            }
+        }
     }
 
     /** Validates a path in the archive, and maps it to its destination. */
@@ -103,70 +195,6 @@ public final class TarExtractor {
         return path.substring(path.lastIndexOf('/') + 1);
     }
 
-    private void unpack(
-            TarReader.Entry entry,
-            String path,
-            TarReader reader,
-            MemorySegment memory,
-            Deque<Later> folders)
-            throws IOException {
-        String name = last(path);
-        try (HostFolder.Entry parent = folder.find(parent(path))) {
-            switch (entry.type()) {
-                case TarReader.DIRECTORY -> {
-                    makeFolder(parent, name);
-                    folders.push(new Later(path, entry.mode() & PERMISSIONS, entry.modified()));
-                }
-                case TarReader.FILE, '7' -> {
-                    file(entry, parent, name, reader, memory);
-                }
-                case TarReader.SYMBOLIC_LINK -> {
-                    if (entry.link().isEmpty() || entry.link().indexOf('\0') >= 0) {
-                        throw new TarException("a link has an invalid target");
-                    }
-                    remove(parent, name);
-                    parent.symlink(name, entry.link());
-                }
-                case TarReader.HARD_LINK -> {
-                    String target = path(entry.link());
-                    if (!target.equals(path)) {
-                        remove(parent, name);
-                        try (HostFolder.Entry other = folder.find(parent(target))) {
-                            other.link(last(target), parent, name);
-                        }
-                    }
-                }
-                default ->
-                        throw new TarException(
-                                "'%s' is a device, a FIFO or of an unknown type".formatted(path));
-            }
-        }
-    }
-
-    /** An existing file is replaced only when the new one is complete. */
-    private void file(
-            TarReader.Entry entry,
-            HostFolder.Entry parent,
-            String name,
-            TarReader reader,
-            MemorySegment memory)
-            throws IOException {
-        String part = ".queztl-" + UUID.randomUUID();
-        boolean done = false;
-        // Private until it has its final mode.
-        try (HostFolder.OpenFile file = parent.create(part, WRITE_ONLY, 0600)) {
-            copy(reader, file, memory);
-            file.mode(entry.mode() & PERMISSIONS);
-            file.times(times(entry.modified()));
-            parent.rename(part, parent, name);
-            done = true;
-        } finally {
-            if (!done) {
-                remove(parent, part);
-            }
-        }
-    }
-
     private static void makeFolder(HostFolder.Entry parent, String name) throws TarException {
         try {
             parent.mkdir(name, 0700);
@@ -193,11 +221,14 @@ public final class TarExtractor {
         }
     }
 
-    private void copy(TarReader reader, HostFolder.OpenFile file, MemorySegment memory)
+    private void copy(InputStream in, long size, HostFolder.OpenFile file, MemorySegment memory)
             throws IOException {
         long position = 0;
-        int n;
-        while ((n = reader.read(buffer, BUFFER)) >= 0) {
+        while (position < size) {
+            int n = in.read(buffer, 0, (int) Math.min(BUFFER, size - position));
+            if (n < 0) {
+                throw new EOFException("it ends too early");
+            }
             MemorySegment.copy(buffer, 0, memory, ValueLayout.JAVA_BYTE, 0, n);
             int done = 0;
             while (done < n) {

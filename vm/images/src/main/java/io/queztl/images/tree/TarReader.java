@@ -22,25 +22,40 @@ public final class TarReader {
     private static final String SPARSE = "GNU.sparse.";
 
     private final InputStream in;
-    private final Files files;
+    private final Entries entries;
     private Map<String, byte[]> global = Map.of();
     private long extraBytes;
 
     /** Takes what an archive holds, in its order. */
-    public interface Files {
-        /** Where the bytes of a file go before it is added. */
-        Spool spool();
+    public interface Entries {
+        /** Sees each header first, those of long names and pax records too, and may refuse it. */
+        default void check(TarHeader header) throws IOException {}
 
-        /** Takes a file, or anything else that has a description of its own. */
+        /** Takes a regular file, and reads exactly its {@code size} bytes from the stream. */
+        void file(String path, FileNode node, InputStream in, long size) throws IOException;
+
+        /** Takes a folder, a symbolic link, a device or a FIFO. */
         void add(String path, FileNode node) throws IOException;
 
         /** Takes a second name of a file that was added before. */
         void link(String path, String existing) throws IOException;
     }
 
-    private TarReader(InputStream in, Files files) {
+    /** Takes files, sparse ones too, by {@link #add} once their bytes are in a spool. */
+    public interface Files extends Entries {
+        /** Where the bytes of a file go before it is added. */
+        Spool spool();
+
+        @Override
+        default void file(String path, FileNode node, InputStream in, long size)
+                throws IOException {
+            add(path, node.holding(spool().add(in, size), size));
+        }
+    }
+
+    private TarReader(InputStream in, Entries entries) {
         this.in = in;
-        this.files = files;
+        this.entries = entries;
     }
 
     /**
@@ -49,14 +64,15 @@ public final class TarReader {
      * @throws IOException if it is damaged or hostile: an error message without subject and full
      *     stop
      */
-    public static void read(InputStream in, Files files) throws IOException {
-        new TarReader(in, files).readAll();
+    public static void read(InputStream in, Entries entries) throws IOException {
+        new TarReader(in, entries).readAll();
     }
 
     private void readAll() throws IOException {
         Map<String, byte[]> records = new HashMap<>();
         TarHeader header;
         while ((header = TarHeader.read(in)) != null) {
+            entries.check(header);
             long size = header.size();
             switch (header.type()) {
                 case 'x' -> records.putAll(pax(size));
@@ -95,34 +111,26 @@ public final class TarReader {
         switch (type) {
             case '0', 0, '7' -> {
                 // Old archives mark a folder by a slash at its name's end only.
-                boolean folder = type == 0 && path.endsWith("/");
-                FileNode node =
-                        node(
-                                header,
-                                folder ? FileNode.Kind.DIRECTORY : FileNode.Kind.FILE,
-                                records);
-                if (!folder) {
-                    hold(node, size, records);
+                if (type == 0 && path.endsWith("/")) {
+                    entries.add(path, node(header, FileNode.Kind.DIRECTORY, records));
+                } else {
+                    file(path, node(header, FileNode.Kind.FILE, records), size, records);
                 }
-                files.add(path, node);
             }
-            case 'S' -> {
-                FileNode node = node(header, FileNode.Kind.FILE, records);
-                hold(node, size, gnuMap(header));
-                files.add(path, node);
-            }
-            case '1' -> files.link(path, link);
+            case 'S' ->
+                    sparse(path, node(header, FileNode.Kind.FILE, records), size, gnuMap(header));
+            case '1' -> entries.link(path, link);
             case '2' -> {
                 if (link.isEmpty() || link.length() > 4095 || link.indexOf('\0') >= 0) {
                     throw new IOException("the archive has a symbolic link with an invalid target");
                 }
-                files.add(
+                entries.add(
                         path, node(header, FileNode.Kind.SYMBOLIC_LINK, records).pointingTo(link));
             }
-            case '3' -> files.add(path, device(header, FileNode.Kind.CHARACTER_DEVICE, records));
-            case '4' -> files.add(path, device(header, FileNode.Kind.BLOCK_DEVICE, records));
-            case '5' -> files.add(path, node(header, FileNode.Kind.DIRECTORY, records));
-            case '6' -> files.add(path, node(header, FileNode.Kind.FIFO, records));
+            case '3' -> entries.add(path, device(header, FileNode.Kind.CHARACTER_DEVICE, records));
+            case '4' -> entries.add(path, device(header, FileNode.Kind.BLOCK_DEVICE, records));
+            case '5' -> entries.add(path, node(header, FileNode.Kind.DIRECTORY, records));
+            case '6' -> entries.add(path, node(header, FileNode.Kind.FIFO, records));
             default ->
                     throw new IOException(
                             "the archive has an entry of the unknown type %d"
@@ -132,10 +140,11 @@ public final class TarReader {
     }
 
     /** Takes a file's data, which fill blocks; sparse ones say so in one of three ways. */
-    private void hold(FileNode node, long size, Map<String, byte[]> records) throws IOException {
+    private void file(String path, FileNode node, long size, Map<String, byte[]> records)
+            throws IOException {
         byte[] map = records.get(SPARSE + "map");
         if (map != null) {
-            hold(node, size, SparseMap.parse(decimal(records, SPARSE + "size", -1), map));
+            sparse(path, node, size, SparseMap.parse(decimal(records, SPARSE + "size", -1), map));
         } else if (records.containsKey(SPARSE + "major")) {
             long[] read = {0};
             SparseMap own =
@@ -156,18 +165,21 @@ public final class TarReader {
                                 return value;
                             });
             skip(-read[0] & (BLOCK - 1));
-            hold(node, size - (read[0] + BLOCK - 1 & -BLOCK), own);
+            sparse(path, node, size - (read[0] + BLOCK - 1 & -BLOCK), own);
         } else {
-            node.holding(files.spool().add(in, size), size);
+            entries.file(path, node, in, size);
             skip(-size & (BLOCK - 1));
         }
     }
 
-    private void hold(FileNode node, long stored, SparseMap map) throws IOException {
+    private void sparse(String path, FileNode node, long stored, SparseMap map) throws IOException {
+        if (!(entries instanceof Files files)) {
+            throw new IOException("the archive has a sparse file, which is not supported");
+        }
         if (map.stored() != stored) {
             throw new IOException("the archive has a sparse file with a damaged map");
         }
-        node.holding(files.spool().add(in, map), map.size());
+        files.add(path, node.holding(files.spool().add(in, map), map.size()));
         skip(-stored & (BLOCK - 1));
     }
 

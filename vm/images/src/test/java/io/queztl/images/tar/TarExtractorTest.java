@@ -199,6 +199,18 @@ class TarExtractorTest {
     }
 
     @Test
+    void overlongNamesAndSparseFiles_areRefused() throws Exception {
+        byte[] file = entry('0', "top", "", "");
+        assertRefused(entry('L', "././@LongLink", "", "top" + "/".repeat(4094)), file);
+        assertRefused(entry('K', "././@LongLink", "", "a".repeat(4097)), file);
+        assertThatThrownBy(() -> unpack(entry('S', "top", "", "")))
+                .hasMessageContaining("sparse file");
+        assertThatThrownBy(() -> unpack(entry('2', "top", "", "")))
+                .hasMessageContaining("invalid target");
+        assertThat(inside).isEmptyDirectory();
+    }
+
+    @Test
     void hostileArchives_neverLeadOut() throws Exception {
         Random random = new Random(Seeds.seed("TarExtractorTest"));
         String[] names = {
