@@ -1,6 +1,6 @@
 package io.queztl.guests.stock;
 
-import io.airlift.compress.v3.zstd.ZstdInputStream;
+import io.queztl.images.compress.ZstdInputStream;
 import java.io.BufferedInputStream;
 import java.io.IOException;
 import java.io.InputStream;
@@ -110,7 +110,7 @@ final class DebArchive {
     static InputStream uncompressed(String name, InputStream in) throws IOException {
         return switch (name.substring(name.lastIndexOf('.') + 1)) {
             case "xz" -> new XZInputStream(in);
-            case "zst" -> new ZstdInputStream(in);
+            case "zst" -> new ZstdInputStream(in, false);
             case "gz" -> new GZIPInputStream(in);
             case "tar", "ko" -> in;
             default -> throw new IOException("unknown compression format: " + name);

@@ -4,10 +4,12 @@ import static java.nio.charset.StandardCharsets.US_ASCII;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import java.io.ByteArrayInputStream;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Arrays;
+import java.util.HexFormat;
 import java.util.LinkedHashMap;
 import java.util.Map;
 import org.junit.jupiter.api.Test;
@@ -28,6 +30,18 @@ class DebArchiveTest {
         Path target = folder.resolve("kernel");
         new DebArchive(deb()).extract(n -> n.startsWith("boot/vmlinuz-"), "kernel", target);
         assertThat(target).hasContent("the kernel");
+    }
+
+    @Test
+    void zstd_withALargeWindow_isRead_andDamageIsAnIoError() throws IOException {
+        // One frame with a window of 128 MiB, as 'zstd --long' makes, and one raw block.
+        byte[] frame = HexFormat.of().parseHex("28b52ffd" + "0088" + "110000" + "6f6b");
+        assertThat(DebArchive.uncompressed("a.zst", new ByteArrayInputStream(frame)))
+                .hasContent("ok");
+        frame[6] = 0x17; // a reserved type of block
+        assertThatThrownBy(() ->
+                        DebArchive.uncompressed("a.zst", new ByteArrayInputStream(frame)).read())
+                .isInstanceOf(IOException.class);
     }
 
     @Test

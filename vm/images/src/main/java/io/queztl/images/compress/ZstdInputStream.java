@@ -26,7 +26,9 @@ public final class ZstdInputStream extends BlockInputStream {
     private static final int KEPT_LIMIT = 1 << 30;
 
     private static final int BLOCK_LIMIT = 128 << 10;
-    private static final int FIRST_BUFFER = 1 << 20;
+
+    /** The least room behind the window, so that the window is rarely moved. */
+    private static final int MIN_SLACK = 1 << 20;
 
     private static final int RAW = 0;
     private static final int RLE = 1;
@@ -193,9 +195,9 @@ public final class ZstdInputStream extends BlockInputStream {
         if (block.length - limit >= BLOCK_LIMIT) {
             return;
         }
-        int enough = window + Math.max(FIRST_BUFFER, window / 4);
+        int enough = window + Math.max(MIN_SLACK, window / 4);
         if (block.length < enough) {
-            long grown = Math.max(FIRST_BUFFER, 2L * block.length);
+            long grown = Math.max(BLOCK_LIMIT, 2L * block.length);
             grow((int) Math.min(enough, grown));
         }
         if (block.length - limit < BLOCK_LIMIT) {

@@ -1,6 +1,6 @@
 package io.queztl.images.disk;
 
-import io.airlift.compress.v3.zstd.ZstdInputStream;
+import io.queztl.images.compress.ZstdInputStream;
 import java.io.ByteArrayInputStream;
 import java.io.IOException;
 import java.io.InputStream;
@@ -46,7 +46,8 @@ final class Qcow2Compressed {
         int got = 0;
         try {
             if (header.zstd()) {
-                try (InputStream in = new ZstdInputStream(new ByteArrayInputStream(packed))) {
+                try (InputStream in =
+                        new ZstdInputStream(new ByteArrayInputStream(packed), false)) {
                     got = in.readNBytes(data, 0, clusterSize);
                 }
             } else {

@@ -65,8 +65,7 @@ class CrashTest {
                         ":",
                         location(Writer.class),
                         location(Images.class),
-                        location(HostFile.class),
-                        location(io.airlift.compress.v3.zstd.ZstdInputStream.class));
+                        location(HostFile.class));
         long last = 0;
         for (int round = 0; round < (Seeds.all() ? 20 : 6); round++) {
             Process child =

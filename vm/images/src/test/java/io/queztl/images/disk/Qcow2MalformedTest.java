@@ -57,8 +57,7 @@ class Qcow2MalformedTest {
                         ":",
                         CrashTest.location(Qcow2MalformedTest.class),
                         CrashTest.location(Images.class),
-                        CrashTest.location(HostFile.class),
-                        CrashTest.location(io.airlift.compress.v3.zstd.ZstdInputStream.class)));
+                        CrashTest.location(HostFile.class)));
         line.addAll(List.of(Opener.class.getName(), folder.toString()));
         line.addAll(List.of(arguments));
         Process child = new ProcessBuilder(line).redirectErrorStream(true).start();
