@@ -110,9 +110,12 @@ class PacketCaptureTest {
     void fileThatCannotBeWritten_endsTheCaptureOnly() throws Exception {
         Path full = Path.of("/dev/full");
         assumeTrue(Files.isWritable(full), "this host has no /dev/full");
-        try (PacketCapture capture = PacketCapture.create(full)) {
+        FakeBackend backend = new FakeBackend(1);
+        try (CapturingNetwork network = new CapturingNetwork(backend, full)) {
+            // More than the capture buffers, so that its write fails while packets are sent.
             for (int i = 0; i < 10; i++) {
-                capture.add(ByteBuffer.wrap(packet(60_000, i)), PacketCapture.Direction.TO_GUEST);
+                network.send(0, ByteBuffer.wrap(packet(60_000, i)));
+                assertThat(backend.sent.poll()).isEqualTo(packet(60_000, i));
             }
         }
     }
