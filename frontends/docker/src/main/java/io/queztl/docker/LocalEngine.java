@@ -12,7 +12,6 @@ import io.queztl.docker.container.ContainerList;
 import io.queztl.docker.container.Containers;
 import io.queztl.docker.http.DockerException;
 import io.queztl.docker.stream.OutputFeed;
-import io.queztl.store.vm.OutputLog;
 import io.queztl.store.vm.OutputReader;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -84,7 +83,7 @@ final class LocalEngine implements Engine {
 
     private OutputReader reader(String id) throws IOException {
         try {
-            return new OutputReader(OutputLog.file(containers.get(id).vm()));
+            return new OutputReader(containers.get(id).vm());
         } catch (DockerException e) {
             throw failure(e);
         }

@@ -12,8 +12,9 @@ import org.jspecify.annotations.Nullable;
  * Says who wrote the bytes of a VM's log from an offset up to the next mark, and when.
  *
  * @param time null if it was not recorded
+ * @param command whether the bytes are from the streams of the guest's command; not sent in frames
  */
-public record LogMark(long offset, Source source, @Nullable Instant time) {
+public record LogMark(long offset, Source source, @Nullable Instant time, boolean command) {
     /**
      * The kind of the frame with the marks of the next {@code OUTPUT} frame. For each mark it has
      * the offset within that frame [4], the source [1], and nanoseconds since 1970 or 0 [8].
@@ -24,7 +25,7 @@ public record LogMark(long offset, Source source, @Nullable Instant time) {
     public static final int MAX = 2048;
 
     /** Applies to the bytes before the first mark. */
-    public static final LogMark UNKNOWN = new LogMark(0, Source.OUTPUT, null);
+    public static final LogMark UNKNOWN = new LogMark(0, Source.OUTPUT, null, false);
 
     private static final int BYTES = Integer.BYTES + 1 + Long.BYTES;
 
@@ -44,9 +45,12 @@ public record LogMark(long offset, Source source, @Nullable Instant time) {
     }
 
     /** Creates a mark from its stored numbers. */
-    public static LogMark of(long offset, int source, long nanos) {
+    public static LogMark of(long offset, int source, long nanos, boolean command) {
         return new LogMark(
-                offset, Source.of(source), nanos == 0 ? null : Instant.ofEpochSecond(0, nanos));
+                offset,
+                Source.of(source),
+                nanos == 0 ? null : Instant.ofEpochSecond(0, nanos),
+                command);
     }
 
     /** Returns the time in nanoseconds since 1970; 0 if there is none. */
@@ -68,7 +72,7 @@ public record LogMark(long offset, Source source, @Nullable Instant time) {
     public static List<LogMark> decode(ExecFrames.Frame frame) {
         List<LogMark> marks = new ArrayList<>();
         for (ByteBuffer data = ByteBuffer.wrap(frame.data()); data.remaining() >= BYTES; ) {
-            marks.add(of(data.getInt(), data.get(), data.getLong()));
+            marks.add(of(data.getInt(), data.get(), data.getLong(), false));
         }
         return marks;
     }

@@ -13,6 +13,7 @@ import io.queztl.base.process.AotCache;
 import io.queztl.linux.DescriptorSocket;
 import io.queztl.node.process.RunnerConnection;
 import io.queztl.store.snapshot.RestoredState;
+import io.queztl.store.vm.LogMarks;
 import io.queztl.store.vm.MigrationFiles;
 import io.queztl.store.vm.PendingFiles;
 import io.queztl.store.vm.StoredDefinition;
@@ -82,6 +83,7 @@ public final class Launcher {
             Path folder = vm.metadata().folder();
             // A VM that needs nothing from its folder still starts when that is gone.
             definition = definition.withFolder(Files.isDirectory(folder) ? folder : vm.folder());
+            LogMarks.endRun(vm.log());
             return launch(definition, vm.id(), vm.log(), isPristine(vm), progress);
         }
     }

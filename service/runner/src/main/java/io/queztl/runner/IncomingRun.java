@@ -62,12 +62,9 @@ final class IncomingRun {
             throws IOException, InterruptedException {
         VmSpec spec = migration.accept();
         boolean unpacks = PendingFiles.isAttached(spec, lock.vm());
-        try (OutputLog output =
-                migration.setup().output() ? OutputLog.continued(lock.vm()) : null) {
-            return new VmRunner(home, spec, output == null ? io : output.streams(io), listener)
-                    .persistent(lock)
-                    .incoming(migration)
-                    .run(ending -> PersistentRun.record(ending, lock, unpacks, io));
-        }
+        return new VmRunner(home, spec, OutputLog.streams(lock.vm(), io), listener)
+                .persistent(lock)
+                .incoming(migration)
+                .run(ending -> PersistentRun.record(ending, lock, unpacks, io));
     }
 }

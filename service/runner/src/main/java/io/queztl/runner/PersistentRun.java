@@ -26,9 +26,8 @@ final class PersistentRun {
             RunListener listener,
             RunnerFactory runners)
             throws IOException, InterruptedException {
-        try (VmLock lock = VmLock.take(vm);
-                OutputLog output = OutputLog.of(vm)) {
-            HostIo streams = output == null ? io : output.streams(io);
+        try (VmLock lock = VmLock.take(vm)) {
+            HostIo streams = OutputLog.streams(vm, io);
             // Only a guest that boots unpacks the pending files.
             boolean boots = !RestoredState.of(vm.folder()).willResume();
             try {

@@ -1,10 +1,10 @@
 package io.queztl.docker.build;
 
-import io.queztl.base.json.JsonObject;
 import io.queztl.api.spec.HealthCheckSpec;
 import io.queztl.api.spec.ImageConfig;
 import io.queztl.base.CommandException;
 import io.queztl.base.DebugLog;
+import io.queztl.base.json.JsonObject;
 import io.queztl.docker.container.Container;
 import io.queztl.docker.container.Containers;
 import io.queztl.docker.http.DockerException;
@@ -107,7 +107,9 @@ public final class BuildVm {
             if (status != 0) {
                 String words =
                         String.join(
-                                " ", StepSecrets.withoutVariables(container.config().textOrTexts("Cmd")));
+                                " ",
+                                StepSecrets.withoutVariables(
+                                        container.config().textOrTexts("Cmd")));
                 throw new DockerException(
                         DockerException.FAILED,
                         "The command '%s' returned a non-zero code: %d".formatted(words, status),
@@ -140,7 +142,7 @@ public final class BuildVm {
                             }
                             over.set(true);
                         });
-        try (OutputReader reader = new OutputReader(OutputLog.file(container.vm()))) {
+        try (OutputReader reader = new OutputReader(container.vm())) {
             StreamRoutes.follow(
                     reader,
                     over,

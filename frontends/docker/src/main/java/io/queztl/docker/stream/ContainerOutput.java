@@ -10,6 +10,7 @@ import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.ByteBuffer;
 import java.time.Instant;
+import java.util.Arrays;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -74,10 +75,15 @@ final class ContainerOutput implements Closeable {
                 announced = ByteBuffer.wrap(frame.data());
             } else if (announced != null) {
                 position = announced.getLong();
+                // A piece may have grown since the end was measured.
+                long length = frame.data().length - Math.max(0, position - end);
+                if (length > 0) {
+                    byte[] data = Arrays.copyOf(frame.data(), (int) length);
+                    deliver(frame.kind(), data, Instant.EPOCH.plusNanos(announced.getLong()), sink);
+                }
                 if (position > end) {
                     return true;
                 }
-                deliver(frame, Instant.EPOCH.plusNanos(announced.getLong()), sink);
                 announced = null;
             } else if (Thread.interrupted()) {
                 throw new InterruptedException();
@@ -87,11 +93,11 @@ final class ContainerOutput implements Closeable {
     }
 
     /** A failure of the client is unchecked, so that it is not retried like one of a node. */
-    private static void deliver(ExecFrames.Frame frame, Instant time, StreamRoutes.Sink sink) {
+    private static void deliver(int stream, byte[] data, Instant time, StreamRoutes.Sink sink) {
         OutputLog.Kind kind =
-                frame.kind() == ExecFrames.ERROR ? OutputLog.Kind.ERRORS : OutputLog.Kind.OUTPUT;
+                stream == ExecFrames.ERROR ? OutputLog.Kind.ERRORS : OutputLog.Kind.OUTPUT;
         try {
-            sink.take(new OutputLog.Frame(kind, time, frame.data()));
+            sink.take(new OutputLog.Frame(kind, time, data));
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         }

@@ -1,12 +1,14 @@
 package io.queztl.store.vm;
 
 import io.queztl.api.LogMark;
+import io.queztl.base.DebugLog;
 import java.io.Closeable;
 import java.io.FileNotFoundException;
 import java.io.IOException;
 import java.io.RandomAccessFile;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.zip.CRC32C;
@@ -15,20 +17,21 @@ import org.jspecify.annotations.Nullable;
 /**
  * The file beside a VM's log that holds its {@link LogMark}s, sorted by offset ({@code
  * docs/formats/vms.md}). The log is complete without it: bytes whose mark is missing or damaged
- * only lack their time and source.
+ * only lack their time and source, and are not in an {@link OutputLog}.
  */
 public final class LogMarks implements Closeable {
     /** Appended to the name of a log. */
     public static final String SUFFIX = ".marks";
 
     private static final int VERSION = 1;
+    private static final int COMMAND = 1;
     private static final int RECORD = 24;
     private static final int CHECKED = RECORD - Integer.BYTES;
 
     /** Not a channel, which an interrupt would close. */
     private final RandomAccessFile file;
 
-    private LogMarks(Path log, String mode) throws FileNotFoundException {
+    LogMarks(Path log, String mode) throws FileNotFoundException {
         file = new RandomAccessFile(file(log).toFile(), mode);
     }
 
@@ -58,11 +61,27 @@ public final class LogMarks implements Closeable {
                 marks.file.setLength(count * RECORD);
             }
             ByteBuffer record = ByteBuffer.allocate(RECORD);
-            record.put((byte) VERSION).put((byte) mark.source().ordinal()).putShort((short) 0);
+            record.put((byte) VERSION).put((byte) mark.source().ordinal());
+            record.put((byte) (mark.command() ? COMMAND : 0)).put((byte) 0);
             record.putLong(mark.offset()).putLong(mark.nanos());
             record.putInt(checksum(record.array(), 0));
             marks.file.seek(count * RECORD);
             marks.file.write(record.array());
+        }
+    }
+
+    /**
+     * Ends the output of a VM's previous run, so that what the next JVM prints before its first
+     * mark does not count as the command's.
+     */
+    public static void endRun(Path log) {
+        long length = log.toFile().length();
+        try {
+            if (length > 0) {
+                append(log, new LogMark(length, LogMark.Source.ERRORS, Instant.now(), false));
+            }
+        } catch (IOException e) {
+            DebugLog.ended(LogMarks.class, "marking the end of a run", e);
         }
     }
 
@@ -121,7 +140,11 @@ public final class LogMarks implements Closeable {
             if (data.get(at) == VERSION
                     && data.getInt(at + CHECKED) == checksum(data.array(), at)) {
                 marks.add(
-                        LogMark.of(data.getLong(at + 4), data.get(at + 1), data.getLong(at + 12)));
+                        LogMark.of(
+                                data.getLong(at + 4),
+                                data.get(at + 1),
+                                data.getLong(at + 12),
+                                (data.get(at + 2) & COMMAND) != 0));
             }
         }
         return marks;

@@ -41,8 +41,14 @@ public final class LogWriter {
         last = null;
     }
 
-    /** Appends bytes to the log. */
-    public synchronized void write(LogMark.Source source, byte[] bytes, int start, int length)
+    /** Appends bytes that are not from the streams of the guest's command. */
+    public void write(LogMark.Source source, byte[] bytes, int start, int length)
+            throws IOException {
+        write(source, false, bytes, start, length);
+    }
+
+    private synchronized void write(
+            LogMark.Source source, boolean command, byte[] bytes, int start, int length)
             throws IOException {
         if (length == 0) {
             return;
@@ -50,7 +56,7 @@ public final class LogWriter {
         if (log != null) {
             // The JVM also writes to the log, and the user may truncate it.
             long offset = log.toFile().length();
-            LogMark mark = new LogMark(offset, source, clock.instant());
+            LogMark mark = new LogMark(offset, source, clock.instant(), command);
             if (offset != end || isNeeded(mark, bytes, start, length)) {
                 append(log, mark);
             }
@@ -61,7 +67,7 @@ public final class LogWriter {
     }
 
     private boolean isNeeded(LogMark mark, byte[] bytes, int start, int length) {
-        if (last == null || last.source() != mark.source()) {
+        if (last == null || last.source() != mark.source() || last.command() != mark.command()) {
             return true;
         }
         boolean startsLine = !withinLine;
@@ -81,7 +87,7 @@ public final class LogWriter {
         }
     }
 
-    /** Returns a stream that writes for one source. */
+    /** Returns the command's output or errors, or a stream for Queztl's messages. */
     public OutputStream stream(LogMark.Source source) {
         return new OutputStream() {
             @Override
@@ -91,7 +97,8 @@ public final class LogWriter {
 
             @Override
             public void write(byte[] bytes, int start, int length) throws IOException {
-                LogWriter.this.write(source, bytes, start, length);
+                LogWriter.this.write(
+                        source, source != LogMark.Source.MESSAGE, bytes, start, length);
             }
         };
     }

@@ -58,9 +58,9 @@ class LogMarksTest {
 
         assertThat(marks(0, 20))
                 .containsExactly(
-                        new LogMark(0, Source.OUTPUT, now),
-                        new LogMark(4, Source.ERRORS, now.plusNanos(5)),
-                        new LogMark(8, Source.MESSAGE, now.plusSeconds(1)));
+                        new LogMark(0, Source.OUTPUT, now, false),
+                        new LogMark(4, Source.ERRORS, now.plusNanos(5), false),
+                        new LogMark(8, Source.MESSAGE, now.plusSeconds(1), false));
         assertThat(marks(5, 8)).extracting(LogMark::offset).containsExactly(4L);
     }
 
@@ -110,7 +110,7 @@ class LogMarksTest {
                 byte[] bytes = new byte[random.nextInt(4)];
                 for (int j = 0; j < bytes.length; j++) {
                     bytes[j] = (byte) (random.nextInt(4) == 0 ? '\n' : 'x');
-                    written.add(new LogMark(written.size(), source, now));
+                    written.add(new LogMark(written.size(), source, now, false));
                 }
                 writer.write(source, bytes, 0, bytes.length);
             }

@@ -186,7 +186,7 @@ class RunnerMigrationTest extends TwoHostsFixture {
         b.assertCounting("vm");
         b.node.stop("vm", StopOptions.FORCE);
         ByteArrayOutputStream output = new ByteArrayOutputStream();
-        try (OutputReader frames = new OutputReader(OutputLog.file(b.node.store().get("vm")))) {
+        try (OutputReader frames = new OutputReader(b.node.store().get("vm"))) {
             for (OutputLog.Frame frame; (frame = frames.next()) != null; ) {
                 output.write(frame.data());
             }
