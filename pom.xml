@@ -38,6 +38,7 @@
     <module>frontends/junit</module>
     <module>frontends/testcontainers</module>
 
+    <module>testing/limits</module>
     <module>testing/testkit</module>
     <module>testing/e2e</module>
     <module>testing/bench</module>
@@ -125,7 +126,12 @@
       </plugin>
       <plugin>
         <groupId>org.apache.maven.plugins</groupId><artifactId>maven-surefire-plugin</artifactId><version>3.6.1</version>
-        <configuration><argLine>${test.jvmArgs}</argLine><trimStackTrace>false</trimStackTrace></configuration>
+        <configuration>
+          <argLine>${test.jvmArgs}</argLine>
+          <trimStackTrace>false</trimStackTrace>
+          <!-- By this, the time limit finds the detached processes of a JVM's tests. -->
+          <environmentVariables><TEST_JVM_ID>${project.basedir} ${maven.build.timestamp} ${surefire.forkNumber}</TEST_JVM_ID></environmentVariables>
+        </configuration>
       </plugin>
       <plugin>
         <groupId>org.apache.maven.plugins</groupId><artifactId>maven-jar-plugin</artifactId><version>3.5.1</version>
@@ -153,6 +159,19 @@
   </build>
 
   <profiles>
+    <profile>
+      <!-- './dev test NAME' marks the modules that have such a test. Those below them compile no tests. -->
+      <id>unselected</id>
+      <activation><property><name>queztl.selected</name></property><file><missing>${basedir}/target/selected</missing></file></activation>
+      <properties><maven.test.skip>true</maven.test.skip></properties>
+    </profile>
+    <profile>
+      <id>time-limits</id>
+      <activation><file><exists>${basedir}/src/test/java</exists></file></activation>
+      <dependencies>
+        <dependency><groupId>io.queztl</groupId><artifactId>queztl-test-limits</artifactId><version>${project.version}</version><scope>test</scope></dependency>
+      </dependencies>
+    </profile>
     <profile>
       <!-- The checks of './dev check'. Other builds have none of them: they more than double the time, and a newer
            javac can break them. -->

@@ -29,7 +29,7 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Three nodes in one JVM, whose links a test starts. Nodes are counted from 0. */
-@Timeout(value = 120, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
+@Timeout(120)
 abstract class LinkFixture {
     static final NetworkInfo LAB = network("a", "lab", "10.92.0");
     static final NetworkInfo OTHER = network("b", "other", "10.92.8");

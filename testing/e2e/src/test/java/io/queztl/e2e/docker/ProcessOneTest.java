@@ -15,7 +15,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** A container's command is process 1 of its own namespaces, and signals still end it. */
-@Timeout(value = 5, unit = TimeUnit.MINUTES, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
+@Timeout(value = 5, unit = TimeUnit.MINUTES)
 class ProcessOneTest extends DockerFixture {
     private String inBox(String script) throws Exception {
         return done("exec", "box", "sh", "-c", script);

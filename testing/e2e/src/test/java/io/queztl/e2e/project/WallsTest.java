@@ -181,7 +181,7 @@ class WallsTest {
             String code = NOT_CODE.matcher(Files.readString(source)).replaceAll(" ");
             if (code.contains("getenv")
                     && !code.contains("void main(")
-                    && !source.startsWith(CHECKOUT.resolve("testing/bench"))) {
+                    && !source.startsWith(CHECKOUT.resolve("testing"))) {
                 readers.add(String.valueOf(source.getFileName()));
             }
         }

@@ -13,7 +13,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
 /** The host's changes to bound folders raise inotify events in a container. */
-@Timeout(value = 3, unit = TimeUnit.MINUTES, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
+@Timeout(value = 3, unit = TimeUnit.MINUTES)
 class FileEventsTest extends DockerFixture {
     private void onHost(String script) throws Exception {
         Tool.run("sh", "-ec", "cd \"$0\"; " + script, folder.toString());

@@ -18,7 +18,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
 /** Locks, mappings and databases in a folder that VMs and the host use together. */
-@Timeout(value = 900, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
+@Timeout(900)
 class SharedFilesTest extends OwnFoldersFixture {
     private static final String SQLITE = "/usr/bin/sqlite3";
     private static final String UNPACK = "tar xf /tools/tools.tar -C / && ";

@@ -19,7 +19,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
 /** What an image's guest finds in volumes: filled as in Docker, and subpaths. */
-@Timeout(value = 900, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
+@Timeout(900)
 class VolumeFillTest extends OwnFoldersFixture {
     private HttpServer registry;
     private String image = "";

@@ -88,7 +88,7 @@ final class CodeCacheTest {
      * One holds the machine code and needs the page, if it asks too late; the other the reverse.
      */
     @Test
-    @Timeout(value = 300, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
+    @Timeout(300)
     void callThatIsTranslated_whileAnotherReplacesCode_blocksNobody() throws Exception {
         HotMachineCode hot = shared.codeCache.hotMachineCode;
         assumeTrue(hot != null, "this mode has no machine code");
