@@ -74,8 +74,8 @@ step() {
     child=
     [ "$status" -ne 0 ] || return 0
     reason=$(grep -v -e '^ *$' -e '^[[:space:]]*at ' "$log" | tail -n 1 | tr -cd ' -~' | cut -c 1-300)
-    reason=${reason:-$2 exited with status $status}
-    [ "$status" -ne 124 ] || reason="$2 did not finish in $1 s"
+    reason=${reason:-exit status $status}
+    [ "$status" -ne 124 ] || reason="not finished after $1 s"
     return 1
 }
 
@@ -173,7 +173,11 @@ from_archive() {
         set -- curl -fsSL --connect-timeout 30 --speed-limit 1000 --speed-time 60 --retry 2 \
             -o "$downloads/archive" --url "$url"
     elif has wget; then
-        set -- wget -T 60 -t 3 -O "$downloads/archive" -- "$url"
+        # The wget of Debian's busybox crashes on -T.
+        limits=
+        if wget --version >/dev/null 2>&1; then limits='-nv -T 60 -t 3'; fi
+        # shellcheck disable=SC2086
+        set -- wget $limits -O "$downloads/archive" -- "$url"
     else
         fail "neither curl nor wget is installed" "install one of them, or $by_hand"
     fi
