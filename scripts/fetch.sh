@@ -156,10 +156,10 @@ from_apt() {
 # conda verifies packages with the checksums in the channel's index.
 from_conda() {
     say "downloading $conda_package (about $conda_megabytes MB) with $source from conda-forge"
-    rmdir "$files"
-    download env "CONDA_PKGS_DIRS=$downloads" CONDA_REGISTER_ENVS=false "$source" create -q -y -p "$files" \
-        --override-channels -c conda-forge ${conda_option:+"$conda_option"} "$conda_package" &&
-        accept "$files/$conda_home"
+    rm -rf "$files"
+    download env "CONDA_PKGS_DIRS=$downloads" CONDA_REGISTER_ENVS=false \
+        "$source" create -q -y -p "$files" --override-channels -c conda-forge \
+        ${conda_option:+"$conda_option"} "$conda_package" && accept "$files/$conda_home"
 }
 
 from_archive() {

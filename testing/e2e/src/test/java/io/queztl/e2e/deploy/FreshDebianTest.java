@@ -57,7 +57,8 @@ class FreshDebianTest {
                 """
                         .formatted(settings);
         Queztl.Result result =
-                Tool.result(new ProcessBuilder(SCRIPT, "enter", root, "su", "user", "-c", commands));
+                Tool.result(
+                        new ProcessBuilder(SCRIPT, "enter", root, "su", "user", "-c", commands));
         System.out.print(result.err());
         assertThat(result.status()).as(result.err()).isZero();
         assertThat(result.out().lines()).containsExactly("Linux", "again");

@@ -95,8 +95,10 @@ class ToolDownloadTest {
     }
 
     @AfterEach
-    void stopMirror() {
+    void cleanUp() throws Exception {
         mirror.close();
+        // JUnit would warn about each link.
+        shell("rm -r bin");
     }
 
     @Test
@@ -134,6 +136,37 @@ class ToolDownloadTest {
         shell("rm bin/*; for name in $(busybox --list); do ln -s /bin/busybox bin/$name; done");
         shell("sed -i \"1s|.*|#!$PWD/bin/sh|\" checkout/scripts/fetch.sh");
         assertThat(start("mvnw", "verify").ends(0)).endsWith("Apache Maven 3.9.0 verify\n");
+    }
+
+    @Test
+    void hostWithApt_usesItsPackage_andTriesTheArchiveIfItHasNone() throws Exception {
+        install("apt-get", "apt-cache", "dpkg-deb", "find");
+        // Without a mirror, only the absence of curl keeps the test from the makers' servers.
+        Files.delete(folder.resolve("bin/curl"));
+        environment.keySet().removeIf(name -> name.startsWith("QUEZTL_"));
+        write("apt/sources.list", "deb [trusted=yes] %s ./\n".formatted(mirror.url()));
+        write("apt/apt.conf", "Dir::Etc \"%s/apt\";\n".formatted(folder));
+        environment.put("APT_CONFIG", folder + "/apt/apt.conf");
+        shell(
+                """
+                mkdir -p apt/apt.conf.d apt/preferences.d deb/DEBIAN deb/etc deb/usr/lib/jvm
+                cp -R packed/jdk deb/usr/lib/jvm/java-999-openjdk-all
+                mv deb/usr/lib/jvm/*/release deb/etc/jdk-release
+                ln -s /etc/jdk-release deb/usr/lib/jvm/java-999-openjdk-all/release
+                printf '%s\\n' 'Package: openjdk-999-jdk-headless' 'Version: 1' \\
+                    'Architecture: all' | tee deb/DEBIAN/control >mirror/Packages
+                chmod 755 deb/DEBIAN
+                dpkg-deb -b deb mirror/jdk.deb
+                printf 'Filename: jdk.deb\\nSize: %s\\nSHA256: %s\\n' $(wc -c <mirror/jdk.deb) \\
+                    $(sha256sum <mirror/jdk.deb | cut -c 1-64) >>mirror/Packages
+                """);
+        assertThat(start("mvnw").ends(125))
+                .containsSubsequence(
+                        "with apt from " + mirror.url(),
+                        "JDK 999 is in",
+                        "apt did not deliver Maven",
+                        "neither curl nor wget is installed");
+        assertThat(tools.resolve("jdk-999/release")).content().contains("999.0.1");
     }
 
     @Test
@@ -271,7 +304,8 @@ class ToolDownloadTest {
 
     /** Puts a tool on the mirror, and names it and its checksum in the settings. */
     private void publish(String tool) throws Exception {
-        String sum = shell("tar -C packed -cz %s | tee mirror/%<s.tar.gz | sha256sum".formatted(tool));
+        String sum =
+                shell("tar -C packed -cz %s | tee mirror/%<s.tar.gz | sha256sum".formatted(tool));
         String setting = "QUEZTL_" + tool.toUpperCase(Locale.ROOT);
         environment.put(setting + "_MIRROR", mirror.url() + "/" + tool + ".tar.gz");
         environment.put(setting + "_SHA256", sum.substring(0, 64));
