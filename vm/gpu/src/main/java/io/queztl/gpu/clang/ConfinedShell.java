@@ -62,8 +62,8 @@ final class ConfinedShell implements AutoCloseable {
     ConfinedShell(Toolchain tools, Path folder) throws IOException {
         this.folder = folder;
         List<Path> readable = new ArrayList<>(SYSTEM.stream().map(Path::of).toList());
-        readable.addAll(
-                List.of(tools.usr().resolve("lib"), tools.translator(), tools.header(), folder));
+        readable.addAll(List.of(tools.usr().resolve("lib"), tools.header(), folder));
+        readable.addAll(tools.executables());
         // The JDK starts programs by a helper of its own.
         readable.add(Path.of(System.getProperty("java.home"), "lib"));
         List<Path> writable =
@@ -75,6 +75,9 @@ final class ConfinedShell implements AutoCloseable {
                 new ProcessBuilder("/bin/sh", "-c", SCRIPT).directory(folder.toFile());
         builder.redirectError(ProcessBuilder.Redirect.DISCARD).environment().clear();
         builder.environment().put("LD_LIBRARY_PATH", tools.libraries().toString());
+        // Starting a process searches all jars for a logger, and the JDK never retries a jar that
+        // the confined thread could not open. This search opens them first.
+        var _ = ClassLoader.getSystemResource("META-INF/services/java.lang.System$LoggerFinder");
         FutureTask<Process> start =
                 new FutureTask<>(() -> {
                     Confinement.ofThread(readable, writable);
