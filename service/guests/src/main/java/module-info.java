@@ -18,7 +18,9 @@ module io.queztl.guests {
     exports io.queztl.guests.debian;
     exports io.queztl.guests.distro;
     exports io.queztl.guests.kernel;
+    exports io.queztl.guests.mirror;
     exports io.queztl.guests.oci;
+    exports io.queztl.guests.offline;
     exports io.queztl.guests.registry;
     exports io.queztl.guests.stock;
 }

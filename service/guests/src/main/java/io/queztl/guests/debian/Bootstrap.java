@@ -7,6 +7,7 @@ import io.queztl.base.process.HostProgram;
 import io.queztl.base.process.ProcessGuard;
 import io.queztl.guests.stock.Apt;
 import io.queztl.guests.stock.AptException;
+import io.queztl.guests.stock.Bundles;
 import io.queztl.images.tree.FileTree;
 import io.queztl.images.tree.TarReader;
 import java.io.BufferedInputStream;
@@ -83,6 +84,12 @@ final class Bootstrap {
         if (DebianHost.problem() instanceof String problem) {
             throw new CommandException(
                     ErrorCode.HOST_FAILURE, "cannot build Debian: " + problem + ".");
+        }
+        if (HostProgram.find("apt-get", home) == null) {
+            throw new CommandException(
+                    ErrorCode.HOST_FAILURE,
+                    "cannot build Debian without apt-get; %s."
+                            .formatted(Bundles.advice(home, "debian")));
         }
         Process process = start();
         // Where mmdebstrap assembles the system.

@@ -4,6 +4,7 @@ import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
 import io.queztl.base.files.CacheFolder;
 import io.queztl.base.files.WorkFolder;
+import io.queztl.guests.stock.Bundles;
 import io.queztl.guests.stock.StockInitramfs;
 import io.queztl.images.tree.FileNode;
 import io.queztl.images.tree.FileTree;
@@ -12,8 +13,10 @@ import io.queztl.linux.DurableFiles;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
+import java.io.RandomAccessFile;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.Arrays;
 import java.util.List;
 import java.util.Locale;
 import java.util.Properties;
@@ -33,7 +36,9 @@ public record DebianImage(Path disk, String release, long bytes) {
     /** Its name for {@code queztl run}; every other name refers to an OCI image. */
     public static final String NAME = "debian";
 
-    private static final String FOLDER = "debian-12";
+    /** The name of its folder in the cache and in bundles. */
+    public static final String FOLDER = "debian-12";
+
     private static final String PROPERTIES = "image.properties";
 
     /** The version of the recipe; an image of another version is rebuilt. */
@@ -47,9 +52,41 @@ public record DebianImage(Path disk, String release, long bytes) {
 
     private static final long MAX_CONTENT_BYTES = 4L << 30;
 
-    /** The image in the cache, or null if there is none. */
+    /** The image in the cache or else in a bundle, or null if there is none. */
     public static @Nullable DebianImage cached(CacheFolder cache) {
-        return read(cache.folder(FOLDER));
+        return read(folder(cache));
+    }
+
+    /** The cache comes first, so that a rebuilt image is used. */
+    private static Path folder(CacheFolder cache) {
+        Path own = cache.folder(FOLDER);
+        Path bundled =
+                read(own) != null
+                        ? null
+                        : Bundles.find(cache.home(), FOLDER, folder -> read(folder) != null);
+        return bundled != null ? bundled : own;
+    }
+
+    /** Obtains the image, and copies it into an empty folder, with holes for its zeros. */
+    public static void export(CacheFolder cache, Path target, Consumer<String> progress)
+            throws IOException {
+        Path disk = obtainForScreen(cache, progress).disk;
+        byte[] zeros = new byte[1 << 16];
+        try (InputStream in = Files.newInputStream(disk);
+                RandomAccessFile out =
+                        new RandomAccessFile(target.resolve("disk.raw").toFile(), "rw")) {
+            long at = 0;
+            for (byte[] chunk;
+                    (chunk = in.readNBytes(zeros.length)).length > 0;
+                    at += chunk.length) {
+                if (!Arrays.equals(chunk, zeros)) {
+                    out.seek(at);
+                    out.write(chunk);
+                }
+            }
+            out.setLength(at);
+        }
+        Files.copy(disk.resolveSibling(PROPERTIES), target.resolve(PROPERTIES));
     }
 
     /**
@@ -65,13 +102,13 @@ public record DebianImage(Path disk, String release, long bytes) {
 
     /** Like {@link #obtain}, but rebuilds an older image that has no kernel with 9P. */
     public static DebianImage obtainForShares(CacheFolder cache, Consumer<String> progress) {
-        boolean old = WITHOUT_SHARES.equals(facts(cache.folder(FOLDER)).getProperty("version"));
+        boolean old = WITHOUT_SHARES.equals(facts(folder(cache)).getProperty("version"));
         return old ? build(cache, progress) : obtain(cache, progress);
     }
 
     /** Like {@link #obtain}, but rebuilds an older image that has no driver for a screen. */
     public static DebianImage obtainForScreen(CacheFolder cache, Consumer<String> progress) {
-        boolean current = VERSION.equals(facts(cache.folder(FOLDER)).getProperty("version"));
+        boolean current = VERSION.equals(facts(folder(cache)).getProperty("version"));
         return current || cached(cache) == null ? obtain(cache, progress) : build(cache, progress);
     }
 
@@ -82,7 +119,7 @@ public record DebianImage(Path disk, String release, long bytes) {
 
     /** Removes the image from the cache; returns false if it is not cached. */
     public static boolean remove(CacheFolder cache) {
-        boolean there = cached(cache) != null;
+        boolean there = read(cache.folder(FOLDER)) != null;
         CacheFolder.delete(cache.folder(FOLDER));
         return there;
     }

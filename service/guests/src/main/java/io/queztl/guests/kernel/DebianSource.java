@@ -2,8 +2,10 @@ package io.queztl.guests.kernel;
 
 import io.queztl.base.files.CacheFolder;
 import io.queztl.base.files.WorkFolder;
-import io.queztl.guests.stock.Apt;
 import io.queztl.guests.stock.AptSources;
+import io.queztl.guests.stock.Bundles;
+import io.queztl.guests.stock.PackageSource;
+import io.queztl.guests.stock.Provenance;
 import java.io.BufferedInputStream;
 import java.io.IOException;
 import java.io.InputStream;
@@ -17,10 +19,15 @@ import org.jspecify.annotations.Nullable;
 import org.tukaani.xz.XZInputStream;
 
 /**
- * Debian's {@code linux-source} package, fetched with the host's apt and unpacked in the cache
- * until the kernel is built.
+ * Debian's {@code linux-source} package, fetched or taken from one of the {@link Bundles}, and
+ * unpacked in the cache until the kernel is built.
  */
-final class DebianSource implements AutoCloseable {
+public final class DebianSource implements AutoCloseable {
+    /** The name of its folder in bundles. */
+    public static final String EXPORTED = "linux-source";
+
+    private static final String ARCHIVE = "source.tar.xz";
+    private static final String VERSION = "version";
     private static final String PACKAGE = "linux-source";
 
     /**
@@ -41,11 +48,12 @@ final class DebianSource implements AutoCloseable {
     private final Path mark;
 
     private final @Nullable Path work;
-    private final @Nullable Apt apt;
+    private final @Nullable PackageSource packages;
+    private final @Nullable Path bundled;
     private final String version;
 
     /**
-     * Selects the source left by an earlier build, or else the newest package.
+     * Selects the source left by an earlier build, that of a bundle, or else the newest package.
      *
      * @param progress receives a line for each slow step
      */
@@ -54,18 +62,25 @@ final class DebianSource implements AutoCloseable {
         this.progress = progress;
         Path home = cache.folder(KernelSource.HOME + "/debian" + sources.key());
         top = home.resolve("linux");
-        mark = home.resolve("version");
-        if (Files.exists(mark)) {
+        mark = home.resolve(VERSION);
+        bundled =
+                Files.exists(mark)
+                        ? null
+                        : Bundles.find(
+                                cache.home(),
+                                EXPORTED + sources.key(),
+                                folder -> Files.exists(folder.resolve(VERSION)));
+        if (bundled != null || Files.exists(mark)) {
             work = null;
-            apt = null;
-            version = Files.readString(mark);
+            packages = null;
+            version = Files.readString(bundled == null ? mark : bundled.resolve(VERSION));
             return;
         }
         Path folder = WorkFolder.make(home, "apt");
         String found = "";
-        Apt lists = new Apt(folder, sources, cache.home());
+        PackageSource lists;
         try {
-            progress.accept("updating apt's package lists");
+            lists = PackageSource.open(folder, sources, cache.home(), progress);
             found = lists.version(lists.update(List.of(PACKAGE)));
         } finally {
             if (found.isEmpty()) {
@@ -73,7 +88,7 @@ final class DebianSource implements AutoCloseable {
             }
         }
         work = folder;
-        apt = lists;
+        packages = lists;
         version = found;
     }
 
@@ -84,19 +99,29 @@ final class DebianSource implements AutoCloseable {
 
     /** Returns the source, and fetches it if needed. */
     KernelSource fetch() throws IOException {
-        if (apt != null && work != null) {
-            String name = PACKAGE;
-            for (String each : apt.dependencies(PACKAGE)) {
-                name = each.startsWith(PACKAGE + "-") ? each : name;
-            }
-            progress.accept(apt.announcement(name));
-            Path archive = work.resolve("source.tar.xz");
-            apt.extract(name, "usr/src/" + name + ".tar.xz", archive);
-            progress.accept("unpacking " + name);
-            unpack(archive, top);
+        if (packages != null && work != null) {
+            export(packages, work, progress);
+        }
+        Path from = bundled != null ? bundled : work;
+        if (from != null) {
+            progress.accept("unpacking %s %s".formatted(PACKAGE, version));
+            unpack(from.resolve(ARCHIVE), top);
             Files.writeString(mark, version);
         }
         return new KernelSource(top, top.resolve(OBJECTS));
+    }
+
+    /** Downloads the source's archive into a folder, with its version and {@link Provenance}. */
+    public static void export(PackageSource packages, Path folder, Consumer<String> progress)
+            throws IOException {
+        String name = packages.update(List.of(PACKAGE));
+        for (String each : packages.dependencies(PACKAGE)) {
+            name = each.startsWith(PACKAGE + "-") ? each : name;
+        }
+        progress.accept(packages.announcement(name));
+        packages.extract(name, "usr/src/" + name + ".tar.xz", folder.resolve(ARCHIVE));
+        new Provenance(folder.resolve(Provenance.FOLDER)).add(packages, name);
+        Files.writeString(folder.resolve(VERSION), packages.version(PACKAGE));
     }
 
     /** Unpacks the needed files from an archive with a single top-level folder. */

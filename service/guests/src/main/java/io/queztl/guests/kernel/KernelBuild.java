@@ -6,6 +6,7 @@ import io.queztl.base.files.CacheFolder;
 import io.queztl.base.files.Home;
 import io.queztl.guests.stock.AptException;
 import io.queztl.guests.stock.AptSources;
+import io.queztl.guests.stock.Bundles;
 import io.queztl.guests.stock.StockModules;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
@@ -139,8 +140,10 @@ public final class KernelBuild {
         } catch (AptException e) {
             throw new CommandException(
                     ErrorCode.HOST_FAILURE,
-                    "cannot fetch the Linux source: %s, or name a source folder with --source."
-                            .formatted(AptException.describe(e)),
+                    "cannot fetch the Linux source: %s, %s, or name a source folder with --source."
+                            .formatted(
+                                    AptException.describe(e),
+                                    Bundles.advice(home, "kernel-source")),
                     e);
         }
     }

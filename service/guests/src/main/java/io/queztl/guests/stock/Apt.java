@@ -3,31 +3,31 @@ package io.queztl.guests.stock;
 import io.queztl.base.files.Home;
 import io.queztl.base.process.HostProgram;
 import io.queztl.base.process.ProcessGuard;
+import io.queztl.guests.mirror.Stanza;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Locale;
 import java.util.concurrent.TimeUnit;
-import java.util.regex.Matcher;
-import java.util.regex.Pattern;
-import java.util.stream.Stream;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Runs the host's apt with a private state folder, so that it needs no root and changes nothing on
  * the host. Downloads are verified against the host's sources and keys.
  */
-public final class Apt {
-    private static final Pattern DEPENDS = Pattern.compile("(?m)^Depends: (.*)$");
-    private static final Pattern VERSION = Pattern.compile("(?m)^Version: (\\S+)");
-    private static final Pattern SIZE = Pattern.compile("(?m)^Size: ([0-9]{1,18})$");
-    private static final Pattern FILE = Pattern.compile("(?m)^Filename: (\\S+)");
+public final class Apt implements PackageSource {
+    private static final int LIMIT_MINUTES = 60;
 
     private final Path folder;
     private final AptSources sources;
     private final Home home;
+    private final Consumer<String> progress;
+
+    /** The result of fetching the package lists. */
+    private @Nullable Result updated;
 
     /**
      * Uses the sources that the node's environment selects.
@@ -40,6 +40,11 @@ public final class Apt {
 
     /** Uses the given sources. */
     public Apt(Path folder, AptSources sources, Home home) throws IOException {
+        this(folder, sources, home, _ -> {});
+    }
+
+    Apt(Path folder, AptSources sources, Home home, Consumer<String> progress) throws IOException {
+        this.progress = progress;
         this.home = home;
         this.folder = folder;
         this.sources = sources;
@@ -55,15 +60,13 @@ public final class Apt {
         return AptErrors.first(run(List.of("apt-get", "-q", "update")).output);
     }
 
-    /**
-     * Fetches the package lists and picks one of several equivalent packages.
-     *
-     * @param names in order of preference
-     * @return the first that is available
-     * @throws AptException if none is available
-     */
+    @Override
     public String update(List<String> names) throws IOException {
-        Result result = run(List.of("apt-get", "-q", "update"));
+        if (updated == null) {
+            progress.accept("updating apt's package lists");
+            updated = run(List.of("apt-get", "-q", "update"));
+        }
+        Result result = updated;
         for (String name : names) {
             if (!version(name).isEmpty()) {
                 return name;
@@ -85,42 +88,17 @@ public final class Apt {
         throw AptErrors.of(result.output, folder, unknown);
     }
 
-    /** A package's version, or an empty string if no list has it. */
-    public String version(String packageName) throws IOException {
-        String text = show(packageName);
-        Matcher file = FILE.matcher(text);
-        Matcher version = VERSION.matcher(text);
-        return file.find() && version.find() ? version.group(1) : "";
+    @Override
+    public Stanza describe(String packageName) throws IOException {
+        Result shown = run(List.of("apt-cache", "show", "--no-all-versions", packageName));
+        return Stanza.all(shown.output).stream()
+                .filter(entry -> !entry.get("Filename").isEmpty())
+                .findFirst()
+                .orElse(Stanza.EMPTY);
     }
 
-    /** Returns the line that announces the download of a package, with its version and size. */
-    public String announcement(String packageName) throws IOException {
-        String text = show(packageName);
-        Matcher version = VERSION.matcher(text);
-        Matcher size = SIZE.matcher(text);
-        return "downloading "
-                + packageName
-                + (version.find() ? " " + version.group(1) : "")
-                + (size.find()
-                        ? String.format(
-                                Locale.ROOT,
-                                ", %.1f MiB",
-                                Long.parseLong(size.group(1)) / (double) (1 << 20))
-                        : "");
-    }
-
-    /** Returns the dependencies of a package; of alternatives, the first. */
-    public List<String> dependencies(String packageName) throws IOException {
-        Matcher m = DEPENDS.matcher(show(packageName));
-        return m.find()
-                ? Stream.of(m.group(1).split(","))
-                        .map(each -> each.strip().replaceFirst("[^a-z0-9.+-].*", ""))
-                        .toList()
-                : List.of();
-    }
-
-    /** Downloads one package file, which apt verifies. */
-    Path download(String packageName) throws IOException {
+    @Override
+    public Path download(String packageName) throws IOException {
         Path target = Files.createTempDirectory(folder.resolve("download"), "deb");
         Result result = run(target, List.of("apt-get", "-q", "download", packageName));
         try (var files = Files.list(target)) {
@@ -170,19 +148,6 @@ public final class Apt {
         }
     }
 
-    /**
-     * Downloads a package and extracts one regular file.
-     *
-     * @param file its path in the package, without a leading slash
-     */
-    public void extract(String packageName, String file, Path target) throws IOException {
-        new DebArchive(download(packageName)).extract(file::equals, file, target);
-    }
-
-    private String show(String packageName) throws IOException {
-        return run(List.of("apt-cache", "show", "--no-all-versions", packageName)).output();
-    }
-
     private record Result(int status, String output) {}
 
     private Result run(List<String> command) throws IOException {
@@ -215,7 +180,9 @@ public final class Apt {
         line.addAll(command.subList(1, command.size()));
         ProcessBuilder builder = HostProgram.builder(line, home);
         builder.directory(directory.toFile());
-        builder.redirectErrorStream(true);
+        // Reading a pipe could neither time out nor be interrupted.
+        Path log = folder.resolve("output");
+        builder.redirectErrorStream(true).redirectOutput(log.toFile());
         builder.redirectInput(ProcessBuilder.Redirect.from(Path.of("/dev/null").toFile()));
         builder.environment().put("LC_ALL", "C");
         Process process;
@@ -225,12 +192,14 @@ public final class Apt {
             throw new AptException("apt-get was not found on this host", "install apt");
         }
         try (ProcessGuard guard = new ProcessGuard(process, "apt", folder)) {
-            String output =
-                    new String(process.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
-            if (!process.waitFor(10, TimeUnit.MINUTES)) {
-                throw new IOException("apt-get timed out");
+            if (!process.waitFor(LIMIT_MINUTES, TimeUnit.MINUTES)) {
+                throw new IOException("apt-get did not finish in " + LIMIT_MINUTES + " minutes");
             }
-            if (guard.full()) {
+            String output = new String(Files.readAllBytes(log), StandardCharsets.UTF_8);
+            // On a full disk apt's own message cannot be written.
+            if (guard.full()
+                    || process.exitValue() != 0
+                            && Files.getFileStore(folder).getUsableSpace() == 0) {
                 throw AptErrors.full(folder);
             }
             return new Result(process.exitValue(), output);

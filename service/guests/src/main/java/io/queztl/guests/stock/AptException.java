@@ -3,7 +3,7 @@ package io.queztl.guests.stock;
 import io.queztl.base.files.CacheFolder;
 import java.io.IOException;
 
-/** apt could not fetch a package. Carries the problem and a remedy, each as a clause. */
+/** A package could not be fetched. Carries the problem and a remedy, each as a clause. */
 public final class AptException extends IOException {
     private static final long serialVersionUID = 1L;
 

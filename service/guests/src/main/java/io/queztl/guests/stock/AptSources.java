@@ -32,6 +32,12 @@ public record AptSources(@Nullable Path file, String key) {
         if (name.isEmpty()) {
             return new AptSources(null, "");
         }
+        if (!MirrorPackages.named(home).isEmpty()) {
+            throw new CommandException(
+                    ErrorCode.INVALID_ARGUMENT,
+                    "both %s and %s are set; unset one of them."
+                            .formatted(VARIABLE, MirrorPackages.VARIABLE));
+        }
         Path file = Path.of(name).toAbsolutePath();
         if (!name.endsWith(".list") && !name.endsWith(".sources")) {
             throw new CommandException(

@@ -112,8 +112,10 @@ final class KernelPackages {
      * @param packages package files
      * @param kernel where the bzImage goes
      * @param modules folder for the modules and their index
+     * @param provenance receives the copyright files
      */
-    static void unpack(List<Path> packages, Path kernel, Path modules) throws IOException {
+    static void unpack(List<Path> packages, Path kernel, Path modules, Provenance provenance)
+            throws IOException {
         Files.deleteIfExists(kernel);
         KernelPackages work = new KernelPackages(modules);
         Set<String> requested = new HashSet<>(StockModules.drivers());
@@ -122,14 +124,16 @@ final class KernelPackages {
         while (sought.addAll(requested)) {
             for (Path file : packages) {
                 new DebArchive(file)
-                        .visit((name, content) -> {
-                            if (name.startsWith("boot/vmlinuz-") && Files.notExists(kernel)) {
-                                Files.copy(content, kernel);
-                            } else {
-                                work.visit(name, content, requested);
-                            }
-                            return true;
-                        });
+                        .visit(
+                                provenance.savingCopyright((name, content) -> {
+                                    if (name.startsWith("boot/vmlinuz-")
+                                            && Files.notExists(kernel)) {
+                                        Files.copy(content, kernel);
+                                    } else {
+                                        work.visit(name, content, requested);
+                                    }
+                                    return true;
+                                }));
             }
             work.needs.values().forEach(requested::addAll);
             requested.removeAll(work.builtIn);

@@ -3,6 +3,7 @@ package io.queztl.guests.stock;
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
 import io.queztl.base.files.CacheFolder;
+import io.queztl.base.files.Home;
 import io.queztl.base.files.WorkFolder;
 import io.queztl.linux.DurableFiles;
 import java.io.IOException;
@@ -19,10 +20,17 @@ import java.util.function.Consumer;
 import java.util.function.Predicate;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
+import org.jspecify.annotations.Nullable;
 
-/** Debian's clang and SPIR-V translator, fetched once with apt and unpacked into the cache. */
+/**
+ * Debian's clang and SPIR-V translator: in one of the {@link Bundles}, or else fetched once and
+ * unpacked into the cache.
+ */
 public final class LlvmPackages {
-    private static final String FOLDER = "llvm";
+    /** The name of its folder in the cache and in bundles. */
+    public static final String FOLDER = "llvm";
+
+    private static final String ROOT = "root";
     private static final String TRANSLATOR = "llvm-spirv-";
     private static final String LIBRARIES = "usr/lib/x86_64-linux-gnu/";
 
@@ -35,10 +43,17 @@ public final class LlvmPackages {
             Pattern.compile(
                     "(?:usr/)?lib/(?:x86_64-linux-gnu|llvm-\\d+/lib)/(lib[\\w+-]+\\.so)((?:\\.\\d+)+)");
 
-    /** Every host with apt has these, and its dynamic loader needs its own. */
+    /** Every host with glibc has these, and its dynamic loader needs its own. */
     private static final Pattern OF_HOST = Pattern.compile("libc6|libgcc.*|libstdc.*|gcc.*");
 
     private LlvmPackages() {}
+
+    /** Returns the root folder of the unpacked packages, or null if they have to be fetched. */
+    public static @Nullable Path find(CacheFolder cache, Predicate<Path> complete) {
+        Path bundled = Bundles.find(cache.home(), FOLDER + "/" + ROOT, complete);
+        Path cached = cache.root().resolve(FOLDER).resolve(ROOT);
+        return bundled != null ? bundled : complete.test(cached) ? cached : null;
+    }
 
     /**
      * Returns the root folder of the unpacked packages, and fetches them if needed.
@@ -53,24 +68,26 @@ public final class LlvmPackages {
             List<Integer> versions,
             Predicate<Path> complete,
             Consumer<String> progress) {
-        Path root = cache.folder(FOLDER).resolve("root");
+        if (find(cache, complete) instanceof Path found) {
+            return found;
+        }
+        Path root = cache.folder(FOLDER).resolve(ROOT);
         try {
-            return complete.test(root)
-                    ? root
-                    : cache.locked(
-                            FOLDER,
-                            progress,
-                            () -> {
-                                if (!complete.test(root)) {
-                                    fetch(cache, root, versions, progress);
-                                }
-                                return root;
-                            });
+            return cache.locked(
+                    FOLDER,
+                    progress,
+                    () -> {
+                        if (!complete.test(root)) {
+                            fetch(cache, root, versions, progress);
+                        }
+                        return root;
+                    });
         } catch (IOException e) {
             throw new CommandException(
                     ErrorCode.HOST_FAILURE,
-                    "cannot fetch the GPU's compiler: %s, or install clang-N, llvm-N and llvm-spirv-N."
-                            .formatted(AptException.describe(e)),
+                    "cannot fetch the GPU's compiler: %s, %s, or install clang-N, llvm-N and llvm-spirv-N."
+                            .formatted(
+                                    AptException.describe(e), Bundles.advice(cache.home(), "gpu")),
                     e);
         }
     }
@@ -80,38 +97,55 @@ public final class LlvmPackages {
             throws IOException {
         Path work = WorkFolder.make(cache.folder(FOLDER), "apt");
         try {
-            Apt apt = new Apt(work, cache.home());
-            progress.accept("updating apt's package lists");
-            String version =
-                    apt.update(versions.stream().map(each -> TRANSLATOR + each).toList())
-                            .substring(TRANSLATOR.length());
-            Set<String> names =
-                    new LinkedHashSet<>(
-                            List.of(
-                                    "clang-" + version,
-                                    "llvm-" + version,
-                                    "libclang-common-" + version + "-dev"));
-            addWithLibraries(apt, TRANSLATOR + version, names);
-            addWithLibraries(apt, "libclang-cpp" + version, names);
-            Path unpacked = work.resolve("unpacked");
-            Files.createDirectories(unpacked.resolve(LIBRARIES));
-            for (String name : names) {
-                progress.accept(apt.announcement(name));
-                new DebArchive(apt.download(name))
-                        .visit((file, content) -> {
-                            unpack(file, content, unpacked);
-                            return true;
-                        });
-            }
-            DurableFiles.syncTree(unpacked);
+            Home home = cache.home();
+            export(
+                    PackageSource.open(work, AptSources.of(home), home, progress),
+                    versions,
+                    work,
+                    progress);
+            DurableFiles.syncTree(work.resolve(ROOT));
             CacheFolder.delete(root);
-            DurableFiles.move(unpacked, root);
+            DurableFiles.move(work.resolve(ROOT), root);
         } finally {
             CacheFolder.delete(work);
         }
     }
 
-    private static void addWithLibraries(Apt apt, String name, Set<String> names)
+    /**
+     * Downloads the packages, and unpacks them below a folder with their {@link Provenance}.
+     *
+     * @param versions LLVM's major versions, in order of preference
+     */
+    public static void export(
+            PackageSource packages, List<Integer> versions, Path folder, Consumer<String> progress)
+            throws IOException {
+        String version =
+                packages.update(versions.stream().map(each -> TRANSLATOR + each).toList())
+                        .substring(TRANSLATOR.length());
+        Set<String> names =
+                new LinkedHashSet<>(
+                        List.of(
+                                "clang-" + version,
+                                "llvm-" + version,
+                                "libclang-common-" + version + "-dev"));
+        addWithLibraries(packages, TRANSLATOR + version, names);
+        addWithLibraries(packages, "libclang-cpp" + version, names);
+        Path root = folder.resolve(ROOT);
+        Files.createDirectories(root.resolve(LIBRARIES));
+        Provenance provenance = new Provenance(folder.resolve(Provenance.FOLDER));
+        for (String name : names) {
+            progress.accept(packages.announcement(name));
+            new DebArchive(packages.download(name))
+                    .visit(
+                            provenance.savingCopyright((file, content) -> {
+                                unpack(file, content, root);
+                                return true;
+                            }));
+            provenance.add(packages, name);
+        }
+    }
+
+    private static void addWithLibraries(PackageSource apt, String name, Set<String> names)
             throws IOException {
         if (!OF_HOST.matcher(name).matches() && names.add(name)) {
             for (String needed : apt.dependencies(name)) {

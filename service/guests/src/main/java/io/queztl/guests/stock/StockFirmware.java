@@ -19,12 +19,16 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Firmware from Debian's packages: installed on the host, or else fetched once with apt and cached.
+ * Firmware from Debian's packages: installed on the host, in one of the {@link Bundles}, or else
+ * fetched once and cached.
  *
  * @param rom the firmware code
  * @param variables the initial contents of its variable store, or null
  */
 public record StockFirmware(Path rom, @Nullable Path variables) {
+    /** The name of its folder in the cache and in bundles. */
+    public static final String FOLDER = "firmware";
+
     private static final Path HOST = Path.of("/");
 
     /** A package and its firmware files, without the leading slash. */
@@ -71,27 +75,41 @@ public record StockFirmware(Path rom, @Nullable Path variables) {
 
     /** Returns the installed or cached files by their paths in the package; none if absent. */
     public static Map<String, Path> localFiles(String name, CacheFolder cache) {
-        for (Path root : List.of(HOST, cache.folder("firmware"))) {
-            StockFirmware found = find(sources(name), root);
-            if (found != null) {
-                return Stream.of(found.rom, found.variables)
+        Path root = root(sources(name), cache);
+        StockFirmware found = find(sources(name), root);
+        return found == null
+                ? Map.of()
+                : Stream.of(found.rom, found.variables)
                         .filter(Objects::nonNull)
                         .collect(
                                 Collectors.toMap(
                                         file -> root.relativize(file).toString(), file -> file));
-            }
+    }
+
+    /** Returns the host's root folder or a bundle's if it has the files, or else the cache's. */
+    private static Path root(List<Source> sources, CacheFolder cache) {
+        if (find(sources, HOST) != null) {
+            return HOST;
         }
-        return Map.of();
+        Path bundled = Bundles.find(cache.home(), FOLDER, root -> find(sources, root) != null);
+        return bundled != null ? bundled : cache.folder(FOLDER);
+    }
+
+    /** Downloads SeaBIOS and OVMF into an empty folder, with their {@link Provenance}. */
+    public static void export(PackageSource packages, Path folder, Consumer<String> progress)
+            throws IOException {
+        unpack(SEABIOS, packages, folder, progress);
+        unpack(OVMF, packages, folder, progress);
     }
 
     /** Caches the {@link #localFiles} of another node. */
     public static void adopt(String name, CacheFolder cache, FolderWriter files)
             throws IOException {
-        Path folder = cache.folder("firmware");
+        Path folder = cache.folder(FOLDER);
         Path work = WorkFolder.make(folder, "apt");
         try {
             files.write(work);
-            cache.locked("firmware", () -> keepAll(sources(name), work, folder));
+            cache.locked(FOLDER, () -> keepAll(sources(name), work, folder));
         } finally {
             CacheFolder.delete(work);
         }
@@ -99,11 +117,7 @@ public record StockFirmware(Path rom, @Nullable Path variables) {
 
     private static StockFirmware obtain(
             List<Source> sources, CacheFolder cache, Consumer<String> progress) {
-        StockFirmware found = find(sources, HOST);
-        if (found != null) {
-            return found;
-        }
-        Path folder = cache.folder("firmware");
+        Path folder = root(sources, cache);
         StockFirmware cached = find(sources, folder);
         if (cached != null) {
             return cached;
@@ -111,19 +125,22 @@ public record StockFirmware(Path rom, @Nullable Path variables) {
         String name = sources.getFirst().packageName;
         try {
             return cache.locked(
-                    "firmware",
+                    FOLDER,
                     progress,
                     () -> {
                         StockFirmware meanwhile = find(sources, folder);
                         return meanwhile != null
                                 ? meanwhile
-                                : fetch(sources, name, folder, cache.home(), progress);
+                                : fetch(sources, folder, cache.home(), progress);
                     });
         } catch (IOException e) {
             throw new CommandException(
                     ErrorCode.HOST_FAILURE,
-                    "cannot fetch Debian's package %s: %s, or name a file with --firmware."
-                            .formatted(name, AptException.describe(e)),
+                    "cannot fetch Debian's package %s: %s, %s, or name a file with --firmware."
+                            .formatted(
+                                    name,
+                                    AptException.describe(e),
+                                    Bundles.advice(cache.home(), "firmware")),
                     e);
         }
     }
@@ -144,24 +161,39 @@ public record StockFirmware(Path rom, @Nullable Path variables) {
     }
 
     private static StockFirmware fetch(
-            List<Source> sources, String name, Path folder, Home home, Consumer<String> progress)
+            List<Source> sources, Path folder, Home home, Consumer<String> progress)
             throws IOException {
         Path work = WorkFolder.make(folder, "apt");
         try {
-            Apt apt = new Apt(work, home);
-            progress.accept("updating apt's package lists");
-            progress.accept("downloading " + apt.update(List.of(name)) + " " + apt.version(name));
-            Path unpacked = Files.createDirectory(work.resolve("unpacked"));
-            List<String> requested = sources.stream().flatMap(s -> s.files.stream()).toList();
-            for (String file : requested) {
-                Files.createDirectories(unpacked.resolve(file).getParent());
-            }
-            new DebArchive(apt.download(name))
-                    .extractAll(n -> requested.contains(n) ? unpacked.resolve(n) : null);
+            Path unpacked = work.resolve("unpacked");
+            unpack(
+                    sources,
+                    PackageSource.open(work, AptSources.of(home), home, progress),
+                    unpacked,
+                    progress);
             return keepAll(sources, unpacked, folder);
         } finally {
             CacheFolder.delete(work);
         }
+    }
+
+    private static void unpack(
+            List<Source> sources, PackageSource packages, Path root, Consumer<String> progress)
+            throws IOException {
+        String name = packages.update(List.of(sources.getFirst().packageName));
+        progress.accept(packages.announcement(name));
+        List<String> requested = sources.stream().flatMap(s -> s.files.stream()).toList();
+        for (String file : requested) {
+            Files.createDirectories(root.resolve(file).getParent());
+        }
+        DebArchive archive = new DebArchive(packages.download(name));
+        archive.extractAll(n -> requested.contains(n) ? root.resolve(n) : null);
+        if (find(sources, root) == null) {
+            throw new IOException("the package has no " + requested.getFirst());
+        }
+        Provenance provenance = new Provenance(root.resolve(Provenance.FOLDER));
+        provenance.add(packages, name);
+        archive.visit(provenance.savingCopyright((_, _) -> true));
     }
 
     private static StockFirmware keepAll(List<Source> sources, Path unpacked, Path folder)

@@ -11,6 +11,7 @@ import io.queztl.linux.DurableFiles;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
+import java.net.URL;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -21,8 +22,8 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Debian's stock kernel and busybox, fetched once with the host's apt and cached. {@code
- * stock.properties} is written last and marks the set as complete.
+ * Debian's stock kernel and busybox: from one of the {@link Bundles}, or else fetched once and
+ * cached. {@code stock.properties} is written last and marks the set as complete.
  *
  * @param kernel the bzImage
  * @param busybox the statically linked busybox
@@ -36,20 +37,33 @@ public record StockGuest(Path kernel, Path busybox, String release, Path modules
          * With the drivers of virtual machines only: a third of the size, and quicker to boot. It
          * has no 9P.
          */
-        CLOUD("debian", "linux-image-cloud-amd64", "linux-image-virtual"),
+        CLOUD("debian", "kernel", "linux-image-cloud-amd64", "linux-image-virtual"),
 
         /** With all drivers. */
-        GENERIC("debian-generic", "linux-image-amd64", "linux-image-generic");
+        GENERIC("debian-generic", "generic-kernel", "linux-image-amd64", "linux-image-generic");
 
         /** Its folder in the cache. */
         private final String folder;
 
+        private final String exported;
+
         /** The packages that depend on the newest kernel: Debian's, Ubuntu's. */
         private final List<String> packages;
 
-        Flavour(String folder, String... packages) {
+        Flavour(String folder, String exported, String... packages) {
+            this.exported = exported;
             this.folder = folder;
             this.packages = List.of(packages);
+        }
+
+        /** The name of its folder in the cache and in bundles. */
+        public String folder() {
+            return folder;
+        }
+
+        /** Its name for {@code queztl offline export}. */
+        String exported() {
+            return exported;
         }
     }
 
@@ -105,12 +119,21 @@ public record StockGuest(Path kernel, Path busybox, String release, Path modules
         if (cached != null) {
             return cached;
         }
+        if (!folder.equals(cache.root().resolve(name))
+                && read(folder) instanceof StockGuest bundled) {
+            // A bundle of an earlier version: it lacks these drivers, and is never written to.
+            return bundled;
+        }
         try {
             return cache.locked(
                     name,
                     progress,
                     () -> {
                         StockGuest old = adopted(folder, flavour);
+                        URL artifact = Bundles.inArtifact(name + "/" + PROPERTIES);
+                        if (artifact != null && cached(folder, drivers) == null) {
+                            adopt(folder, work -> Bundles.unpack(artifact, work));
+                        }
                         StockGuest meanwhile = cached(folder, drivers);
                         if (meanwhile != null) {
                             return meanwhile;
@@ -130,8 +153,10 @@ public record StockGuest(Path kernel, Path busybox, String release, Path modules
         } catch (IOException e) {
             throw new CommandException(
                     ErrorCode.HOST_FAILURE,
-                    "cannot fetch Debian's kernel: %s, or name a kernel with --kernel."
-                            .formatted(AptException.describe(e)),
+                    "cannot fetch Debian's kernel and busybox: %s, or %s."
+                            .formatted(
+                                    AptException.describe(e),
+                                    Bundles.advice(cache.home(), flavour.exported)),
                     e);
         }
     }
@@ -153,6 +178,74 @@ public record StockGuest(Path kernel, Path busybox, String release, Path modules
         } catch (IOException e) {
             return null;
         }
+    }
+
+    /**
+     * Says where the cloud kernel is, or asks the package sources for it. Downloads only their
+     * indexes.
+     *
+     * @return a clause
+     * @throws IOException if it cannot be obtained, with the remedy
+     */
+    public static String locate(CacheFolder cache) throws IOException {
+        AptSources sources = AptSources.of(cache.home());
+        String name = Flavour.CLOUD.folder + sources.key();
+        Path folder = folder(cache, name);
+        if (read(folder) instanceof StockGuest guest) {
+            return "%s is installed in %s".formatted(guest.release, folder);
+        }
+        if (Bundles.inArtifact(name + "/" + PROPERTIES) != null) {
+            return "it is in the artifact queztl-stock";
+        }
+        Path work = WorkFolder.make(folder, "apt");
+        try {
+            PackageSource packages = PackageSource.open(work, sources, cache.home(), _ -> {});
+            String newest = packages.update(Flavour.CLOUD.packages);
+            return "the package sources list %s and %s, which the first run downloads"
+                    .formatted(
+                            kernelPackages(packages, newest).getFirst(),
+                            packages.update(List.of(BUSYBOX_PACKAGE)));
+        } catch (IOException e) {
+            throw new IOException(
+                    "%s, or %s"
+                            .formatted(
+                                    AptException.describe(e),
+                                    Bundles.advice(cache.home(), Flavour.CLOUD.exported)),
+                    e);
+        } finally {
+            CacheFolder.delete(work);
+        }
+    }
+
+    /**
+     * Obtains a flavour, and copies it with all drivers and its {@link Provenance} into a folder.
+     *
+     * @return false, with nothing copied, if an earlier version cached it without those
+     */
+    public static boolean export(
+            CacheFolder cache, Flavour flavour, Path target, Consumer<String> progress)
+            throws IOException {
+        StockGuest guest = obtain(cache, flavour, progress);
+        if (!Files.isDirectory(guest.licenses())
+                || !StockModules.complete(guest.modules, List.copyOf(StockModules.drivers()))) {
+            return false;
+        }
+        for (Path part : guest.parts()) {
+            Bundles.copy(part, target.resolve(String.valueOf(part.getFileName())));
+        }
+        return true;
+    }
+
+    private Path licenses() {
+        return kernel.resolveSibling(Provenance.FOLDER + "-" + release);
+    }
+
+    /** Its files and folders, in the order in which they are published. */
+    private List<Path> parts() {
+        Path properties = kernel.resolveSibling(PROPERTIES);
+        return Files.isDirectory(licenses())
+                ? List.of(kernel, busybox, modules, licenses(), properties)
+                : List.of(kernel, busybox, modules, properties);
     }
 
     /** Returns the cached files of a flavour, which are in one folder; none if it is incomplete. */
@@ -187,8 +280,7 @@ public record StockGuest(Path kernel, Path busybox, String release, Path modules
                 throw new IOException("the files of the stock kernel are incomplete");
             }
             CacheFolder.delete(folder.resolve(PROPERTIES));
-            for (Path part :
-                    List.of(guest.kernel, guest.busybox, guest.modules, work.resolve(PROPERTIES))) {
+            for (Path part : guest.parts()) {
                 if (!work.equals(part.getParent()) || !part.equals(part.normalize())) {
                     throw new IOException("the stock kernel names a file outside its folder");
                 }
@@ -201,12 +293,11 @@ public record StockGuest(Path kernel, Path busybox, String release, Path modules
         }
     }
 
-    /** Returns the read-only folder of that name that came with Queztl, or else the cache's. */
+    /** Returns the folder of that name in a bundle, or else the cache's. */
     private static Path folder(CacheFolder cache, String name) {
-        String bundled = cache.home().environment().getOrDefault("QUEZTL_STOCK_DIR", "");
-        return bundled.startsWith("/") && read(Path.of(bundled, name)) != null
-                ? Path.of(bundled, name)
-                : cache.folder(name);
+        Path bundled =
+                Bundles.find(cache.home(), name, folder -> cached(folder, List.of()) != null);
+        return bundled != null ? bundled : cache.folder(name);
     }
 
     private static @Nullable StockGuest cached(Path folder, List<String> drivers) {
@@ -250,7 +341,8 @@ public record StockGuest(Path kernel, Path busybox, String release, Path modules
     }
 
     /** Returns the kernel's package, followed by any packages with its modules. */
-    private static List<String> kernelPackages(Apt apt, String newest) throws IOException {
+    private static List<String> kernelPackages(PackageSource apt, String newest)
+            throws IOException {
         List<String> names = new ArrayList<>();
         List<String> beside = apt.dependencies(newest);
         for (String name : beside) {
@@ -274,43 +366,62 @@ public record StockGuest(Path kernel, Path busybox, String release, Path modules
             throws IOException {
         Path work = WorkFolder.make(folder, "apt");
         try {
-            Apt apt = new Apt(work, sources, home);
-            progress.accept("updating apt's package lists");
-            List<String> names = kernelPackages(apt, apt.update(flavour.packages));
-            String release = names.getFirst().replaceFirst("^linux-image-(unsigned-)?", "");
-            List<Path> files = new ArrayList<>();
-            for (String name : names) {
-                progress.accept(apt.announcement(name));
-                files.add(apt.download(name));
-            }
-            Path kernel = folder.resolve("vmlinuz-" + release);
-            Path modules = Files.createDirectories(folder.resolve("modules-" + release));
-            KernelPackages.unpack(files, kernel, modules);
-
-            progress.accept(apt.announcement(BUSYBOX_PACKAGE));
-            Path busybox = folder.resolve("busybox");
-            new DebArchive(apt.download(BUSYBOX_PACKAGE))
-                    .extract(n -> n.endsWith("bin/busybox"), "busybox", busybox);
-
-            Properties p = new Properties();
-            p.setProperty("release", release);
-            p.setProperty("kernel", String.valueOf(kernel.getFileName()));
-            p.setProperty("kernel.bytes", Long.toString(Files.size(kernel)));
-            p.setProperty("modules", String.valueOf(modules.getFileName()));
-            p.setProperty("busybox", String.valueOf(busybox.getFileName()));
-            p.setProperty("busybox.bytes", Long.toString(Files.size(busybox)));
-            Path part = work.resolve(PROPERTIES);
-            try (OutputStream out = Files.newOutputStream(part)) {
-                p.store(out, null);
-            }
-            for (Path named : List.of(kernel, modules, busybox)) {
-                DurableFiles.syncTree(named);
-            }
-            CacheFolder.delete(folder.resolve(PROPERTIES));
-            DurableFiles.publishOver(part, folder.resolve(PROPERTIES));
-            return new StockGuest(kernel, busybox, release, modules);
+            return fetch(
+                    PackageSource.open(work, sources, home, progress), folder, flavour, progress);
         } finally {
             CacheFolder.delete(work);
         }
+    }
+
+    /** Downloads the newest kernel of a flavour and busybox into a folder. */
+    public static StockGuest fetch(
+            PackageSource packages, Path folder, Flavour flavour, Consumer<String> progress)
+            throws IOException {
+        List<String> names = kernelPackages(packages, packages.update(flavour.packages));
+        String release = names.getFirst().replaceFirst("^linux-image-(unsigned-)?", "");
+        StockGuest guest =
+                new StockGuest(
+                        folder.resolve("vmlinuz-" + release),
+                        folder.resolve("busybox"),
+                        release,
+                        folder.resolve("modules-" + release));
+        List<Path> files = new ArrayList<>();
+        for (String name : names) {
+            progress.accept(packages.announcement(name));
+            files.add(packages.download(name));
+        }
+        progress.accept(packages.announcement(BUSYBOX_PACKAGE));
+        DebArchive busybox = new DebArchive(packages.download(BUSYBOX_PACKAGE));
+
+        Provenance provenance = new Provenance(guest.licenses());
+        KernelPackages.unpack(
+                files, guest.kernel, Files.createDirectories(guest.modules), provenance);
+        busybox.extract(n -> n.endsWith("bin/busybox"), "busybox", guest.busybox);
+        busybox.visit(provenance.savingCopyright((_, _) -> true));
+        for (String name : names) {
+            provenance.add(packages, name);
+        }
+        provenance.add(packages, BUSYBOX_PACKAGE);
+        guest.markComplete();
+        return guest;
+    }
+
+    private void markComplete() throws IOException {
+        Properties p = new Properties();
+        p.setProperty("release", release);
+        p.setProperty("kernel", String.valueOf(kernel.getFileName()));
+        p.setProperty("kernel.bytes", Long.toString(Files.size(kernel)));
+        p.setProperty("modules", String.valueOf(modules.getFileName()));
+        p.setProperty("busybox", String.valueOf(busybox.getFileName()));
+        p.setProperty("busybox.bytes", Long.toString(Files.size(busybox)));
+        Path part = kernel.resolveSibling(PROPERTIES + DurableFiles.PART);
+        try (OutputStream out = Files.newOutputStream(part)) {
+            p.store(out, null);
+        }
+        for (Path named : List.of(kernel, modules, busybox, licenses())) {
+            DurableFiles.syncTree(named);
+        }
+        CacheFolder.delete(kernel.resolveSibling(PROPERTIES));
+        DurableFiles.publishOver(part, kernel.resolveSibling(PROPERTIES));
     }
 }

@@ -213,8 +213,8 @@ class StockGuestTest {
         assertThatThrownBy(() -> obtain(StockGuest.Flavour.CLOUD))
                 .isInstanceOf(CommandException.class)
                 .hasMessage(
-                        "cannot fetch Debian's kernel: package linux-image-cloud-amd64 was not"
+                        "cannot fetch Debian's kernel and busybox: package linux-image-cloud-amd64 was not"
                                 + " found in this host's apt sources; set QUEZTL_APT_SOURCES to a"
-                                + " file with Debian's sources, or name a kernel with --kernel.");
+                                + " file with Debian's sources, or set QUEZTL_STOCK_DIR to a folder from 'queztl offline export FOLDER kernel' or to the folder 'stock' of a Queztl package.");
     }
 }

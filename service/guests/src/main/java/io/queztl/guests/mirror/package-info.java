@@ -1,0 +1,2 @@
+/** Reads Debian's package repositories without apt: sources, signatures, indexes and files. */
+package io.queztl.guests.mirror;

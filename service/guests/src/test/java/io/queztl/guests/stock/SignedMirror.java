@@ -1,0 +1,191 @@
+package io.queztl.guests.stock;
+
+import static java.nio.charset.StandardCharsets.US_ASCII;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import com.sun.net.httpserver.HttpServer;
+import io.queztl.api.spec.Digest;
+import io.queztl.testkit.Prerequisites;
+import java.io.IOException;
+import java.io.OutputStream;
+import java.net.InetAddress;
+import java.net.InetSocketAddress;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.attribute.PosixFilePermissions;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.TimeUnit;
+import org.tukaani.xz.LZMA2Options;
+import org.tukaani.xz.XZOutputStream;
+
+/** A Debian mirror on loopback, whose suites GnuPG signs. */
+final class SignedMirror {
+    private final Path root;
+    private final Path gnupg;
+    private final HttpServer server;
+    private final Map<String, String> indexes = new HashMap<>();
+
+    /** Starts the server, and generates the keys {@code rsa}, {@code ed25519} and {@code weak}. */
+    SignedMirror(Path folder) throws Exception {
+        for (String tool : List.of("gpg", "gpg-agent")) {
+            Prerequisites.require(Files.exists(Path.of("/usr/bin", tool)), "there is no " + tool);
+        }
+        root = Files.createDirectory(folder.resolve("mirror"));
+        gnupg =
+                Files.createDirectory(
+                        folder.resolve("gnupg"),
+                        PosixFilePermissions.asFileAttribute(
+                                PosixFilePermissions.fromString("rwx------")));
+        server = HttpServer.create(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0), 0);
+        server.createContext(
+                "/",
+                exchange -> {
+                    Path file = file(exchange.getRequestURI().getPath().substring(1));
+                    boolean there = Files.isRegularFile(file);
+                    exchange.sendResponseHeaders(there ? 200 : 404, there ? Files.size(file) : -1);
+                    try (OutputStream out = exchange.getResponseBody()) {
+                        out.write(there ? Files.readAllBytes(file) : new byte[0]);
+                    }
+                });
+        server.start();
+        generate("rsa", "rsa2048");
+        generate("ed25519", "ed25519");
+        generate("weak", "rsa1024");
+    }
+
+    /** Generates a key, and exports it. */
+    void generate(String name, String algorithm) throws Exception {
+        gpg(
+                "--passphrase",
+                "",
+                "--quick-generate-key",
+                "<" + name + "@test>",
+                algorithm,
+                "sign",
+                "never");
+        export(name);
+    }
+
+    private void export(String name) throws Exception {
+        gpg("--output", key(name + ".gpg").toString(), "--export", "<" + name + "@test>");
+        gpg(
+                "--armor",
+                "--output",
+                key(name + ".asc").toString(),
+                "--export",
+                "<" + name + "@test>");
+    }
+
+    /** Imports the revocation that GnuPG has made with a key, and exports the key again. */
+    void revoke(String name) throws Exception {
+        String fingerprint =
+                gpg("--with-colons", "--fingerprint", "<" + name + "@test>")
+                        .replaceFirst("(?s).*?fpr:+(\\w+).*", "$1");
+        Path file = gnupg.resolve("openpgp-revocs.d/" + fingerprint + ".rev");
+        Files.writeString(file, Files.readString(file).replace(":-----BEGIN", "-----BEGIN"));
+        gpg("--import", file.toString());
+        export(name);
+    }
+
+    private String gpg(String... arguments) throws Exception {
+        ProcessBuilder gpg =
+                new ProcessBuilder("gpg", "--homedir", gnupg.toString(), "--batch", "--yes");
+        gpg.command().addAll(List.of(arguments));
+        return run(gpg);
+    }
+
+    private String run(ProcessBuilder command) throws Exception {
+        Path log = gnupg.resolveSibling("gpg.log");
+        Process process = command.redirectErrorStream(true).redirectOutput(log.toFile()).start();
+        try {
+            assertThat(process.waitFor(1, TimeUnit.MINUTES)).isTrue();
+            assertThat(process.exitValue()).as(Files.readString(log)).isZero();
+            return Files.readString(log);
+        } finally {
+            process.destroyForcibly();
+        }
+    }
+
+    String url() {
+        return "http://127.0.0.1:" + server.getAddress().getPort();
+    }
+
+    Path file(String path) {
+        return root.resolve(path);
+    }
+
+    /** An exported key: {@code NAME.gpg} or {@code NAME.asc}. */
+    Path key(String file) {
+        return gnupg.resolveSibling(file);
+    }
+
+    /**
+     * Adds a package as {@code pool/SUITE/NAME.deb}.
+     *
+     * @param fields further lines of its entry
+     * @param files contents by name
+     */
+    void add(String suite, String name, String version, String fields, Map<String, String> files)
+            throws IOException {
+        String path = "pool/%s/%s.deb".formatted(suite, name);
+        Files.createDirectories(file("pool/" + suite));
+        Map<String, byte[]> contents = new HashMap<>();
+        files.forEach((file, text) -> contents.put(file, text.getBytes(US_ASCII)));
+        contents.put("usr/share/doc/" + name + "/copyright", name.getBytes(US_ASCII));
+        Path deb = DebFile.write(file(path), "", contents);
+        String entry =
+                "Package: %s\nVersion: %s\n%sDescription: one\n two\nFilename: %s\nSize: %d\nSHA256: %s\n\n"
+                        .formatted(name, version, fields, path, Files.size(deb), sum(deb));
+        indexes.merge(suite, entry, String::concat);
+    }
+
+    private static String sum(Path file) throws IOException {
+        return Digest.of(Files.readAllBytes(file)).substring("sha256:".length());
+    }
+
+    /**
+     * Writes a suite's indexes.
+     *
+     * @param fields further lines of its {@code InRelease}
+     * @param options for GnuPG
+     */
+    void sign(String suite, String key, String fields, String... options) throws Exception {
+        Path folder = file("dists/" + suite);
+        Path index =
+                Files.createDirectories(folder.resolve("main/binary-amd64")).resolve("Packages.xz");
+        try (OutputStream out =
+                new XZOutputStream(Files.newOutputStream(index), new LZMA2Options(0))) {
+            out.write(indexes.getOrDefault(suite, "").getBytes(US_ASCII));
+        }
+        // A signature leaves out the trailing space, and the armor escapes the leading dash.
+        Files.writeString(
+                folder.resolve("Release"),
+                "Codename: %s \n-Dash: yes\nAcquire-By-Hash: yes\n%sSHA256:\n %s %d %s\n"
+                        .formatted(
+                                suite,
+                                fields,
+                                sum(index),
+                                Files.size(index),
+                                folder.relativize(index)));
+        ProcessBuilder gpg =
+                new ProcessBuilder("gpg", "--homedir", gnupg.toString(), "--batch", "--yes");
+        gpg.command().addAll(List.of(options));
+        gpg.command()
+                .addAll(
+                        List.of(
+                                "-u",
+                                "<" + key + "@test>",
+                                "-o",
+                                "InRelease",
+                                "--clearsign",
+                                "Release"));
+        run(gpg.directory(folder.toFile()));
+    }
+
+    void stop() throws Exception {
+        server.stop(0);
+        run(new ProcessBuilder("gpgconf", "--homedir", gnupg.toString(), "--kill", "gpg-agent"));
+    }
+}
