@@ -6,6 +6,7 @@ import org.jspecify.annotations.NullMarked;
 module io.queztl.cli {
     requires io.queztl.linux;
     requires io.queztl.images;
+    requires io.queztl.gpu;
     requires io.queztl.devices;
     requires io.queztl.vmm;
     requires io.queztl.base;

@@ -20,6 +20,7 @@ import io.queztl.cli.migration.MigrateCommand;
 import io.queztl.cli.resource.DistroCommands;
 import io.queztl.cli.resource.KernelCommands;
 import io.queztl.cli.resource.NetworkCommands;
+import io.queztl.cli.resource.OfflineCommands;
 import io.queztl.cli.resource.VolumeCommands;
 import io.queztl.cli.run.ForegroundRun;
 import io.queztl.cli.run.PoolCommand;
@@ -144,6 +145,7 @@ public final class Cli extends CommandGroup {
                     ImageStoreCommands.addTo(
                             new CommandLine(new ImageCommand(home, io)), io, new LocalNode(home));
             case "distro" -> DistroCommands.line(io, home);
+            case "offline" -> OfflineCommands.line(io, home);
             case "kernel" -> KernelCommands.line(io, home);
             case "network" -> NetworkCommands.line(io, Nodes.of(home));
             case "volume" -> VolumeCommands.line(io, Nodes.of(home));

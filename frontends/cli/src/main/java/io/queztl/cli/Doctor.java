@@ -6,23 +6,22 @@ import io.queztl.base.files.CacheFolder;
 import io.queztl.base.files.DataFolder;
 import io.queztl.base.files.Home;
 import io.queztl.base.files.RuntimeFolder;
-import io.queztl.base.process.HostProgram;
 import io.queztl.base.process.HostSupport;
 import io.queztl.devices.vfio.HostPci;
-import io.queztl.guests.debian.DebianHost;
-import io.queztl.guests.stock.StockGuest;
 import io.queztl.runner.cpu.AcceleratorPolicy;
 import io.queztl.runner.cpu.HostKvm;
 import io.queztl.runner.cpu.SelectedAccelerator;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 
 /** Checks what VMs need from this host. */
 public final class Doctor {
     private static final long LITTLE_ROOM = 2L << 30;
+    private static final Duration LIMIT = Duration.ofSeconds(45);
 
     private final Home home;
     private final List<Finding> findings = new ArrayList<>();
@@ -60,8 +59,7 @@ public final class Doctor {
         doctor.folders();
         doctor.nativeMode();
         doctor.kvm();
-        doctor.apt();
-        doctor.debian();
+        doctor.findings.addAll(GuestChecks.run(home, LIMIT));
         doctor.findings.addAll(IommuFindings.of(HostPci.ofHost()));
         return List.copyOf(doctor.findings);
     }
@@ -130,48 +128,5 @@ public final class Doctor {
         } catch (CommandException e) {
             add(State.BAD, "accelerator", String.valueOf(e.getMessage()).replaceFirst("[.]$", ""));
         }
-    }
-
-    private void apt() {
-        boolean there = isInstalled("apt-get");
-        if (!there && hasStockKernel()) {
-            add(State.GOOD, "stock kernel", "installed");
-            return;
-        }
-        add(
-                there ? State.GOOD : State.LACKING,
-                "stock kernel",
-                there
-                        ? "available through this host's apt"
-                        : "apt-get is missing, so it cannot be downloaded; name a kernel with --kernel");
-    }
-
-    private boolean hasStockKernel() {
-        try {
-            return StockGuest.identity(CacheFolder.of(home), StockGuest.Flavour.CLOUD) != null;
-        } catch (CommandException e) {
-            return false; // the check of the folders has reported it
-        }
-    }
-
-    private void debian() {
-        if (!isInstalled("apt-get")) {
-            add(State.LACKING, "run debian", "apt-get is missing, so it cannot be built");
-            return;
-        }
-        if (DebianHost.problem() instanceof String problem) {
-            add(State.LACKING, "run debian", problem);
-            return;
-        }
-        boolean root = "root".equals(System.getProperty("user.name"));
-        boolean maps = root || isInstalled("newuidmap");
-        add(
-                maps ? State.GOOD : State.LACKING,
-                "run debian",
-                maps ? "it can be built here" : "it needs the package uidmap, or root");
-    }
-
-    private boolean isInstalled(String program) {
-        return HostProgram.find(program, home) != null;
     }
 }

@@ -52,6 +52,7 @@ public final class CommandList {
               image     pull and list OCI images; create, convert and check disks
               distro    list and download the distributions of 'run --distro'
               kernel    build and manage guest kernels
+              offline   export kernels and firmware for a host without a network
               network   manage networks between VMs
               volume    manage volumes: folders that outlive their VMs
               web       print the address of the web console
