@@ -209,5 +209,10 @@
         </plugins>
       </build>
     </profile>
+    <profile>
+      <!-- The optional artifact with the stock kernel, whose build downloads it. -->
+      <id>stock</id>
+      <modules><module>frontends/stock</module></modules>
+    </profile>
   </profiles>
 </project>

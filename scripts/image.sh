@@ -73,20 +73,13 @@ add_system() {
     chmod 1777 "$root/tmp" "$root/var/lib/queztl"
 }
 
-# Adds the package and the stock kernel, which a first run of the package downloads.
+# Adds the package, which has the stock kernel.
 add_queztl() {
     local package
     package=$(scripts/package.sh --folder)
     cp -R "$package" "$root/$installed"
     rm -r "${root:?}/$installed/share"
     ln -s ../lib/queztl/queztl "$root/usr/bin/queztl"
-    say "fetching the guest kernel, and booting it ..."
-    local cache
-    cache=$downloads/cache-$(cksum <"${QUEZTL_APT_SOURCES:-/dev/null}" | cut -d ' ' -f 1)
-    quietly env -u QUEZTL_STOCK_DIR -u QUEZTL_DEMO_NODE QUEZTL_AOT=off "XDG_CACHE_HOME=$cache" \
-        "XDG_DATA_HOME=$work/data" "$package/queztl" run --exec true
-    mkdir "$root/$installed/stock"
-    cp -R "$(dirname "$cache"/queztl/debian*/stock.properties)" "$root/$installed/stock/debian"
     chmod -R u+w,a+rX "$root/$installed"
     # The JVM accepts an AOT cache only if the jars' times are those of its training run.
     find "$root/$installed" -exec touch -h -d "@$time" {} +
@@ -94,7 +87,7 @@ add_queztl() {
 
 environment=(
     PATH=/usr/bin:/usr/sbin LANG=C.UTF-8 HOME=/var/lib/queztl XDG_DATA_HOME=/var/lib/queztl/data
-    XDG_CACHE_HOME=/var/lib/queztl/cache XDG_RUNTIME_DIR=/tmp "QUEZTL_STOCK_DIR=/$installed/stock"
+    XDG_CACHE_HOME=/var/lib/queztl/cache XDG_RUNTIME_DIR=/tmp
 )
 
 # The cache names the jars by their paths, so the training runs inside the image's files. It holds

@@ -1,7 +1,7 @@
 #!/bin/sh
-# Builds the packages for users without a checkout: an archive with its own Java and, if dpkg-deb is
-# available, an equivalent Debian package. Both go to target/package. --archive builds only the
-# archive, and --folder only its content.
+# Builds the packages for users without a checkout: an archive with its own Java and the stock kernel
+# and, if dpkg-deb is available, an equivalent Debian package. Both go to target/package. --archive
+# builds only the archive, and --folder only its content.
 set -eu
 cd "$(dirname "$0")/.."
 . scripts/jdk.sh
@@ -35,6 +35,8 @@ cp scripts/jdk.sh scripts/environment.sh "$home/scripts/"
     -m io.queztl.cli/io.queztl.cli.ManualPages "$home/share"
 "$home/runtime/bin/java" -XX:+UseSerialGC --module-path "$home/dist" \
     -m io.queztl.cli/io.queztl.cli.BundledLicenses "$home/dist" "$home/licenses"
+echo "queztl: adding the stock kernel ..." >&2
+QUEZTL_AOT=off "$home/queztl" offline export "$home/stock" kernel >/dev/null
 if [ "${1:-}" = --folder ]; then
     echo "$home"
     exit 0
@@ -58,6 +60,7 @@ gzip -9n <CHANGELOG.md >"$doc/changelog.gz"
 {
     echo "Copyright the Queztl authors. The licence's text is in /usr/share/common-licenses/Apache-2.0."
     echo "The licences of the bundled libraries are in /usr/share/doc/queztl/licenses."
+    echo "The sources of Linux and BusyBox are named in /usr/lib/queztl/stock/SOURCES.txt."
     echo
     cat licenses/README.md
 } >"$doc/copyright"

@@ -41,6 +41,7 @@ record OwnJars(List<Path> runner, List<Path> daemon, @Nullable Path hotspot) {
                     "io.queztl.dsm.NodePlan",
                     "io.queztl.machine.cpu.Accelerator",
                     "io.queztl.linux.LinuxException",
+                    "io.queztl.stock.StockFiles",
                     "org.jspecify.annotations.Nullable",
                     "tools.jackson.core.JsonParser",
                     "org.apache.commons.compress.archivers.ArchiveEntry",
