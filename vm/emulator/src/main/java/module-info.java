@@ -13,4 +13,5 @@ module io.queztl.emulator {
     exports io.queztl.emulator.cpu;
     exports io.queztl.emulator.decode;
     exports io.queztl.emulator.instrumentation;
+    exports io.queztl.emulator.jvm;
 }

@@ -1,5 +1,6 @@
 package io.queztl.runner.cpu;
 
+import io.queztl.emulator.jvm.JavaHeap;
 import io.queztl.linux.ProcessTree;
 import java.io.IOException;
 import java.time.Duration;
@@ -20,12 +21,6 @@ public final class IdleMemory {
 
     /** How much the heap must have grown to justify pausing an idle guest briefly. */
     private static final long WORTH_BYTES = 8 << 20;
-
-    /** The young generation's size for an idle guest; the launcher sets more for a boot. */
-    private static final long YOUNG_BYTES = 2 << 20;
-
-    /** The percentage of the old generation that may be free; the launcher sets more for a boot. */
-    private static final long FREE_PERCENT = 2;
 
     /** How much the heap may grow between two full collections, or by its size if that is more. */
     private static final long GROWTH_BYTES = 128 << 20;
@@ -62,7 +57,7 @@ public final class IdleMemory {
     /** Releases memory now, unconditionally, for a guest that will be idle. */
     public static void release(Runnable dropCaches, Trim guest) throws InterruptedException {
         dropCaches.run();
-        collectAndShrink();
+        JavaHeap.collectAndShrink();
         guest.run();
     }
 
@@ -106,40 +101,5 @@ public final class IdleMemory {
         } catch (IOException e) {
             return Duration.ZERO;
         }
-    }
-
-    /**
-     * A full collection resizes both generations. The young one never shrinks below its initial
-     * size, unless that is changed meanwhile through WhiteBox, the JVM's test interface, which the
-     * launcher enables.
-     */
-    private static void collectAndShrink() {
-        try {
-            Class<?> c = Class.forName("jdk.test.whitebox.WhiteBox", true, null);
-            IdleMemory.class.getModule().addReads(c.getModule());
-            Object jvm = c.getDeclaredConstructor().newInstance();
-            Object size = set(jvm, "SizeT", "NewSize", YOUNG_BYTES);
-            Object least = set(jvm, "Uintx", "MinHeapFreeRatio", FREE_PERCENT);
-            Object most = set(jvm, "Uintx", "MaxHeapFreeRatio", FREE_PERCENT);
-            // The first collection makes room in the old generation. The young one can shrink only
-            // if all of it moves there.
-            System.gc();
-            System.gc();
-            set(jvm, "Uintx", "MaxHeapFreeRatio", most);
-            set(jvm, "Uintx", "MinHeapFreeRatio", least);
-            set(jvm, "SizeT", "NewSize", size);
-        } catch (ReflectiveOperationException | LinkageError e) {
-            // Another JVM, or no WhiteBox: the collection alone still helps.
-            System.gc();
-        }
-    }
-
-    /** Sets a JVM option, and returns its previous value. */
-    private static Object set(Object jvm, String type, String option, Object value)
-            throws ReflectiveOperationException {
-        Class<?> c = jvm.getClass();
-        Object before = c.getMethod("get" + type + "VMFlag", String.class).invoke(jvm, option);
-        c.getMethod("set" + type + "VMFlag", String.class, long.class).invoke(jvm, option, value);
-        return before;
     }
 }

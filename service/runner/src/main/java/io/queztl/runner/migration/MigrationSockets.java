@@ -9,7 +9,7 @@ import io.queztl.base.ErrorCode;
 import io.queztl.base.tls.Identity;
 import io.queztl.base.tls.MutualTls;
 import io.queztl.base.tls.TlsConnection;
-import io.queztl.emulator.CipherIntrinsics;
+import io.queztl.emulator.jvm.CipherIntrinsics;
 import io.queztl.vmm.migration.MigrationConnection;
 import java.io.IOException;
 import java.net.InetAddress;

@@ -17,7 +17,7 @@ import io.queztl.dsm.DistributedAccelerator;
 import io.queztl.dsm.NodePlan;
 import io.queztl.dsm.transport.UcxWire;
 import io.queztl.dsm.transport.Wire;
-import io.queztl.emulator.CipherIntrinsics;
+import io.queztl.emulator.jvm.CipherIntrinsics;
 import io.queztl.machine.cpu.Accelerator;
 import io.queztl.machine.cpu.VmParameters;
 import io.queztl.runner.lending.Lending;

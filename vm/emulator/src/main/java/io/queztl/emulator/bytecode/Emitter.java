@@ -10,6 +10,7 @@ import io.queztl.emulator.cpu.Cpu;
 import io.queztl.emulator.cpu.Flags;
 import io.queztl.emulator.decode.Insn;
 import io.queztl.emulator.decode.Operand;
+import io.queztl.emulator.jvm.HotSpot;
 import io.queztl.emulator.mmu.Mmu;
 import io.queztl.emulator.mmu.RawMemory;
 import io.queztl.emulator.ops.Semantics;

@@ -6,6 +6,7 @@ import static java.lang.constant.ConstantDescs.CD_long;
 import static java.lang.constant.ConstantDescs.CD_short;
 import static java.lang.constant.ConstantDescs.CD_void;
 
+import io.queztl.emulator.jvm.HotSpot;
 import io.queztl.emulator.mmu.Mmu;
 import java.lang.classfile.CodeBuilder;
 import java.lang.constant.ClassDesc;

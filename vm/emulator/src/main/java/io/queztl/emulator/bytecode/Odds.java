@@ -1,5 +1,6 @@
 package io.queztl.emulator.bytecode;
 
+import io.queztl.emulator.jvm.HotSpot;
 import java.lang.reflect.Method;
 import java.util.concurrent.locks.LockSupport;
 

@@ -6,6 +6,7 @@ import io.queztl.emulator.cpu.GuestException;
 import io.queztl.emulator.decode.Insn;
 import io.queztl.emulator.instrumentation.Instrumentation;
 import io.queztl.emulator.instrumentation.InvalidationReason;
+import io.queztl.emulator.jvm.HotSpot;
 import io.queztl.emulator.mmu.Mmu;
 import io.queztl.emulator.mmu.TranslatedAccess;
 import java.lang.reflect.Method;

@@ -5,6 +5,7 @@ import static java.lang.constant.ConstantDescs.MTD_void;
 
 import io.queztl.emulator.cpu.Cpu;
 import io.queztl.emulator.decode.Insn;
+import io.queztl.emulator.jvm.HotSpot;
 import io.queztl.machine.memory.GuestMemory;
 import java.lang.classfile.Attributes;
 import java.lang.classfile.ClassFile;

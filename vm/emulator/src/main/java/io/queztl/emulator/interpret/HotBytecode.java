@@ -1,7 +1,6 @@
 package io.queztl.emulator.interpret;
 
 import io.queztl.emulator.ExecutionMode;
-import io.queztl.emulator.bytecode.HotSpot;
 import io.queztl.emulator.bytecode.Part;
 import io.queztl.emulator.bytecode.Region;
 import io.queztl.emulator.bytecode.RegionCompiler;
@@ -10,6 +9,7 @@ import io.queztl.emulator.cpu.Cpu;
 import io.queztl.emulator.cpu.Shared;
 import io.queztl.emulator.instrumentation.InvalidationReason;
 import io.queztl.emulator.instrumentation.Translation;
+import io.queztl.emulator.jvm.HotSpot;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Arrays;

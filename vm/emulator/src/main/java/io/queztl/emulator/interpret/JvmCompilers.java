@@ -1,7 +1,7 @@
 package io.queztl.emulator.interpret;
 
-import io.queztl.emulator.bytecode.HotSpot;
 import io.queztl.emulator.cpu.Cpu;
+import io.queztl.emulator.jvm.HotSpot;
 import java.lang.reflect.Method;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicBoolean;

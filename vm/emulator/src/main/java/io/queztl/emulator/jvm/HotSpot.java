@@ -1,4 +1,4 @@
-package io.queztl.emulator.bytecode;
+package io.queztl.emulator.jvm;
 
 import java.lang.invoke.MethodHandle;
 import java.lang.invoke.MethodHandles;
@@ -39,11 +39,12 @@ public final class HotSpot {
     /**
      * True if generated code may use the JVM's own class for access to memory: each call of the one
      * that is open to all is three methods for C2 to inline, and it does not inline without limit.
+     * Such code accesses arrays by their offsets.
      */
-    static final boolean INTERNALS = export();
+    public static final boolean INTERNALS = ArrayLayout.LONG_BASE != 0 && export();
 
     /** True if the JVM verifies classes, which then need stack maps. */
-    static final boolean VERIFIES = verifies();
+    public static final boolean VERIFIES = verifies();
 
     private HotSpot() {}
 
@@ -84,10 +85,8 @@ public final class HotSpot {
 
     private static @Nullable MethodHandle bind(String name, MethodType type) {
         try {
-            Class<?> c = Class.forName("jdk.test.whitebox.WhiteBox", true, null);
-            HotSpot.class.getModule().addReads(c.getModule());
-            Object w = c.getDeclaredConstructor().newInstance();
-            return MethodHandles.publicLookup().findVirtual(c, name, type).bindTo(w);
+            Object jvm = WhiteBoxApi.open();
+            return MethodHandles.publicLookup().findVirtual(jvm.getClass(), name, type).bindTo(jvm);
         } catch (ReflectiveOperationException | LinkageError e) {
             return null;
         }

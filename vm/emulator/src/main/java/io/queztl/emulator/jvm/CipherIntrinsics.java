@@ -1,6 +1,5 @@
-package io.queztl.emulator;
+package io.queztl.emulator.jvm;
 
-import io.queztl.emulator.bytecode.HotSpot;
 import io.queztl.emulator.interpret.JvmCompilers;
 import java.lang.reflect.Method;
 import java.security.GeneralSecurityException;
@@ -14,7 +13,7 @@ import javax.crypto.spec.SecretKeySpec;
 /**
  * Makes AES-GCM fast from the first TLS record on. Only code of C2 uses the CPU's AES instructions,
  * and by its own counters C2 starts after tens of megabytes, which is most of a small guest's
- * migration. The class is in this module because the module controls HotSpot's compilers.
+ * migration.
  */
 public final class CipherIntrinsics {
     private static final AtomicBoolean REQUESTED = new AtomicBoolean();
@@ -37,7 +36,6 @@ public final class CipherIntrinsics {
 
     /** Has C2 compile the callers of the intrinsics in the background. */
     public static void compile() {
-
         if (!HotSpot.available() || !REQUESTED.compareAndSet(false, true)) {
             return;
         }
@@ -49,19 +47,34 @@ public final class CipherIntrinsics {
                     new SecretKeySpec(new byte[16], "AES"),
                     new GCMParameterSpec(128, new byte[12]));
             byte[] _ = cipher.doFinal(new byte[(16 << 10) + 1]);
-            List<Method> callers = new ArrayList<>();
-            callers.addAll(find("GaloisCounterMode", "implGCMCrypt"));
-            callers.addAll(find("CounterMode", "crypt"));
-            callers.addAll(find("GHASH", "update"));
-            callers.addAll(find("AESCrypt", "encryptBlock"));
+            List<Method> callers = callers();
             JvmCompilers.optimize(callers);
             compiled = callers;
-        } catch (GeneralSecurityException | ClassNotFoundException e) {
+        } catch (GeneralSecurityException | ReflectiveOperationException e) {
             JvmCompilers.all(); // a JDK with other internals compiles them once they are hot
         }
     }
 
-    private static List<Method> find(String owner, String name) throws ClassNotFoundException {
+    /**
+     * Returns the methods that call the intrinsics.
+     *
+     * @throws ReflectiveOperationException if this JDK lacks one of them
+     */
+    static List<Method> callers() throws ReflectiveOperationException {
+        List<Method> callers = new ArrayList<>();
+        callers.addAll(find("GaloisCounterMode", "implGCMCrypt"));
+        callers.addAll(find("CounterMode", "crypt"));
+        callers.addAll(find("GHASH", "update"));
+        try {
+            callers.addAll(find("AESCrypt", "encryptBlock"));
+        } catch (ClassNotFoundException e) {
+            callers.addAll(find("AES_Crypt", "encryptBlock")); // its name since JDK-8326609
+        }
+        return callers;
+    }
+
+    private static List<Method> find(String owner, String name)
+            throws ReflectiveOperationException {
         List<Method> found = new ArrayList<>();
         for (Method method :
                 Class.forName("com.sun.crypto.provider." + owner).getDeclaredMethods()) {
@@ -70,6 +83,9 @@ public final class CipherIntrinsics {
                     && method.getParameterTypes()[0] == byte[].class) {
                 found.add(method);
             }
+        }
+        if (found.isEmpty()) {
+            throw new NoSuchMethodException(owner + "." + name);
         }
         return found;
     }
