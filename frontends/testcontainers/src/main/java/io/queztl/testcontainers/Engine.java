@@ -77,6 +77,8 @@ final class Engine {
         command.add(java.resolve("bin/java").toString());
         command.addAll(
                 List.of(
+                        // A later JDK may lack the option for Unsafe.
+                        "-XX:+IgnoreUnrecognizedVMOptions",
                         "-XX:+UseSerialGC",
                         "-Xms80m",
                         "-Xmn64m",

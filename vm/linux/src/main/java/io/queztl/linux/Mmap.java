@@ -49,6 +49,13 @@ public final class Mmap {
         return (int) LibcFunction.ofInt("getpagesize").call();
     }
 
+    /**
+     * All memory of this process, in which an offset is an address. Nothing checks its accesses.
+     */
+    public static MemorySegment addressSpace() {
+        return MemorySegment.NULL.reinterpret(Long.MAX_VALUE);
+    }
+
     /** True where these calls exist, which is on Linux. */
     public static boolean available() {
         return System.getProperty("os.name", "").equals("Linux");

@@ -1,5 +1,6 @@
 package io.queztl.store.snapshot;
 
+import io.airlift.compress.v3.zstd.ZstdJavaCompressor;
 import io.airlift.compress.v3.zstd.ZstdOutputStream;
 import io.queztl.vmm.boot.AnyCompression;
 import java.io.BufferedInputStream;
@@ -12,8 +13,9 @@ import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.util.List;
 import java.util.function.ToLongFunction;
+import java.util.zip.GZIPOutputStream;
 
-/** A snapshot as one file: a tar archive, compressed with zstd. */
+/** A snapshot as one file: a tar archive, compressed with zstd, or else with gzip. */
 public final class SnapshotArchive {
     private static final String FIRST = "snapshot.json";
     private static final int BUFFER = 1 << 18;
@@ -26,7 +28,7 @@ public final class SnapshotArchive {
         try (var all = Files.list(folder)) {
             files = all.filter(file -> !file.endsWith(FIRST)).sorted().toList();
         }
-        try (OutputStream out = new BufferedOutputStream(new ZstdOutputStream(to), BUFFER)) {
+        try (OutputStream out = new BufferedOutputStream(compress(to), BUFFER)) {
             ArchiveWriter archive = new ArchiveWriter(out);
             archive.add(folder.resolve(FIRST));
             for (Path file : files) {
@@ -34,6 +36,16 @@ public final class SnapshotArchive {
             }
             archive.end();
         }
+    }
+
+    /** The library's zstd needs {@code sun.misc.Unsafe}, which a JVM may deny or lack. */
+    private static OutputStream compress(OutputStream to) throws IOException {
+        try {
+            int _ = new ZstdJavaCompressor().compress(new byte[1], 0, 1, new byte[128], 0, 128);
+        } catch (UnsupportedOperationException | LinkageError e) {
+            return new GZIPOutputStream(to, BUFFER);
+        }
+        return new ZstdOutputStream(to);
     }
 
     /**

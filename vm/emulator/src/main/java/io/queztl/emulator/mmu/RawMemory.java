@@ -11,6 +11,7 @@ import static java.lang.constant.ConstantDescs.DEFAULT_NAME;
 import static java.lang.constant.ConstantDescs.INIT_NAME;
 import static java.lang.constant.ConstantDescs.MTD_void;
 
+import io.queztl.emulator.jvm.ArrayLayout;
 import java.lang.classfile.ClassBuilder;
 import java.lang.classfile.ClassFile;
 import java.lang.classfile.TypeKind;
@@ -26,26 +27,18 @@ import java.lang.reflect.Field;
  * compile that compilation dominates the run time of a short-lived guest; these are one machine
  * instruction in both HotSpot compilers. The caller must ensure that the address is in guest RAM.
  *
- * <p>The one implementation is generated at run time from {@code sun.misc.Unsafe}, which {@code
- * javac} does not let a program name without a warning.
+ * <p>The usual implementation is generated at run time from {@code sun.misc.Unsafe}, which {@code
+ * javac} does not let a program name without a warning. Where the JVM denies or lacks its memory
+ * access (JEP 471), {@link RawMemoryOfSegment} takes its place.
  */
 public abstract class RawMemory {
-    /** Accesses to this process's own memory. */
-    public static final RawMemory HOST = make();
-
     /** Offset of the first element of an array of longs from the object, in bytes. */
-    static final int ARRAY = arrayOffset();
+    static final int ARRAY = ArrayLayout.LONG_BASE;
 
-    private static int arrayOffset() {
-        try {
-            Class<?> unsafe = Class.forName("sun.misc.Unsafe");
-            return (int) unsafe.getField("ARRAY_LONG_BASE_OFFSET").getLong(null);
-        } catch (ReflectiveOperationException e) {
-            throw new IllegalStateException("access to memory by address", e);
-        }
-    }
+    /** Accesses to this process's own memory. */
+    public static final RawMemory HOST = choose();
 
-    /** For the class made here. */
+    /** For the implementations in this package. */
     RawMemory() {}
 
     /** Reads a byte. */
@@ -75,24 +68,31 @@ public abstract class RawMemory {
     /** Reads an array element at a byte offset from the object, without a bounds check. */
     public abstract long get(long[] array, long offset);
 
-    private static RawMemory make() {
+    private static RawMemory choose() {
+        try {
+            RawMemory memory = generate();
+            // A denied or removed method fails only when it is called.
+            long _ = memory.get(new long[1], ARRAY);
+            return memory;
+        } catch (ReflectiveOperationException | UnsupportedOperationException | LinkageError e) {
+            return RawMemoryOfSegment.create();
+        }
+    }
+
+    private static RawMemory generate() throws ReflectiveOperationException {
+        Field unsafe = Class.forName("sun.misc.Unsafe").getDeclaredField("theUnsafe");
+        unsafe.setAccessible(true);
         byte[] bytes =
                 ClassFile.of()
                         .build(
                                 ClassDesc.of(RawMemory.class.getName() + "OfHost"),
                                 RawMemory::write);
-        try {
-            Field unsafe = Class.forName("sun.misc.Unsafe").getDeclaredField("theUnsafe");
-            unsafe.setAccessible(true);
-            return (RawMemory)
-                    MethodHandles.lookup()
-                            .defineHiddenClassWithClassData(bytes, unsafe.get(null), true)
-                            .lookupClass()
-                            .getDeclaredConstructor()
-                            .newInstance();
-        } catch (ReflectiveOperationException e) {
-            throw new IllegalStateException("access to memory by address", e);
-        }
+        return (RawMemory)
+                MethodHandles.lookup()
+                        .defineHiddenClassWithClassData(bytes, unsafe.get(null), true)
+                        .lookupClass()
+                        .getDeclaredConstructor()
+                        .newInstance();
     }
 
     private static void write(ClassBuilder c) {

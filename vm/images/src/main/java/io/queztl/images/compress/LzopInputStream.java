@@ -76,15 +76,23 @@ public final class LzopInputStream extends BlockInputStream {
         if (stored == size) {
             System.arraycopy(compressed, 0, block, 0, (int) size);
         } else {
-            int n =
-                    new LzoDecompressor()
-                            .decompress(compressed, 0, (int) stored, block, 0, (int) size);
+            int n = decompress((int) stored, (int) size);
             if (n != size) {
                 throw new IOException("lzop block of " + n + " bytes instead of " + size);
             }
         }
         limit = (int) size;
         return true;
+    }
+
+    private int decompress(int stored, int size) throws IOException {
+        try {
+            return new LzoDecompressor().decompress(compressed, 0, stored, block, 0, size);
+        } catch (UnsupportedOperationException | LinkageError e) {
+            throw new IOException(
+                    "LZO needs sun.misc.Unsafe, which this JVM denies or lacks; use another compression",
+                    e);
+        }
     }
 
     private void skipChecksum(int flag) throws IOException {
