@@ -144,7 +144,7 @@ public final class Daemon implements DaemonService {
                 new ClusterHost(
                         node,
                         joined -> {
-                            AotCache.makeForDaemon(home);
+                            AotCache.makeForMember(home);
                             return List.of(part.join(joined));
                         },
                         log::write);
@@ -197,6 +197,7 @@ public final class Daemon implements DaemonService {
                 training.run(socket);
                 return;
             }
+            AotCache.makeForDaemon(home);
             while (!end.await(CHECK_SECONDS, TimeUnit.SECONDS)) {
                 long idle = System.nanoTime() - router.lastNanos();
                 boolean needed =

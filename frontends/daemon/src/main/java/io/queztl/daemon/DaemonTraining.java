@@ -4,6 +4,7 @@ import io.queztl.api.Node;
 import io.queztl.api.cluster.NodeAddress;
 import io.queztl.base.files.DataFolder;
 import io.queztl.base.files.Home;
+import io.queztl.base.process.AotCache;
 import io.queztl.base.process.QueztlProgram;
 import io.queztl.cluster.ClusterHost;
 import io.queztl.node.DaemonClient;
@@ -22,12 +23,14 @@ import java.util.Map;
 import java.util.concurrent.ThreadLocalRandom;
 
 /**
- * The training run for the daemon's AOT cache: a cluster of three nodes in this process, in a
- * temporary folder and on loopback addresses. It runs no VM.
+ * The training run for a daemon's AOT cache, in a temporary folder. For voters it forms a cluster
+ * of three nodes in this process, on loopback addresses. It runs no VM.
  */
 final class DaemonTraining {
     private static final List<String> ROUTES =
             List.of("/v1/cluster", "/v1/vms", "/v1/networks", "/metrics");
+    private static final List<String> DOCKER_ROUTES =
+            List.of("/_ping", "/version", "/info", "/containers/json", "/images/json", "/networks");
 
     /** A file that the JVM's option names; the cache is built only if it exists. */
     private final Path marker = Path.of(System.getProperty(QueztlProgram.TRAINING));
@@ -56,6 +59,16 @@ final class DaemonTraining {
     /** Exercises the running daemon of node 1. */
     void run(Path socket) throws IOException, InterruptedException {
         Node first = new DaemonClient(home(1)).service(Node.class);
+        if (AotCache.trainsVoter()) {
+            inCluster(first, socket);
+        } else {
+            var _ = first.list(true);
+            getAll(socket);
+        }
+        Files.createFile(marker);
+    }
+
+    private void inCluster(Node first, Path socket) throws IOException, InterruptedException {
         first.cluster().init("n1", address(1));
         try (ClusterHost second = new ClusterHost(new LocalNode(home(2)), _ -> List.of(), _ -> {});
                 ClusterHost third =
@@ -71,11 +84,17 @@ final class DaemonTraining {
                                 address(number++),
                                 _ -> {});
             }
-            for (String route : ROUTES) {
-                get(socket, route);
-            }
+            getAll(socket);
         }
-        Files.createFile(marker);
+    }
+
+    private static void getAll(Path socket) throws IOException {
+        for (String route : ROUTES) {
+            get(socket, route);
+        }
+        for (String route : DOCKER_ROUTES) {
+            get(socket.resolveSibling("docker-engine"), route);
+        }
     }
 
     private NodeAddress address(int node) {

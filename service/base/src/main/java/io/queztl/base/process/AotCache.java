@@ -14,6 +14,7 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -27,6 +28,9 @@ public final class AotCache {
 
     /** The system property in which the script names itself. */
     private static final String SCRIPT = "queztl.script";
+
+    /** The system property that names the {@link DaemonKind} of a daemon's training run. */
+    private static final String TRAINED_KIND = "queztl.training.daemon";
 
     private static final String OPTION = "-XX:AOTCache=";
 
@@ -72,7 +76,30 @@ public final class AotCache {
             rm -rf "$folder" "$0.$$"
             """;
 
+    /** The daemon's caches: the JVM rejects a cache of other modules than its own. */
+    private enum DaemonKind {
+        /** For a daemon that does not vote, and so should not load Ratis. */
+        PLAIN(".plain.aot"),
+        /** For voters and the nodes of a demo. */
+        VOTER(".daemon.aot");
+
+        private final String suffix;
+
+        DaemonKind(String suffix) {
+            this.suffix = suffix;
+        }
+
+        private Path beside(String cache) {
+            return Path.of(cache.replaceFirst("[.]aot$", suffix));
+        }
+    }
+
     private AotCache() {}
+
+    /** Whether this process is the training run of the cache for voters. */
+    public static boolean trainsVoter() {
+        return DaemonKind.VOTER.name().equals(System.getProperty(TRAINED_KIND));
+    }
 
     /** Adds the script's cache, if it exists, to the command of another process. */
     static void addTo(List<String> command) {
@@ -94,49 +121,64 @@ public final class AotCache {
     /** Removes the script's caches from a command. */
     static void removeFrom(List<String> command) {
         String file = System.getProperty(FILE);
-        if (file != null && command.removeAll(List.of(OPTION + file, OPTION + ofDaemon(file)))) {
+        if (file != null && command.removeAll(all(file).map(each -> OPTION + each).toList())) {
             command.removeAll(QUIET);
         }
     }
 
-    /**
-     * Gives a daemon's command the daemon's cache, since the JVM rejects one of other modules. That
-     * cache loads Ratis, so only voters and the nodes of a demo get it.
-     */
+    /** Gives a daemon's command the cache for its kind. */
     static void useDaemons(List<String> command, Home home) {
         if (System.getProperty(FILE) instanceof String file && QueztlProgram.isMainModule()) {
             removeFrom(command);
-            if (home.environment().containsKey(DemoNode.VARIABLE)
-                    || Files.exists(DataFolder.of(home).resolve("cluster/raft"))) {
-                addTo(command, ofDaemon(file));
-            }
+            addTo(command, kindOf(home).beside(file));
         }
     }
 
-    private static Path ofDaemon(String file) {
-        return Path.of(file.replaceFirst("[.]aot$", ".daemon.aot"));
+    private static DaemonKind kindOf(Home home) {
+        boolean voter =
+                home.environment().containsKey(DemoNode.VARIABLE)
+                        || Files.exists(DataFolder.of(home).resolve("cluster/raft"));
+        return voter ? DaemonKind.VOTER : DaemonKind.PLAIN;
+    }
+
+    private static Stream<Path> all(String file) {
+        return Stream.of(
+                Path.of(file), DaemonKind.PLAIN.beside(file), DaemonKind.VOTER.beside(file));
     }
 
     /**
-     * Starts the training run of the daemon's cache, unless that exists or is being built. With it,
-     * a member of a cluster starts in less than half the time. Returns at once.
+     * Starts the training run of the cache that this node's next daemon will use, unless that
+     * exists or is being built. With it, a daemon starts in less than half the time. Returns at
+     * once.
      */
     public static void makeForDaemon(Home home) {
+        make(kindOf(home), home);
+    }
+
+    /** Like {@link #makeForDaemon}, for a member of a cluster, which may become a voter. */
+    public static void makeForMember(Home home) {
+        make(DaemonKind.VOTER, home);
+    }
+
+    private static void make(DaemonKind kind, Home home) {
         String file = System.getProperty(FILE);
         try {
             if (file != null
                     && QueztlProgram.isMainModule()
                     && !QueztlProgram.isTraining()
-                    && claim(ofDaemon(file))) {
+                    && claim(kind.beside(file))) {
                 ProcessBuilder builder = QueztlProgram.daemon(home);
+                removeFrom(builder.command());
+                builder.command().add(1, "-D" + TRAINED_KIND + "=" + kind);
+                // In the background, so that the run is no child of the daemon.
                 builder.command()
                         .addAll(
                                 0,
                                 List.of(
                                         "sh",
                                         "-c",
-                                        "sleep %d\n%s".formatted(DELAY_SECONDS, TRAIN),
-                                        ofDaemon(file).toString()));
+                                        "(sleep %d\n%s) &".formatted(DELAY_SECONDS, TRAIN),
+                                        kind.beside(file).toString()));
                 builder.environment()
                         .keySet()
                         .removeIf(name ->
@@ -164,8 +206,7 @@ public final class AotCache {
 
     /** Returns whether a file is a cache of the installation that runs this process. */
     public static boolean isCurrent(Path file) {
-        return System.getProperty(FILE) instanceof String own
-                && (file.equals(Path.of(own)) || file.equals(ofDaemon(own)));
+        return System.getProperty(FILE) instanceof String own && all(own).anyMatch(file::equals);
     }
 
     /** Starts a training run unless the cache exists or is being built. Returns at once. */

@@ -43,6 +43,8 @@ final class ClassPathJvm {
                     "-XX:-DontCompileHugeMethods",
                     "-XX:AsyncDeflationInterval=10000",
                     "-XX:ArchiveRelocationMode=0",
+                    "-XX:-AOTAdapterCaching",
+                    "-XX:-AOTStubCaching",
                     "-XX:-BytecodeVerificationRemote",
                     "-XX:MaxInlineSize=80",
                     "-XX:-ClipInlining");
@@ -91,7 +93,7 @@ final class ClassPathJvm {
                 options.add("-XX:CompilerDirectivesFile=" + directives);
             }
         }
-        key = JarCache.fingerprint(java() + " " + Runtime.version(), files);
+        key = JarCache.fingerprint(java() + " " + Runtime.version() + " " + OPTIONS, files);
     }
 
     /** Returns the JVM for this program's jars. */
@@ -127,7 +129,7 @@ final class ClassPathJvm {
         return System.getProperty("java.home") + "/bin/java";
     }
 
-    /** Identifies the JVM and the jars, to which an AOT cache belongs. */
+    /** Identifies the JVM, its options and the jars, to which an AOT cache belongs. */
     String key() {
         return key;
     }

@@ -121,7 +121,8 @@ final class CacheItems {
     /** A JVM that has mapped a cache is not affected by its deletion. */
     List<Item> aot() throws IOException {
         List<Item> items = new ArrayList<>();
-        for (Path file : Item.entries(AotCache.folder(home), "[0-9a-f]+(\\.daemon)?\\.aot")) {
+        for (Path file :
+                Item.entries(AotCache.folder(home), "[0-9a-f]+(\\.daemon|\\.plain)?\\.aot")) {
             items.add(
                     new Item(
                             Category.AOT,

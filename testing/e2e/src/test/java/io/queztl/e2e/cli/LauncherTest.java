@@ -194,6 +194,24 @@ class LauncherTest {
         assertThat(run("ps").option("word -Dqueztl.aot=")).contains("/" + key(there) + ".aot");
     }
 
+    @Test
+    void everyKindOfProcess_usesItsAotCache_withoutMachineCode() throws Exception {
+        environment.remove("QUEZTL_AOT");
+        String option = "word -XX:AOTCache=";
+        String key = run("ps").option("word -Dqueztl.aot=").replaceAll(".*=|[.]aot$", "");
+        for (String suffix : List.of(".aot", ".plain.aot", ".daemon.aot")) {
+            Files.writeString(Path.of(key + suffix), "cache");
+        }
+        assertThat(run("ps").lines())
+                .contains(
+                        option + key + ".aot",
+                        "word -XX:-AOTAdapterCaching",
+                        "word -XX:-AOTStubCaching");
+        assertThat(run("daemon").lines()).contains(option + key + ".plain.aot");
+        Files.createDirectories(folder.resolve("home/.local/share/queztl/cluster/raft"));
+        assertThat(run("daemon").lines()).contains(option + key + ".daemon.aot");
+    }
+
     private static String key(String configuration) {
         return configuration.replaceFirst(".*/([0-9]+)\\..*", "$1");
     }
