@@ -3,6 +3,7 @@ package io.queztl.api.control;
 import io.queztl.base.CommandException;
 import io.queztl.base.DebugLog;
 import io.queztl.base.files.RuntimeFolder;
+import io.queztl.base.json.FormatVersion;
 import io.queztl.base.json.JsonObject;
 import java.io.IOException;
 import java.nio.channels.ClosedChannelException;
@@ -147,6 +148,9 @@ public final class ControlServer implements AutoCloseable {
 
     private void dispatch(JsonObject request, ControlConnection connection)
             throws ControlException, IOException, InterruptedException {
+        if (FormatVersion.refusal(request.members()) instanceof String refusal) {
+            throw new ControlException("the request %s.".formatted(refusal));
+        }
         String command;
         JsonObject arguments;
         try {

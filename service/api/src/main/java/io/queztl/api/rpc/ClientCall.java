@@ -5,6 +5,7 @@ import io.queztl.api.control.Follower;
 import io.queztl.api.control.VmStream;
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
+import io.queztl.base.json.FormatVersion;
 import io.queztl.base.json.RecordJson;
 import java.io.IOException;
 import java.io.InterruptedIOException;
@@ -79,20 +80,21 @@ final class ClientCall {
         }
     }
 
-    private Map<String, Object> request(Class<?> service) {
+    private Map<String, @Nullable Object> request(Class<?> service) {
         List<@Nullable Object> values = new ArrayList<>();
         Type[] types = method.getGenericParameterTypes();
         for (int i = 0; i < arguments.length; i++) {
             boolean local = arguments[i] instanceof Consumer || arguments[i] instanceof Follower;
             values.add(local ? null : json.write(arguments[i], types[i]));
         }
-        return Map.of(
-                "service",
-                service.getSimpleName(),
-                "method",
-                method.getName(),
-                "arguments",
-                values);
+        return FormatVersion.first(
+                Map.of(
+                        "service",
+                        service.getSimpleName(),
+                        "method",
+                        method.getName(),
+                        "arguments",
+                        values));
     }
 
     @SuppressWarnings("unchecked") // the value is read as the consumer's declared type

@@ -6,6 +6,7 @@ import io.queztl.api.control.VmStream;
 import io.queztl.base.CommandException;
 import io.queztl.base.DebugLog;
 import io.queztl.base.ErrorCode;
+import io.queztl.base.json.FormatVersion;
 import io.queztl.base.json.RecordJson;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -78,6 +79,11 @@ final class ServerCall {
 
     private void invoke(Map<?, ?> request, Function<String, RpcServer.Service> services)
             throws Exception {
+        if (FormatVersion.refusal(request) instanceof String refusal) {
+            throw new CommandException(
+                    ErrorCode.UNAVAILABLE,
+                    "the daemon refuses the call: it %s.".formatted(refusal));
+        }
         RpcServer.Service service = services.apply(String.valueOf(request.get("service")));
         Method method = method(service.type(), String.valueOf(request.get("method")));
         @Nullable Object[] arguments =

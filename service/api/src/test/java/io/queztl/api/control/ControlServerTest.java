@@ -93,6 +93,19 @@ class ControlServerTest {
     }
 
     @Test
+    void requestOfANewerVersion_isRefused() throws Exception {
+        String request = "{\"version\":%d,\"command\":\"echo\",\"arguments\":{\"text\":\"x\"}}";
+        try (ControlServer server = echoServer("a");
+                ControlClient client = ControlClient.connect(folder, server.name())) {
+            ControlConnection connection = client.connection();
+            connection.writeLine(request.formatted(2));
+            assertThat(connection.readLine()).contains("\"error\"", "has version 2");
+            connection.writeLine(request.formatted(1));
+            assertThat(connection.readLine()).contains("\"result\"");
+        }
+    }
+
+    @Test
     void folderAndSocket_arePrivate() throws Exception {
         try (ControlServer server = echoServer("a")) {
             assertThat(server.name()).isEqualTo("a");

@@ -7,6 +7,7 @@ import io.queztl.base.files.DataFolder;
 import io.queztl.base.files.FolderWriter;
 import io.queztl.base.files.Home;
 import io.queztl.base.files.WorkFolder;
+import io.queztl.base.json.FormatVersion;
 import io.queztl.guests.stock.StockModules;
 import io.queztl.linux.DurableFiles;
 import io.queztl.linux.LinuxException;
@@ -106,6 +107,11 @@ public final class KernelStore {
     public OwnKernel get(String name) {
         OwnKernel found = name.matches(NAME) ? OwnKernel.read(root.resolve(name)) : null;
         if (found == null && damaged().contains(name)) {
+            if (FormatVersion.refusal(OwnKernel.metadata(root.resolve(name)))
+                    instanceof String refusal) {
+                throw new CommandException(
+                        ErrorCode.BAD_KERNEL, "kernel '%s' %s.".formatted(name, refusal));
+            }
             throw new CommandException(
                     ErrorCode.BAD_KERNEL,
                     ("kernel '%s' is damaged; build it again, or delete it with 'queztl kernel rm"
@@ -143,7 +149,7 @@ public final class KernelStore {
         if (name.equals(STOCK)) {
             return null;
         }
-        if (requested == null && !knows(name)) {
+        if (requested == null && !knows(name) && !damaged().contains(name)) {
             throw new CommandException(
                     ErrorCode.BAD_KERNEL,
                     "the default kernel '%s' no longer exists; run 'queztl kernel use stock' to"

@@ -1,6 +1,7 @@
 package io.queztl.guests.kernel;
 
 import io.queztl.base.files.FileIdentity;
+import io.queztl.base.json.FormatVersion;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
@@ -67,6 +68,7 @@ public record OwnKernel(String name, Path folder, String release, String made) {
     /** Writes its metadata. */
     void write() throws IOException {
         Properties p = new Properties();
+        p.setProperty(FormatVersion.MEMBER, Integer.toString(FormatVersion.FIRST));
         p.setProperty("release", release);
         p.setProperty("made", made);
         try (OutputStream out = Files.newOutputStream(folder.resolve(PROPERTIES))) {
@@ -74,15 +76,24 @@ public record OwnKernel(String name, Path folder, String release, String made) {
         }
     }
 
-    /** Reads the kernel in a folder; returns null if it is missing or damaged. */
-    static @Nullable OwnKernel read(Path folder) {
+    /** Reads the metadata in a folder; it is empty if it is missing or damaged. */
+    static Properties metadata(Path folder) {
         Properties p = new Properties();
         try (InputStream in = Files.newInputStream(folder.resolve(PROPERTIES))) {
             p.load(in);
         } catch (IOException | IllegalArgumentException e) {
-            return null;
+            p.clear();
         }
+        return p;
+    }
+
+    /**
+     * Reads the kernel in a folder; returns null if it is missing, damaged or of a newer version.
+     */
+    static @Nullable OwnKernel read(Path folder) {
+        Properties p = metadata(folder);
         if (!p.containsKey("release")
+                || FormatVersion.refusal(p) != null
                 || !Files.isRegularFile(folder.resolve(KERNEL))
                 || folder.resolve(KERNEL).toFile().length() == 0) {
             return null;

@@ -2,6 +2,7 @@ package io.queztl.store.vm;
 
 import io.queztl.base.files.Home;
 import io.queztl.base.files.RuntimeFolder;
+import io.queztl.base.json.FormatVersion;
 import io.queztl.base.json.Json;
 import io.queztl.base.json.RecordJson;
 import java.io.IOException;
@@ -60,7 +61,8 @@ public final class Anchors {
             folder.toFile().mkdir();
         }
         Path temporary = folder.resolve(pid + ".new");
-        Files.writeString(temporary, Json.pretty(RecordJson.PLAIN.write(entry)));
+        Files.writeString(
+                temporary, Json.pretty(FormatVersion.first(RecordJson.PLAIN.write(entry))));
         Files.move(temporary, file(pid), StandardCopyOption.ATOMIC_MOVE);
     }
 
@@ -95,6 +97,7 @@ public final class Anchors {
     private static @Nullable Entry read(Path file) {
         try {
             return Json.parse(Files.readString(file)) instanceof Map<?, ?> members
+                            && FormatVersion.refusal(members) == null
                     ? RecordJson.PLAIN.read(Entry.class, members)
                     : null;
         } catch (IOException | Json.SyntaxException | RecordJson.ShapeException e) {

@@ -5,6 +5,7 @@ import io.queztl.api.spec.Guest;
 import io.queztl.api.spec.VmSpec;
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
+import io.queztl.base.json.FormatVersion;
 import io.queztl.base.json.Json;
 import io.queztl.base.json.RecordJson;
 import io.queztl.images.disk.ImageFormat;
@@ -73,7 +74,7 @@ public final class PendingFiles {
             disk.force(true);
             DurableFiles.write(
                     vm.folder().resolve(LIST),
-                    Json.write(RecordJson.PLAIN.write(new Archives(all))));
+                    Json.write(FormatVersion.first(RecordJson.PLAIN.write(new Archives(all)))));
         } catch (IOException e) {
             throw new CommandException(
                     ErrorCode.HOST_FAILURE,
@@ -89,9 +90,13 @@ public final class PendingFiles {
             return List.of();
         }
         try {
-            return Json.parse(Files.readString(list)) instanceof Map<?, ?> members
-                    ? RecordJson.PLAIN.read(Archives.class, members).archives()
-                    : List.of();
+            if (!(Json.parse(Files.readString(list)) instanceof Map<?, ?> members)) {
+                return List.of();
+            }
+            if (FormatVersion.refusal(members) instanceof String refusal) {
+                throw new IOException(list + " " + refusal);
+            }
+            return RecordJson.PLAIN.read(Archives.class, members).archives();
         } catch (Json.SyntaxException | RecordJson.ShapeException e) {
             throw new IOException("%s is damaged".formatted(list), e);
         }

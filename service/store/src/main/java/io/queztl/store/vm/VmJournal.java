@@ -3,6 +3,7 @@ package io.queztl.store.vm;
 import io.queztl.api.VmEvent;
 import io.queztl.api.control.Follower;
 import io.queztl.base.CommandException;
+import io.queztl.base.json.FormatVersion;
 import io.queztl.base.json.Json;
 import io.queztl.base.json.RecordJson;
 import java.io.IOException;
@@ -162,10 +163,14 @@ public final class VmJournal {
         }
     }
 
-    /** Returns the event of a line; null if it is invalid or earlier than {@code from}. */
+    /**
+     * Returns the event of a line; null if it is invalid, of a newer version, or earlier than
+     * {@code from}.
+     */
     private static @Nullable VmEvent parse(String line, Instant from) {
         try {
-            if (!(Json.parse(line) instanceof Map<?, ?> members)) {
+            if (!(Json.parse(line) instanceof Map<?, ?> members)
+                    || FormatVersion.refusal(members) != null) {
                 return null;
             }
             VmEvent event = RecordJson.PLAIN.read(VmEvent.class, members);
