@@ -11,6 +11,7 @@ import java.util.Map;
 import java.util.TreeMap;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The {@link ImageMetadata} of a root disk on RBD, kept in the metadata of that RBD image, so that
@@ -26,6 +27,12 @@ public final class RbdMetadata {
     private static final int MAX_PIECES = 999;
     private static final Pattern HEAD =
             Pattern.compile(VERSION + " ([0-9]{1,3}) (sha256:[0-9a-f]{64})");
+
+    /** The metadata of one image. */
+    @FunctionalInterface
+    interface Values {
+        @Nullable String get(String key) throws IOException;
+    }
 
     private RbdMetadata() {}
 
@@ -49,13 +56,17 @@ public final class RbdMetadata {
 
     /** Reads the files of a disk. */
     public static Map<String, String> read(Ceph ceph, RbdName disk) throws IOException {
-        Matcher head = HEAD.matcher(String.valueOf(ceph.metadata(disk, KEY)));
+        return read(key -> ceph.metadata(disk, key), disk);
+    }
+
+    static Map<String, String> read(Values metadata, RbdName disk) throws IOException {
+        Matcher head = HEAD.matcher(String.valueOf(metadata.get(KEY)));
         if (!head.matches()) {
             throw damaged(disk, "is missing, or of a newer Queztl");
         }
         StringBuilder text = new StringBuilder();
         for (int i = 0; i < Integer.parseInt(head.group(1)); i++) {
-            text.append(ceph.metadata(disk, KEY + "." + i));
+            text.append(metadata.get(KEY + "." + i));
         }
         try {
             byte[] json = Base64.getDecoder().decode(text.toString());

@@ -15,11 +15,6 @@ class LeaseTest {
     private static final long SECOND = 1_000_000_000L;
     private static final Map<String, Lease.Grant> VMS =
             Map.of("a", new Lease.Grant(0, false), "b", new Lease.Grant(3, true));
-    private static final String VERSION_1 =
-            """
-            {"version":1,"boot":"first","lease":{"askedNanos":1000,"deadlineNanos":7000,
-            "vms":{"b":{"since":3,"wanted":true},"a":{"since":0,"wanted":false}}},"checksum":3595733345}
-            """;
 
     private long now;
     private @Nullable Lease lease;
@@ -27,14 +22,15 @@ class LeaseTest {
     @Test
     void fileOfVersion1_isRead_unlessDamagedOrFromAnotherBoot(@TempDir Path folder)
             throws IOException {
-        Path path = Files.writeString(folder.resolve("lease"), VERSION_1);
+        String stored = Files.readString(Path.of("../../testing/e2e/fixtures/bdf240bc/lease.json"));
+        Path path = Files.writeString(folder.resolve("lease"), stored);
         LeaseFile file = new LeaseFile(path, "first");
         assertThat(file.read()).isEqualTo(new Lease(1000, 7000, VMS));
         assertThat(new LeaseFile(path, "second").read()).isNull();
 
-        Files.writeString(path, VERSION_1.replace("7000", "9000"));
+        Files.writeString(path, stored.replace("7000", "9000"));
         assertThat(file.read()).isNull();
-        Files.writeString(path, VERSION_1.substring(0, 40));
+        Files.writeString(path, stored.substring(0, 40));
         assertThat(file.read()).isNull();
         file.write(new Lease(1, 2, VMS));
         assertThat(file.read()).isEqualTo(new Lease(1, 2, VMS));

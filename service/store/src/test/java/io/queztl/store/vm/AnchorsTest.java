@@ -44,4 +44,20 @@ class AnchorsTest {
         assertThat(anchors().list()).isEmpty();
         assertThat(stale).doesNotExist();
     }
+
+    @Test
+    void recordWithoutAVersion_isRead_andANewerOneLeftAlone() throws Exception {
+        anchors().record("id", "web", 1, 1000);
+        String released =
+                Files.readString(Path.of("../../testing/e2e/fixtures/bdf240bc/anchor.json"))
+                        .replaceFirst("(\"started\": *)[0-9]+", "$1-1");
+        Path old = Files.writeString(folder.resolve("queztl/anchors/1.json"), released);
+        Path newer =
+                Files.writeString(
+                        old.resolveSibling("2.json"), released.replace("{", "{\"version\":2,"));
+
+        assertThat(anchors().list()).hasSize(1);
+        assertThat(old).as("understood, and found to be stale").doesNotExist();
+        assertThat(newer).exists();
+    }
 }
