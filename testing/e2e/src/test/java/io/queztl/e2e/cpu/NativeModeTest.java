@@ -10,6 +10,7 @@ import io.queztl.e2e.support.Queztl;
 import io.queztl.linux.ChildProcesses;
 import io.queztl.testkit.LongTest;
 import java.io.IOException;
+import java.lang.management.ManagementFactory;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -93,20 +94,47 @@ class NativeModeTest {
         hostileAndFriendly(1);
     }
 
+    /** A lost kick shows only where the vCPU's thread is preempted, so a quiet host gets load. */
+    @LongTest
+    @Test
+    @Timeout(7200)
+    void hostileProgram200TimesOnABusyHost_neverFreezesTheVm() throws Exception {
+        Queztl.requireNativeMode();
+        OwnFolders cli = cli("always");
+        start(cli, "sleep 9999");
+        List<Process> load = new ArrayList<>();
+        try {
+            double busy = ManagementFactory.getOperatingSystemMXBean().getSystemLoadAverage();
+            while (busy + load.size() < 2 * Runtime.getRuntime().availableProcessors()) {
+                load.add(cli.builder().command("sh", "-c", "while :; do :; done").start());
+            }
+            for (int rounds = 5; rounds <= 200; rounds += 5) {
+                hostileBesideChecks(cli, 47, 5);
+                System.out.println(rounds + " of 200 rounds have passed");
+            }
+        } finally {
+            load.forEach(Process::destroyForcibly);
+        }
+    }
+
+    private static void hostileBesideChecks(OwnFolders cli, int step, int rounds) throws Exception {
+        String round =
+                "/tmp/native-checks >/tmp/out & /tmp/native-hostile %d; wait; cat /tmp/out; echo;"
+                        .formatted(step);
+        String outputs = cli.done("exec", "vm", "sh", "-c", round.repeat(rounds));
+        assertThat(outputs.split("\n\n", 0))
+                .hasSize(rounds)
+                .allSatisfy(output -> {
+                    assertThat(output).startsWith("0 breaches in ");
+                    assertAllChecksPass(output.substring(output.indexOf('\n') + 1));
+                });
+    }
+
     private void hostileAndFriendly(int step) throws Exception {
         Queztl.requireNativeMode();
         OwnFolders cli = cli("always");
         start(cli, "sleep 9999");
-        String output =
-                cli.done(
-                        "exec",
-                        "vm",
-                        "sh",
-                        "-c",
-                        "/tmp/native-checks >/tmp/out & /tmp/native-hostile %d; wait; cat /tmp/out"
-                                .formatted(step));
-        assertThat(output).startsWith("0 breaches in ");
-        assertAllChecksPass(output.substring(output.indexOf('\n') + 1));
+        hostileBesideChecks(cli, step, 1);
         assertThat(counter(cli, "vm", "stretches")).isPositive();
 
         List<ProcessHandle> processes = sandboxedProcesses();
@@ -137,12 +165,47 @@ class NativeModeTest {
                 cli,
                 "until [ -e /tmp/native-hostile ]; do sleep 0.1; done; /tmp/native-checks count");
         awaitNativeRounds(cli, "vm");
+        stopAndContinueTheRunner(cli);
         cli.done("snapshot", "vm", "busy");
         awaitNativeRounds(cli, "vm");
         cli.done("stop", "--force", "vm");
         cli.done("restore", "-d", "--name", "restored", "busy");
         awaitNativeRounds(cli, "restored");
         assertThat(counter(cli, "restored", "stored")).as("regions from the first VM").isPositive();
+    }
+
+    /** A program that never enters its kernel stops with the runner, and all resume with it. */
+    private void stopAndContinueTheRunner(OwnFolders cli) throws Exception {
+        cli.done(
+                "exec",
+                "vm",
+                "sh",
+                "-c",
+                "(while :; do :; done) >/dev/null 2>&1 & echo $! >/tmp/pid");
+        int runner = (int) sandboxedProcesses().getFirst().parent().orElseThrow().pid();
+        for (int round = 0; round < 4; round++) {
+            ChildProcesses.signal(runner, SIGSTOP);
+            try {
+                MigrationHost.await(
+                        "idle sandboxes",
+                        () -> {
+                            long before = sandboxNanos();
+                            Thread.sleep(300);
+                            return sandboxNanos() == before;
+                        });
+            } finally {
+                ChildProcesses.signal(runner, ChildProcesses.SIGCONT);
+            }
+            Thread.sleep(100);
+        }
+        cli.done("exec", "vm", "sh", "-c", "kill $(cat /tmp/pid)");
+        awaitNativeRounds(cli, "vm");
+    }
+
+    private long sandboxNanos() {
+        return sandboxedProcesses().stream()
+                .mapToLong(each -> ChildProcesses.cpuNanos((int) each.pid()))
+                .sum();
     }
 
     /** Waits until the guest has run natively for some of its checked rounds. */

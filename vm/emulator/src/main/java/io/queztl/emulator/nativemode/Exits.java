@@ -53,7 +53,7 @@ final class Exits {
             // Late, but the program would go on with wrong values otherwise.
             throw c.fault(INVALID_OPCODE, GuestException.NO_ERROR_CODE);
         }
-        if (signal == Stub.KICK || signal == HostAbi.SIGTSTP) {
+        if (Stub.interrupts(signal)) {
             return Next.CONTINUE;
         }
         if (signal == HostAbi.SIGSYS) {

@@ -12,7 +12,6 @@ import java.util.Arrays;
  * @param orderNanos mapping or unmapping one page, without waking the mapper
  */
 public record HostCosts(long exitNanos, long orderNanos) {
-    private static final long SELF_TEST_MILLIS = 10_000;
     private static final int ROUNDS = 9;
     private static final int ORDERS = 8;
     private static final int FLAGS = 0x202;
@@ -35,7 +34,7 @@ public record HostCosts(long exitNanos, long orderNanos) {
         }
         try (Memfd ram = Memfd.create("queztl-ram", StubLayout.PAGE);
                 Sandbox sandbox = new Sandbox(ram.descriptor())) {
-            boolean _ = selfTest(sandbox, sandbox.fork());
+            boolean _ = selfTest(sandbox.stub, sandbox.fork());
         } catch (SandboxException | LinuxException e) {
             throw new UnsupportedOperationException(e.getMessage(), e);
         }
@@ -47,32 +46,7 @@ public record HostCosts(long exitNanos, long orderNanos) {
      * @return whether RDTSC raises a signal; some hypervisors ignore the request for that
      * @throws SandboxException if the host does not behave as native mode needs
      */
-    static boolean selfTest(Sandbox sandbox, SandboxProcess process) {
-        // A host kernel's oops ends one thread and not its process, so nothing reports it. QEMU
-        // 7.2's
-        // emulated CPU causes one, at an IRET in user mode with SMAP.
-        Thread deadline =
-                Thread.ofPlatform()
-                        .daemon()
-                        .name("queztl-native-test")
-                        .start(() -> killLater(sandbox));
-        try {
-            return probe(sandbox.stub, process);
-        } finally {
-            deadline.interrupt();
-        }
-    }
-
-    private static void killLater(Sandbox sandbox) {
-        try {
-            Thread.sleep(SELF_TEST_MILLIS);
-            sandbox.kill();
-        } catch (InterruptedException e) {
-            // The test has ended in time.
-        }
-    }
-
-    private static boolean probe(Stub stub, SandboxProcess process) {
+    static boolean selfTest(Stub stub, SandboxProcess process) {
         if (run(process, stub.callProbe) != HostAbi.SIGSYS) {
             throw new SandboxException("the host does not trap system calls", null);
         }
@@ -113,9 +87,14 @@ public record HostCosts(long exitNanos, long orderNanos) {
     }
 
     private static int run(SandboxProcess process, long address) {
-        process.registers.startAt(address, FLAGS);
-        process.start();
-        process.await();
-        return process.registers.signal();
+        int signal;
+        int attempts = 0;
+        do {
+            process.registers.startAt(address, FLAGS);
+            process.start();
+            process.await();
+            signal = process.registers.signal();
+        } while ((signal == 0 || Stub.interrupts(signal)) && ++attempts < ROUNDS);
+        return signal;
     }
 }

@@ -52,9 +52,6 @@ public final class NativeCpu implements AutoCloseable {
      */
     private static final long START_NANOS = 20_000_000, MIB_NANOS = 100_000;
 
-    /** A guest program can end its sandbox, but must not keep the host busy starting new ones. */
-    private static final long RESTART_NANOS = 200_000_000;
-
     private static final long UNUSED_NANOS = 30_000_000_000L;
 
     private static final System.Logger LOG = System.getLogger(NativeCpu.class.getName());
@@ -69,13 +66,10 @@ public final class NativeCpu implements AutoCloseable {
 
     private volatile @Nullable ShadowSpaces spaces;
 
-    /** The host does not allow native mode. */
-    private boolean refused;
+    private final StartAttempts attempts = new StartAttempts(System.nanoTime());
 
     /** What native mode would have saved since the last sandbox was closed. */
     private long missedNanos;
-
-    private long notBefore = System.nanoTime();
 
     /** The count of stretches, and when it was first seen to have that value. */
     private long stretchesSeen = -1, usedAt;
@@ -126,7 +120,7 @@ public final class NativeCpu implements AutoCloseable {
 
     private void decide() {
         c.prefersNative =
-                !refused
+                !attempts.isRefused()
                         && (always
                                 || predictor.prefersNative()
                                         && (spaces != null || missedNanos > START_NANOS));
@@ -195,20 +189,25 @@ public final class NativeCpu implements AutoCloseable {
         } catch (SandboxException e) {
             c.counters.sandboxesLost++;
             close();
-            notBefore = System.nanoTime() + RESTART_NANOS;
+            if (!always) {
+                attempts.lost(System.nanoTime());
+            }
         }
     }
 
     private @Nullable ShadowSpaces open() {
-        if (spaces == null && (always || System.nanoTime() - notBefore >= 0)) {
+        if (spaces == null && attempts.isDue(System.nanoTime())) {
             try {
                 spaces = new ShadowSpaces(c, guest, ram.descriptor());
+                attempts.succeeded();
             } catch (SandboxException | LinuxException e) {
-                // A host that has allowed it before is short of processes or memory for now.
-                refused = c.counters.nativeStretches == 0;
+                attempts.failed(e, System.nanoTime());
                 missedNanos = 0;
+                // Formatting a warning opens files, which fails in a shortage.
                 LOG.log(
-                        always ? System.Logger.Level.WARNING : System.Logger.Level.DEBUG,
+                        always && attempts.isRefused()
+                                ? System.Logger.Level.WARNING
+                                : System.Logger.Level.DEBUG,
                         "user code cannot run natively: " + e.getMessage());
             }
         }

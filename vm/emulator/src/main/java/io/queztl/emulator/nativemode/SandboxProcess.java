@@ -58,6 +58,10 @@ final class SandboxProcess {
         orders = slot.address() + StubLayout.ORDERS;
         next = orders;
         registers = new UserRegisters(slot.asSlice(0, StubLayout.SLOT_BYTES), executor.report);
+        if (registers.signal() != HostAbi.SIGILL) {
+            // The executor may lack its filter, and the frame may be a second one.
+            throw new SandboxException("a signal has interrupted the start of a process", null);
+        }
         time = new TimeReads(slot);
         time.clear();
         eraseFrames();
@@ -158,14 +162,14 @@ final class SandboxProcess {
         return done;
     }
 
-    /** Starts guest code with the {@link #registers}. */
+    /** Starts guest code with the {@link #registers}, unless it has been kicked already. */
     void start() {
-        sandbox.resume(executor, 0);
+        sandbox.start(executor);
     }
 
     /** Waits until guest code has stopped. */
     void await() {
-        sandbox.await(executor);
+        sandbox.finish(executor);
     }
 
     /**
@@ -187,6 +191,6 @@ final class SandboxProcess {
 
     /** Stops guest code; any thread may call. */
     void kick() {
-        ChildProcesses.signal(mapper.thread, executor.thread, Stub.KICK);
+        executor.kick();
     }
 }

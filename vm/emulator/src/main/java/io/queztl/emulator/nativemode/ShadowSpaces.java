@@ -32,7 +32,7 @@ final class ShadowSpaces implements AutoCloseable {
         sandbox = new Sandbox(ram);
         try {
             SandboxProcess first = sandbox.fork();
-            sensitive = new SensitiveInstructions(c, !HostCosts.selfTest(sandbox, first));
+            sensitive = new SensitiveInstructions(c, !HostCosts.selfTest(sandbox.stub, first));
             add(first);
         } catch (RuntimeException e) {
             sandbox.close();

@@ -41,7 +41,13 @@ final class Stub {
     /** The signal that ends a stretch of guest code. */
     static final int KICK = HostAbi.SIGUSR1;
 
-    /** The signals that the executor takes; SIGTSTP stops guest code together with its VM. */
+    /**
+     * The CPU time after which the host's kernel ends a stretch by SIGPROF. Guest code thus stops
+     * without a kick too, as when the VM's process is stopped.
+     */
+    private static final long SLICE_MICROS = 20_000;
+
+    /** The signals that the executor takes. */
     private static final int[] SIGNALS = {
         HostAbi.SIGILL,
         HostAbi.SIGTRAP,
@@ -49,7 +55,7 @@ final class Stub {
         HostAbi.SIGFPE,
         HostAbi.SIGSEGV,
         HostAbi.SIGSYS,
-        HostAbi.SIGTSTP,
+        HostAbi.SIGPROF,
         KICK
     };
 
@@ -57,7 +63,8 @@ final class Stub {
     private static final int NAME = 0x800,
             ACTION = 0x820,
             SIGNAL_MASK = 0x840,
-            SIGNAL_STACK = 0x850;
+            SIGNAL_STACK = 0x850,
+            TIMER = 0x870;
 
     private static final int MAPPER_FILTER = 0x900, EXECUTOR_FILTER = 0xC00;
 
@@ -140,6 +147,11 @@ final class Stub {
         return rip >= afterReport - 2 && rip < afterEntry;
     }
 
+    /** Whether a signal comes between two instructions, and not from one. */
+    static boolean interrupts(int signal) {
+        return signal == KICK || signal == HostAbi.SIGPROF;
+    }
+
     private long here() {
         return BASE + a.length();
     }
@@ -194,7 +206,7 @@ final class Stub {
         mapSlot(0, StubLayout.STACK, HostAbi.READ);
         mapSlot(StubLayout.STACK, StubLayout.SLOT_BYTES, HostAbi.READ | HostAbi.WRITE);
 
-        checked(HostAbi.CLONE, NEW_THREAD, 0, 0, 0, 0);
+        calls.call(HostAbi.CLONE, NEW_THREAD, 0, 0, 0, 0);
         calls.ifZero(RAX, executor);
         calls.copy(RESULT, RAX);
     }
@@ -211,7 +223,7 @@ final class Stub {
                 LOADED);
     }
 
-    /** The first report has the executor's thread ID; later ones 0, or the error of an order. */
+    /** The first report has the executor's thread ID, later ones 0; either may have an error. */
     private void mapper() {
         checked(HostAbi.SECCOMP, HostAbi.SET_MODE_FILTER, 0, BASE + MAPPER_FILTER);
         int loop = report();
@@ -241,6 +253,7 @@ final class Stub {
         // Where this exists it traps the guest's calls sooner, and before any inherited filter
         // could end the process for one of them.
         calls.call(HostAbi.PRCTL, PR_SET_SYSCALL_USER_DISPATCH, 1, BASE, PAGE, 0);
+        checked(HostAbi.SETITIMER, HostAbi.ITIMER_PROF, BASE + TIMER, 0);
         checked(HostAbi.SIGPROCMASK, HostAbi.SIG_SETMASK, BASE + SIGNAL_MASK, 0, Long.BYTES);
         checked(HostAbi.SECCOMP, HostAbi.SET_MODE_FILTER, 0, BASE + EXECUTOR_FILTER);
         calls.load(RSP, 0);
@@ -249,10 +262,11 @@ final class Stub {
 
     /**
      * Reports what the signal frame lacks: the bases of FS and GS, the selectors, and where the
-     * frame is. A signal that interrupts this gets a second frame, below the first, and starts it
-     * again.
+     * frame is. A signal that interrupts this gets a second frame, and starts it again. That frame
+     * always lies in the lower half of the stack, so no number of signals overflows it.
      */
     private void handler() {
+        calls.load(RSP, SLOT + (StubLayout.STACK + StubLayout.SLOT_BYTES) / 2);
         calls.copy(CallWriter.ARGUMENTS[3], RDX);
         a.registers(FS_GS_BASE, 8, 0, RDI); // rdfsbase
         a.registers(FS_GS_BASE, 8, 1, RSI); // rdgsbase
@@ -304,6 +318,7 @@ final class Stub {
                 .putLong(SLOT + StubLayout.STACK)
                 .putLong(0)
                 .putLong(StubLayout.SLOT_BYTES - StubLayout.STACK);
+        data.position(TIMER).putLong(0).putLong(SLICE_MICROS).putLong(0).putLong(SLICE_MICROS);
         filter(data, MAPPER_FILTER, mapperFilter());
         filter(data, EXECUTOR_FILTER, executorFilter());
     }
