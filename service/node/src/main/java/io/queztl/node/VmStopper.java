@@ -7,13 +7,26 @@ import io.queztl.api.control.Operations;
 import io.queztl.base.CommandException;
 import io.queztl.base.DebugLog;
 import io.queztl.base.ErrorCode;
+import io.queztl.base.process.QueztlProgram;
+import io.queztl.linux.ChildProcesses;
+import io.queztl.linux.DescriptorSocket;
+import io.queztl.linux.LinuxException;
+import io.queztl.linux.Mmap;
 import io.queztl.store.vm.StoredVm;
+import io.queztl.store.vm.VmLock;
+import io.queztl.store.vm.VmRun;
+import java.io.IOException;
+import java.util.List;
 import java.util.Objects;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.FutureTask;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
 import org.jspecify.annotations.Nullable;
 
 /**
- * One stop of one VM: a request to the guest, the grace period, and the force stop.
+ * One stop of one VM: a request to the guest, the grace period, the force stop, and SIGKILL for a
+ * runner that does not carry that out.
  *
  * <p>A persistent VM has ended when its lock is free. A transient VM has ended when its runner
  * closes the control connection; the stop holds on to that connection, since another VM may take
@@ -25,8 +38,14 @@ final class VmStopper implements AutoCloseable {
     /** How long a guest has to flush its disks after its command was killed. */
     private static final int KILLED_SECONDS = 15;
 
-    /** How long a runner has to open its control socket, or to finish its writes and end. */
+    /** How long a runner has to open its control socket, and a killed one to end. */
     private static final int RUNNER_SECONDS = 60;
+
+    /** How long a runner has to answer a request that leaves no grace, and to end after that. */
+    private static final int FORCE_SECONDS = 10;
+
+    /** What remains of that for a runner that has left a request unanswered already. */
+    private static final int SILENT_SECONDS = 2;
 
     private static final int POLL_MILLIS = 10;
 
@@ -34,6 +53,16 @@ final class VmStopper implements AutoCloseable {
     private final String name;
     private final @Nullable StoredVm stored;
     private final @Nullable ControlClient lifeline;
+
+    /** The runner of a transient VM. */
+    private final @Nullable ProcessHandle peer;
+
+    private enum Answer {
+        ACCEPTED,
+        /** The guest cannot receive the request, for example because it is paused. */
+        REFUSED,
+        NONE
+    }
 
     private VmStopper(
             VmCatalog catalog,
@@ -44,6 +73,7 @@ final class VmStopper implements AutoCloseable {
         this.name = name;
         this.stored = stored;
         this.lifeline = lifeline;
+        peer = stored == null ? listener() : null;
     }
 
     static VmStopper ofPersistent(VmCatalog catalog, StoredVm vm) {
@@ -75,37 +105,140 @@ final class VmStopper implements AutoCloseable {
             }
             return;
         }
-        boolean ended = grace > 0 && trySend(request) && awaitEnd(grace);
-        if (!ended && how.request() == StopOptions.Request.SIGNAL) {
-            ended = trySend(new Operation.Signal(SIGKILL)) && awaitEnd(KILLED_SECONDS);
+        Answer answer = grace > 0 ? ask(request, RUNNER_SECONDS) : Answer.REFUSED;
+        if (answer == Answer.ACCEPTED && awaitEnd(grace)) {
+            return;
         }
-        if (!ended) {
-            forceStop();
+        if (answer != Answer.NONE && how.request() == StopOptions.Request.SIGNAL) {
+            answer = ask(new Operation.Signal(SIGKILL), FORCE_SECONDS);
+            if (answer == Answer.ACCEPTED && awaitEnd(KILLED_SECONDS)) {
+                return;
+            }
         }
+        forceStop(answer == Answer.NONE ? SILENT_SECONDS : FORCE_SECONDS);
     }
 
-    private void forceStop() throws InterruptedException {
-        ProcessHandle runner = stored == null ? null : catalog.unreachable(stored);
-        boolean sent =
-                runner == null
-                        ? trySend(new Operation.Stop(true))
-                        : runner.destroy(); // a runner force stops its VM on SIGTERM
-        if (!awaitEnd(sent ? RUNNER_SECONDS : 1)) {
+    private void forceStop(int seconds) throws InterruptedException {
+        long begun = System.nanoTime();
+        if (unreachable() instanceof ProcessHandle unreachable) {
+            unreachable.destroy(); // a runner force stops its VM on SIGTERM
+            resumeRunner();
+        } else if (ask(new Operation.Stop(true), seconds) == Answer.REFUSED
+                && unreachable() == null) {
+            // As in the switchover of a migration, which a kill must not interrupt.
+            requireEnd(1, "its process refuses; try again");
+            return;
+        }
+        long spent = TimeUnit.NANOSECONDS.toSeconds(System.nanoTime() - begun);
+        if (awaitEnd((int) Math.max(0, seconds - spent))) {
+            return;
+        }
+        ProcessHandle known = runner();
+        ProcessHandle runner = known == null && stored != null ? startingRunner() : known;
+        if (runner == null) {
+            requireEnd(
+                    RUNNER_SECONDS,
+                    "another command is using it, or its process is not visible from here");
+            return;
+        }
+        runner.destroyForcibly();
+        requireEnd(
+                RUNNER_SECONDS,
+                "its process %d was killed, but is stuck in the host's kernel; check the host's disks"
+                        .formatted(runner.pid()));
+    }
+
+    private @Nullable ProcessHandle unreachable() {
+        return stored == null ? null : catalog.unreachable(stored);
+    }
+
+    private void requireEnd(int seconds, String reason) throws InterruptedException {
+        if (!awaitEnd(seconds)) {
             throw new CommandException(
-                    ErrorCode.CONFLICT,
-                    "cannot stop VM '%s': its process hangs or is stopped.".formatted(name));
+                    ErrorCode.CONFLICT, "cannot stop VM '%s': %s.".formatted(name, reason));
         }
     }
 
-    /** Returns false if the guest cannot receive the request, for example because it is paused. */
-    private boolean trySend(Operation<Operation.Done> request) throws InterruptedException {
+    /** Sends a request from another thread, since even connecting to a hung runner can block. */
+    private Answer ask(Operation<Operation.Done> request, int seconds) throws InterruptedException {
+        FutureTask<Answer> task = new FutureTask<>(() -> trySend(request));
+        Thread.ofPlatform().daemon().name("queztl-stop").start(task);
+        try {
+            for (int second = 0; second < seconds; second++) {
+                try {
+                    return task.get(1, TimeUnit.SECONDS);
+                } catch (TimeoutException e) {
+                    resumeRunner();
+                }
+            }
+            return Answer.NONE;
+        } catch (ExecutionException e) {
+            throw e.getCause() instanceof RuntimeException cause
+                    ? cause
+                    : new IllegalStateException(e);
+        } finally {
+            task.cancel(true);
+        }
+    }
+
+    private Answer trySend(Operation<Operation.Done> request) throws InterruptedException {
         try {
             send(request);
-            return true;
+            return Answer.ACCEPTED;
         } catch (CommandException e) {
             DebugLog.ended(VmStopper.class, "a stop request", e);
-            return false;
+            return e.code() == ErrorCode.NOT_FOUND ? Answer.NONE : Answer.REFUSED;
         }
+    }
+
+    /** Lets a runner that SIGSTOP has stopped finish its writes and record its end. */
+    private void resumeRunner() {
+        if (Mmap.available() && runner() instanceof ProcessHandle runner && runner.isAlive()) {
+            ChildProcesses.signal((int) runner.pid(), ChildProcesses.SIGCONT);
+        }
+    }
+
+    /** Returns the VM's process; null if it has ended, or if no runner holds the VM. */
+    private @Nullable ProcessHandle runner() {
+        if (stored == null) {
+            return peer;
+        }
+        // The record is that of the previous run until the guest starts.
+        VmRun run = stored.run();
+        ProcessHandle recorded = run == null ? null : other(run.pid());
+        if (recorded != null && VmLock.isOpenIn(recorded, stored)) {
+            return recorded;
+        }
+        ProcessHandle starting = listener();
+        return starting != null && VmLock.isOpenIn(starting, stored) ? starting : null;
+    }
+
+    /** Searches all processes for a runner that holds the VM, and has no control socket yet. */
+    private @Nullable ProcessHandle startingRunner() throws InterruptedException {
+        StoredVm vm = Objects.requireNonNull(stored);
+        List<ProcessHandle> found =
+                ProcessHandle.allProcesses()
+                        .filter(each -> QueztlProgram.isRunner(each) && VmLock.isOpenIn(each, vm))
+                        .toList();
+        // The runner of another VM may have been testing the lock.
+        TimeUnit.SECONDS.sleep(1);
+        return found.stream().filter(each -> VmLock.isOpenIn(each, vm)).findFirst().orElse(null);
+    }
+
+    /** Returns the process that listens on the control socket, which need not answer for that. */
+    private @Nullable ProcessHandle listener() {
+        try {
+            return other(DescriptorSocket.listener(catalog.sockets().socket(name)));
+        } catch (IOException | LinuxException e) {
+            DebugLog.ended(VmStopper.class, "the search for a runner", e);
+            return null;
+        }
+    }
+
+    private static @Nullable ProcessHandle other(long pid) {
+        return pid <= 0 || pid == ProcessHandle.current().pid()
+                ? null
+                : ProcessHandle.of(pid).orElse(null);
     }
 
     /** Sends a request, unless the VM ends first. Waits for a VM that is still starting. */
@@ -113,7 +246,7 @@ final class VmStopper implements AutoCloseable {
         long begun = System.nanoTime();
         while (stored == null || stored.running()) {
             // A runner that is ending has no socket either, hence the second look.
-            if (stored != null && catalog.unreachable(stored) != null && !awaitEnd(1)) {
+            if (unreachable() != null && !awaitEnd(1)) {
                 throw new CommandException(
                         ErrorCode.CONFLICT,
                         "the control socket of VM '%s' is gone; end it with 'queztl stop --force %s'."

@@ -20,6 +20,8 @@ public final class DescriptorSocket implements AutoCloseable {
     private static final int AF_UNIX = 1;
     private static final int STREAM_CLOEXEC = 0x80001;
     private static final int SOCK_CLOEXEC = 0x80000;
+    private static final int SOCK_NONBLOCK = 0x800;
+    private static final int SO_PEERCRED = 17, UCRED_BYTES = 12;
     private static final int MSG_NOSIGNAL = 0x4000;
     private static final int MSG_CMSG_CLOEXEC = 0x40000000;
     private static final int SHUT_WR = 1;
@@ -59,7 +61,7 @@ public final class DescriptorSocket implements AutoCloseable {
 
     /** Connects to a socket; returns null if no process is listening on it. */
     public static @Nullable DescriptorSocket connect(Path path) throws IOException {
-        DescriptorSocket socket = new DescriptorSocket(open());
+        DescriptorSocket socket = new DescriptorSocket(open(0));
         long result = socket.named(Calls.CONNECT, path);
         if (result < 0) {
             socket.close();
@@ -71,9 +73,32 @@ public final class DescriptorSocket implements AutoCloseable {
         return socket;
     }
 
+    /**
+     * Returns the process that listens on a socket, without waiting for it; 0 if there is none, if
+     * it is in another PID namespace, or if its queue of connections is full.
+     */
+    public static int listener(Path path) throws IOException {
+        try (DescriptorSocket socket = new DescriptorSocket(open(SOCK_NONBLOCK));
+                Arena local = Arena.ofConfined()) {
+            if (socket.named(Calls.CONNECT, path) < 0) {
+                return 0;
+            }
+            MemorySegment credentials = local.allocate(UCRED_BYTES, 4);
+            MemorySegment length = local.allocateFrom(ValueLayout.JAVA_INT, UCRED_BYTES);
+            LibcFunction.ofInt("getsockopt")
+                    .call(
+                            socket.descriptor,
+                            SOL_SOCKET,
+                            SO_PEERCRED,
+                            credentials.address(),
+                            length.address());
+            return credentials.get(ValueLayout.JAVA_INT, 0);
+        }
+    }
+
     /** Listens on a socket that is not there yet. */
     public static DescriptorSocket listen(Path path, int backlog) throws IOException {
-        DescriptorSocket socket = new DescriptorSocket(open());
+        DescriptorSocket socket = new DescriptorSocket(open(0));
         try {
             LibcFunction.checked("bind", socket.named(Calls.BIND, path));
             Calls.LISTEN.call(socket.descriptor, backlog);
@@ -84,11 +109,11 @@ public final class DescriptorSocket implements AutoCloseable {
         }
     }
 
-    private static int open() throws IOException {
+    private static int open(int flags) throws IOException {
         if (!Mmap.available()) {
             throw new IOException("this host does not support passing descriptors over sockets");
         }
-        return (int) Calls.SOCKET.call(AF_UNIX, STREAM_CLOEXEC, 0);
+        return (int) Calls.SOCKET.call(AF_UNIX, STREAM_CLOEXEC | flags, 0);
     }
 
     private long named(LibcFunction call, Path path) throws IOException {

@@ -76,6 +76,13 @@ public final class QueztlProgram {
         return builder(home, RUNNER_IN_MAIN_MODULE, RUNNER);
     }
 
+    /** Whether a process was started as a {@link #runner}. */
+    public static boolean isRunner(ProcessHandle process) {
+        return ProcessText.commandLine(process).stream()
+                .anyMatch(
+                        each -> each.equals(RUNNER) || each.endsWith("/" + RUNNER_IN_MAIN_MODULE));
+    }
+
     /** Returns a runner without a VM, which lends the GPU's simulator to another node. */
     public static ProcessBuilder gpuLender(Home home) {
         ProcessBuilder builder = runner(home);
