@@ -41,6 +41,9 @@
                   <excludes>
                     <!-- Netty would unpack these libraries into /tmp; the JDK's TLS and NIO are used instead. -->
                     <exclude>META-INF/native/**</exclude>
+                    <!-- Protobuf 3.25 fails on a JVM that denies sun.misc.Unsafe. Without this class, which looks
+                         Unsafe up, it uses its portable code. -->
+                    <exclude>**/protobuf/UnsafeUtil$1.class</exclude>
                     <exclude>META-INF/native-image/**</exclude>
                     <exclude>META-INF/versions/**</exclude>
                     <exclude>META-INF/maven/**</exclude>

@@ -42,9 +42,17 @@ class WithoutUnsafeTest extends OwnFoldersFixture {
         assertThat(denied.done("exec", "second", "cat", "/sum")).isEqualTo(SUM_RESULT);
     }
 
+    /** Raft's libraries look for Unsafe too. */
+    @Test
+    void denied_aClusterElectsItsLeader() throws Exception {
+        try (TestCluster cluster = TestCluster.start(1, Map.of("QUEZTL_JAVA_OPTIONS", DENY))) {
+            cluster.await("a leader", () -> cluster.logs().contains("now the cluster's leader"));
+        }
+    }
+
     @LongTest
     @ParameterizedTest
-    @ValueSource(strings = {"auto", "translator"})
+    @ValueSource(strings = {"auto", "mixed"})
     void removed_aGuestRuns(String mode) throws Exception {
         OwnFolders removed = with(withoutMethods() + " -Dqueztl.cpu.mode=" + mode);
         assertThat(removed.done("run", "--accel", "software", "-m", "128M", "--exec", SUM))
