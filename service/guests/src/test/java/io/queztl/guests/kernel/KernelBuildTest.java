@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import io.queztl.base.CommandException;
 import io.queztl.base.files.CacheFolder;
 import io.queztl.base.files.Home;
+import io.queztl.guests.offline.Export;
 import io.queztl.guests.stock.AptSources;
 import io.queztl.guests.stock.DebRepository;
 import io.queztl.guests.stock.StockModules;
@@ -239,6 +240,35 @@ class KernelBuildTest {
     /** By the host's apt, from a repository in a folder. */
     @Test
     void sourceOfDebian_isFetchedOnce_andGoesWhenTheKernelIsMade() throws IOException {
+        publishSource();
+        OwnKernel kernel = build(null, null);
+        assertThat(kernel.kernel()).content().startsWith("onetwo");
+        assertThat(files(folder.resolve("cache"))).noneMatch(file -> file.endsWith("one.c"));
+        assertThat(build(null, null)).isEqualTo(kernel);
+        assertThat(progress).contains("9.9 is up to date").doesNotContain("compiling mm");
+        assertThat(build(null, null, Fragment.TINY).name()).isEqualTo("9.9-tiny");
+    }
+
+    @Test
+    void exportedSource_isBuiltWithoutADownload() throws IOException {
+        publishSource();
+        Path export = folder.resolve("export");
+        environment.put("XDG_CACHE_HOME", folder.resolve("cache").toString());
+        Home home = new Home(environment);
+        new Export(CacheFolder.of(home), List.of(), _ -> {})
+                .write(export, List.of(Export.Part.KERNEL_SOURCE));
+
+        environment.remove(AptSources.VARIABLE);
+        environment.put("QUEZTL_DEBIAN_MIRROR", "file:" + folder.resolve("nothing"));
+        environment.put("QUEZTL_STOCK_DIR", export.toString());
+        KernelBuild.Request order =
+                new KernelBuild.Request(null, Set.of(), null, null, 1, false, false);
+        OwnKernel kernel =
+                new KernelBuild(order, CacheFolder.of(home), store(), home, _ -> {}).run();
+        assertThat(kernel.kernel()).content().startsWith("onetwo");
+    }
+
+    private void publishSource() throws IOException {
         Prerequisites.require(
                 Files.isExecutable(Path.of("/usr/bin/apt-get")),
                 "there is no apt-get on this host");
@@ -250,13 +280,6 @@ class KernelBuildTest {
                 ".xz",
                 Map.of("usr/src/linux-source-9.9.tar.xz", archive()));
         environment.put(AptSources.VARIABLE, packages.sources().toString());
-
-        OwnKernel kernel = build(null, null);
-        assertThat(kernel.kernel()).content().startsWith("onetwo");
-        assertThat(files(folder.resolve("cache"))).noneMatch(file -> file.endsWith("one.c"));
-        assertThat(build(null, null)).isEqualTo(kernel);
-        assertThat(progress).contains("9.9 is up to date").doesNotContain("compiling mm");
-        assertThat(build(null, null, Fragment.TINY).name()).isEqualTo("9.9-tiny");
     }
 
     /** A tar file, which is compressed as the package is written. */

@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import io.queztl.base.CommandException;
 import io.queztl.base.files.CacheFolder;
 import io.queztl.base.files.Home;
+import io.queztl.guests.debian.DebianImage;
 import io.queztl.guests.offline.Export;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -290,6 +291,26 @@ class MirrorPackagesTest {
                                 progress::add))
                 .startsWith(export);
         assertThat(progress).isEmpty();
+    }
+
+    @Test
+    void exportedDebian_isFoundWithAnEmptyCache_andNeverRemoved() throws Exception {
+        Path built = cache().folder(DebianImage.FOLDER);
+        byte[] disk = new byte[1 << 20];
+        disk[200_000] = 1;
+        Files.write(built.resolve("disk.raw"), disk);
+        Files.writeString(built.resolve("image.properties"), "version=4\nbytes=1\n");
+        Path export = folder.resolve("export");
+        new Export(cache(), List.of(), _ -> {}).write(export, List.of(Export.Part.DEBIAN));
+        assertThat(DebianImage.remove(cache())).isTrue();
+        assertThatThrownBy(() -> DebianImage.obtain(cache(), _ -> {}))
+                .hasMessageContaining("queztl offline export FOLDER debian");
+
+        environment.put(Bundles.VARIABLE, export.toString());
+        assertThat(DebianImage.remove(cache())).isFalse();
+        assertThat(DebianImage.obtainForScreen(cache(), _ -> {}).disk())
+                .startsWith(export)
+                .hasBinaryContent(disk);
     }
 
     @Test

@@ -224,13 +224,11 @@ class OfflineTest {
         environment.put("QUEZTL_STOCK_DIR", export);
         environment.put("QUEZTL_LLVM", "fetch");
         try (Namespace offline = Namespace.create()) {
-            assertThat(
-                            done(
-                                    offline.inside(
-                                            Queztl.command(
-                                                    "run", "--gpu", "--exec", "ls /dev/dri"))))
+            List<String> queztl = offline.inside(Queztl.command());
+            load(done(with(queztl, "docker")));
+            assertThat(done(with(queztl, "run", "--gpu", "loaded:1", "ls", "/dev/dri")))
                     .contains("card0");
-            assertThat(done(offline.inside(Queztl.command("doctor"))))
+            assertThat(done(with(queztl, "doctor")))
                     .contains(export + "/llvm/root/usr has compiled a kernel");
         }
         assertThat(Path.of(export, "firmware/usr/share/seabios/bios-256k.bin")).isNotEmptyFile();
