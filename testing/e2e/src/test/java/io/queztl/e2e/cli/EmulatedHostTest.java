@@ -56,16 +56,20 @@ class EmulatedHostTest extends OwnFoldersFixture {
         Path qemu = arm64Java.resolve("../../../../../amd64/usr/bin/qemu-x86_64").normalize();
         Files.createDirectories(old.resolve("bin"));
         Files.copy(java.resolve("release"), old.resolve("release"));
+        // With AOTMode=on, a JVM fails if it cannot use the cache.
         Files.writeString(
                 old.resolve("bin/java"),
-                "#!/bin/sh\nexec '%s' -cpu Nehalem '%s/bin/java' \"$@\"\n".formatted(qemu, java));
+                """
+                #!/bin/sh
+                exec '%s' -cpu Nehalem '%s/bin/java' -XX:AOTMode=on '-XX:AOTCache=%s' "$@"
+                """
+                        .formatted(qemu, java, cache()));
         assertThat(old.resolve("bin/java").toFile().setExecutable(true)).isTrue();
 
-        // With AOTMode=on, a JVM fails if it cannot use the cache.
-        List<String> options = List.of("-XX:AOTMode=on", "-XX:AOTCache=" + cache());
         ProcessBuilder ps =
                 new ProcessBuilder(
-                        new Launcher(Queztl.LAUNCHER.script(), "off").command(options, "ps", "-a"));
+                        new Launcher(Queztl.LAUNCHER.script(), "off")
+                                .command(List.of(), "ps", "-a"));
         ps.environment().putAll(own.builder().environment());
         ps.environment().put("QUEZTL_JDK", old.toString());
         assertThat(Tool.run(ps)).contains("NAME");
