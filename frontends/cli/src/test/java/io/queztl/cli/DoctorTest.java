@@ -25,7 +25,7 @@ class DoctorTest {
         for (String name : List.of("PATH", "HOME", "XDG_RUNTIME_DIR")) {
             environment.put(name, folder.toString());
         }
-        environment.put("QUEZTL_DEBIAN_MIRROR", mirror);
+        environment.put("QUEZTL_PACKAGE_MIRROR", mirror);
         environment.put("QUEZTL_LLVM", "fetch");
         environment.put("QUEZTL_SECCOMP", "off");
         return new Home(environment);
@@ -46,7 +46,7 @@ class DoctorTest {
         List<Finding> findings =
                 Doctor.check(home("file:" + Files.createDirectory(folder.resolve("empty"))));
         assertThat(lacking(findings, "stock kernel"))
-                .contains("InRelease", "QUEZTL_DEBIAN_MIRROR", "QUEZTL_STOCK_DIR")
+                .contains("InRelease", "QUEZTL_PACKAGE_MIRROR", "QUEZTL_STOCK_DIR")
                 .doesNotContain("--kernel");
         assertThat(lacking(findings, "run debian")).startsWith("apt-get is missing");
         assertThat(lacking(findings, "GPU compiler")).startsWith("not installed");

@@ -15,7 +15,7 @@ import org.jspecify.annotations.Nullable;
 /** Packages without apt: from the mirror that the user names, or those that sources files name. */
 final class MirrorPackages implements PackageSource {
     /** The environment variable that names the root of a Debian mirror. */
-    static final String VARIABLE = "QUEZTL_DEBIAN_MIRROR";
+    static final String VARIABLE = "QUEZTL_PACKAGE_MIRROR";
 
     private static final String SUITE = "bookworm";
 

@@ -259,7 +259,7 @@ class KernelBuildTest {
                 .write(export, List.of(Export.Part.KERNEL_SOURCE));
 
         environment.remove(AptSources.VARIABLE);
-        environment.put("QUEZTL_DEBIAN_MIRROR", "file:" + folder.resolve("nothing"));
+        environment.put("QUEZTL_PACKAGE_MIRROR", "file:" + folder.resolve("nothing"));
         environment.put("QUEZTL_STOCK_DIR", export.toString());
         KernelBuild.Request order =
                 new KernelBuild.Request(null, Set.of(), null, null, 1, false, false);

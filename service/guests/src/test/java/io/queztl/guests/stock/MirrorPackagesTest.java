@@ -218,7 +218,7 @@ class MirrorPackagesTest {
         assertThatThrownBy(() -> new MirrorPackages(folder, none, etc, cache().home(), _ -> {}))
                 .isInstanceOfSatisfying(
                         AptException.class,
-                        e -> assertThat(e.advice()).startsWith("set QUEZTL_DEBIAN_MIRROR"));
+                        e -> assertThat(e.advice()).startsWith("set QUEZTL_PACKAGE_MIRROR"));
         Files.copy(folder.resolve("test.sources"), etc.resolve("sources.list.d/debian.sources"));
         Files.writeString(
                 etc.resolve("sources.list.d/vendor.list"), "deb " + mirror.url() + " vendor main");

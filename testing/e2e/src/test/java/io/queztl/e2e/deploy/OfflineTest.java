@@ -34,7 +34,7 @@ import org.junit.jupiter.api.io.TempDir;
 @Timeout(900)
 class OfflineTest {
     private static final List<String> SETTINGS =
-            List.of("QUEZTL_APT_SOURCES", "QUEZTL_DEBIAN_MIRROR", "QUEZTL_STOCK_DIR");
+            List.of("QUEZTL_APT_SOURCES", "QUEZTL_PACKAGE_MIRROR", "QUEZTL_STOCK_DIR");
 
     @TempDir Path folder = Path.of("");
     private final Map<String, String> environment = new HashMap<>();
@@ -149,7 +149,7 @@ class OfflineTest {
             List<String> checkout = offline.inside(Queztl.command());
             assertThat(run(with(checkout, "run", "loaded:1", "id")).err())
                     .contains(
-                            "QUEZTL_DEBIAN_MIRROR",
+                            "QUEZTL_PACKAGE_MIRROR",
                             "QUEZTL_STOCK_DIR",
                             "'stock' of a Queztl package")
                     .doesNotContain("--kernel");
@@ -217,7 +217,7 @@ class OfflineTest {
         String mirror =
                 uris.lines().filter(line -> line.startsWith("bookworm ")).findFirst().orElse("");
         Prerequisites.require(!mirror.isEmpty(), "apt's sources name no mirror of Debian 12");
-        environment.put("QUEZTL_DEBIAN_MIRROR", mirror.substring("bookworm ".length()));
+        environment.put("QUEZTL_PACKAGE_MIRROR", mirror.substring("bookworm ".length()));
         String export = done(Queztl.command("offline", "export", folder + "/export")).strip();
 
         environment.put("XDG_CACHE_HOME", folder.resolve("empty").toString());
