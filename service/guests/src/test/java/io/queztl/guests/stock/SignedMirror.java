@@ -3,13 +3,16 @@ package io.queztl.guests.stock;
 import static java.nio.charset.StandardCharsets.US_ASCII;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import com.sun.net.httpserver.HttpServer;
 import io.queztl.api.spec.Digest;
 import io.queztl.testkit.Prerequisites;
+import java.io.BufferedReader;
 import java.io.IOException;
+import java.io.InputStreamReader;
 import java.io.OutputStream;
 import java.net.InetAddress;
-import java.net.InetSocketAddress;
+import java.net.ServerSocket;
+import java.net.Socket;
+import java.net.URI;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
@@ -24,7 +27,7 @@ import org.tukaani.xz.XZOutputStream;
 final class SignedMirror {
     private final Path root;
     private final Path gnupg;
-    private final HttpServer server;
+    private final ServerSocket server;
     private final Map<String, String> indexes = new HashMap<>();
 
     /** Starts the server, and generates the keys {@code rsa}, {@code ed25519} and {@code weak}. */
@@ -38,21 +41,40 @@ final class SignedMirror {
                         folder.resolve("gnupg"),
                         PosixFilePermissions.asFileAttribute(
                                 PosixFilePermissions.fromString("rwx------")));
-        server = HttpServer.create(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0), 0);
-        server.createContext(
-                "/",
-                exchange -> {
-                    Path file = file(exchange.getRequestURI().getPath().substring(1));
-                    boolean there = Files.isRegularFile(file);
-                    exchange.sendResponseHeaders(there ? 200 : 404, there ? Files.size(file) : -1);
-                    try (OutputStream out = exchange.getResponseBody()) {
-                        out.write(there ? Files.readAllBytes(file) : new byte[0]);
-                    }
-                });
-        server.start();
+        server = new ServerSocket(0, 50, InetAddress.getLoopbackAddress());
+        Thread.ofPlatform().daemon().name("signed-mirror").start(this::serve);
         generate("rsa", "rsa2048");
         generate("ed25519", "ed25519");
         generate("weak", "rsa1024");
+    }
+
+    private void serve() {
+        while (!server.isClosed()) {
+            try (Socket client = server.accept()) {
+                client.setSoTimeout(60_000);
+                answer(client);
+            } catch (IOException e) {
+                // The client went away, or the test is over.
+            }
+        }
+    }
+
+    private void answer(Socket client) throws IOException {
+        BufferedReader in =
+                new BufferedReader(new InputStreamReader(client.getInputStream(), US_ASCII));
+        String path = null;
+        for (String line; (line = in.readLine()) != null && !line.isEmpty(); ) {
+            path = path == null ? URI.create(line.split(" ", -1)[1]).getPath().substring(1) : path;
+        }
+        byte[] body =
+                path != null && Files.isRegularFile(file(path))
+                        ? Files.readAllBytes(file(path))
+                        : new byte[0];
+        String head =
+                "HTTP/1.1 %s\r\nContent-Length: %d\r\nConnection: close\r\n\r\n"
+                        .formatted(body.length > 0 ? "200 OK" : "404 Not Found", body.length);
+        client.getOutputStream().write(head.getBytes(US_ASCII));
+        client.getOutputStream().write(body);
     }
 
     /** Generates a key, and exports it. */
@@ -109,7 +131,7 @@ final class SignedMirror {
     }
 
     String url() {
-        return "http://127.0.0.1:" + server.getAddress().getPort();
+        return "http://127.0.0.1:" + server.getLocalPort();
     }
 
     Path file(String path) {
@@ -185,7 +207,7 @@ final class SignedMirror {
     }
 
     void stop() throws Exception {
-        server.stop(0);
+        server.close();
         run(new ProcessBuilder("gpgconf", "--homedir", gnupg.toString(), "--kill", "gpg-agent"));
     }
 }
