@@ -42,7 +42,6 @@ progress() {
         printf '%s\n' "$line"
         case $line in
             '[INFO] Building Queztl '*) printf . >&2 ;;
-            'queztl: '*) printf '\n%s ' "$line" >&2 ;;
         esac
     done >target/build.log
 }
@@ -60,6 +59,8 @@ compile() {
             target/dist/*.jar >>target/build.log 2>&1
 }
 
+. scripts/maven.sh
+find_maven || exit 125
 start=$(date +%s)
 printf 'Building Queztl with %s ' "$JAVA_HOME" >&2
 touch target/build.started

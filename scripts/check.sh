@@ -23,7 +23,8 @@ echo "dev: Revapi finds io.queztl compatible with the API in frontends/library/a
 compiler=12.2.0
 if [ "$(gcc -dumpfullversion)" != $compiler ] || [ "$(uname -m)" != x86_64 ]; then
     echo "dev: the checked-in binaries are NOT compared: that needs Debian 12's gcc $compiler for x86-64." >&2
-    exit 0
+    [ "${CI:-}" != true ]
+    exit
 fi
 built=$(mktemp -d)
 trap 'rm -rf "$built"' EXIT

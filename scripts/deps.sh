@@ -1,143 +1,207 @@
 #!/bin/bash
-# Installs the Debian packages that the tests need and this host lacks, as root or by sudo.
-# With --all, also those of the long tests.
+# Installs the Debian packages that this host lacks, as root or by sudo. Options choose the groups:
+#
+#   --check   for './dev check'
+#   --first   for './dev test'
+#   --rest    for './dev test --rest', with those of --first
+#   --all     every group
+#
+# The default is what CI needs: --check --rest.
 set -euo pipefail
 cd "$(dirname "$0")/.."
-# shellcheck source=/dev/null
-. scripts/jdk.sh
 export PATH=$PATH:/usr/sbin:/sbin
 
-# A command or file that the tests use, and the package that has it.
+# The group, a command or file that it uses, and the package that has it. LLVM is a version number.
 tools() {
     cat <<'TOOLS'
-iasl acpica-tools
-objdump binutils
-gcc gcc
-/usr/include/gnu/stubs-32.h gcc-multilib
-as binutils
-mvn maven
-make make
-flex flex
-bison bison
-bc bc
-/usr/include/libelf.h libelf-dev
-cpio cpio
-debootstrap debootstrap
-docker-registry docker-registry
-docker-compose docker-compose
-debugfs e2fsprogs
-sfdisk fdisk
-isoinfo genisoimage
-chromium chromium
-curl curl
-git git
-mmdebstrap mmdebstrap
-ssh openssh-client
-gpg gpg
-gpg-agent gpg-agent
-gpgv gpgv
-qemu-system-x86_64 qemu-system-x86
-time time
-xz xz-utils
-python3 python3-minimal
-sqlite3 sqlite3
-perl perl
-fio fio
-nbdkit nbdkit
-qemu-img qemu-utils
-grub-mkimage grub-common
-/usr/lib/grub/i386-pc/boot.img grub-pc-bin
-/usr/lib/grub/x86_64-efi/linux.mod grub-efi-amd64-bin
-mformat mtools
-xorriso xorriso
-/usr/share/seabios/bios-256k.bin seabios
-/usr/share/OVMF/OVMF_VARS_4M.fd ovmf
-ip iproute2
-iperf3 iperf3
-passt passt
-tcpdump tcpdump
-buildah buildah
-podman podman
-skopeo skopeo
-umoci umoci
-setcap libcap2-bin
-/bin/busybox busybox-static
-script bsdutils
-shellcheck shellcheck
-clang-15 clang-15
-opt-15 llvm-15
-llvm-spirv-15 llvm-spirv-15
-clinfo clinfo
-/usr/lib/x86_64-linux-gnu/libOpenCL.so ocl-icd-opencl-dev
-/etc/OpenCL/vendors/pocl.icd pocl-opencl-icd
-/usr/lib/python3/dist-packages/pyopencl python3-pyopencl
-musl-gcc musl-tools
-/usr/lib/python3/dist-packages/yaml python3-yaml
-/usr/lib/python3/dist-packages/docker python3-docker
+check shellcheck shellcheck
+check gcc gcc
+check /usr/include/stdio.h libc6-dev
+check /usr/include/CL/cl.h opencl-c-headers
+first iasl acpica-tools
+first objdump binutils
+first gcc gcc
+first /usr/include/stdio.h libc6-dev
+first make make
+first flex flex
+first bison bison
+first bc bc
+first /usr/include/libelf.h libelf-dev
+first cpio cpio
+first docker-registry docker-registry
+first docker-compose docker-compose
+first debugfs e2fsprogs
+first sfdisk fdisk
+first isoinfo genisoimage
+first chromium chromium
+first curl curl
+first git git
+first ssh openssh-client
+first gpg gpg
+first gpg-agent gpg-agent
+first gpgv gpgv
+first qemu-system-x86_64 qemu-system-x86
+first xz xz-utils
+first python3 python3-minimal
+first nbdkit nbdkit
+first qemu-img qemu-utils
+first mformat mtools
+first ip iproute2
+first passt passt
+first tcpdump tcpdump
+first /bin/busybox busybox-static
+first script bsdutils
+first clang-LLVM clang-LLVM
+first opt-LLVM llvm-LLVM
+first llvm-spirv-LLVM llvm-spirv-LLVM
+first clinfo clinfo
+first /usr/lib/x86_64-linux-gnu/libOpenCL.so ocl-icd-opencl-dev
+first /etc/OpenCL/vendors/pocl.icd pocl-opencl-icd
+first /usr/lib/python3/dist-packages/pyopencl python3-pyopencl
+first musl-gcc musl-tools
+first /usr/lib/python3/dist-packages/yaml python3-yaml
+first ceph-mon ceph-mon
+first ceph-osd ceph-osd
+first ceph-mgr ceph-mgr
+first rbd ceph-common
+rest /usr/include/gnu/stubs-32.h gcc-multilib
+rest debootstrap debootstrap
+rest mmdebstrap mmdebstrap
+rest time time
+rest sqlite3 sqlite3
+rest perl perl
+rest fio fio
+rest grub-mkimage grub-common
+rest /usr/lib/grub/i386-pc/boot.img grub-pc-bin
+rest /usr/lib/grub/x86_64-efi/linux.mod grub-efi-amd64-bin
+rest xorriso xorriso
+rest /usr/share/seabios/bios-256k.bin seabios
+rest /usr/share/OVMF/OVMF_VARS_4M.fd ovmf
+rest iperf3 iperf3
+rest buildah buildah
+rest podman podman
+rest skopeo skopeo
+rest runc runc
+rest iptables iptables
+rest /usr/lib/podman/netavark netavark
+rest /usr/lib/podman/aardvark-dns aardvark-dns
+rest /usr/lib/python3/dist-packages/docker python3-docker
+rest umoci umoci
+rest setcap libcap2-bin
+long zsh zsh
+long fish fish
+long npm npm
+long dockerd docker.io
+long numactl numactl
+long clpeak clpeak
+long hashcat hashcat
+long piglit piglit
+long /usr/lib/x86_64-linux-gnu/libucp.so.0 libucx0
+long /usr/lib/x86_64-linux-gnu/qemu/block-rbd.so qemu-block-extra
 TOOLS
-    [ "${1:-}" != --all ] || printf '%s\n' 'zsh zsh' 'fish fish' 'npm npm' 'dockerd docker.io' \
-        'runc runc' 'iptables iptables' '/usr/lib/podman/netavark netavark' '/usr/lib/podman/aardvark-dns aardvark-dns' \
-        'numactl numactl' 'clpeak clpeak' 'hashcat hashcat' 'piglit piglit' '/usr/lib/x86_64-linux-gnu/libucp.so.0 libucx0' \
-        'ceph-mon ceph-mon' 'ceph-osd ceph-osd' 'ceph-mgr ceph-mgr' 'rbd ceph-common' \
-        '/usr/lib/x86_64-linux-gnu/qemu/block-rbd.so qemu-block-extra'
 }
 
-# Debian has no Kubernetes servers, so they come from conda-forge, into the checkout.
-install_kubernetes() {
-    local tool complete=true
-    for tool in etcd helm kubectl kube-apiserver kube-controller-manager; do
-        [ -e "target/kubernetes/bin/$tool" ] || command -v "$tool" >/dev/null 2>&1 || complete=false
+[ $# -gt 0 ] || set -- --check --rest
+groups=' '
+for option; do
+    case $option in
+        --check) groups+='check ' ;;
+        --first) groups+='first ' ;;
+        --rest) groups+='first rest ' ;;
+        --all) groups+='check first rest long ' ;;
+        *)
+            echo "dev: unknown option '$option': expected --check, --first, --rest or --all." >&2
+            exit 2
+            ;;
+    esac
+done
+
+has() { [ -e "$1" ] || command -v "$1" >/dev/null 2>&1; }
+is_offered() { LC_ALL=C apt-cache policy "$1" 2>/dev/null | grep 'Candidate: [0-9]' >/dev/null; }
+
+# Prints the version of LLVM to use: one that is installed, else one that apt has. The order is
+# that of Toolchain.VERSIONS.
+llvm_version() {
+    local check version
+    for check in has is_offered; do
+        for version in 15 19 18 17 16 14; do
+            if $check "clang-$version" && $check "llvm-spirv-$version"; then
+                echo "$version"
+                return
+            fi
+        done
     done
-    ! $complete || return 0
-    command -v micromamba >/dev/null 2>&1 || return 1
-    echo "dev: installing Kubernetes' tools into target/kubernetes with micromamba."
-    micromamba create -q -y -p "$PWD/target/kubernetes" --override-channels -c conda-forge \
-        etcd kubernetes-helm kubernetes-client=1.34 kubernetes-server=1.34
+    echo 15
 }
-if [ "${1:-}" = --all ] && ! install_kubernetes; then
-    echo "dev: the Kubernetes tests need etcd, helm, kubectl and Kubernetes' servers, or micromamba, on the PATH." >&2
-fi
 
-# Debian 12 has neither buildx nor a current Compose.
-install_docker_plugins() {
-    [ ! -e target/docker-plugins/bin/docker-buildx ] || return 0
-    command -v micromamba >/dev/null 2>&1 || return 1
-    echo "dev: installing Docker's plugins into target/docker-plugins with micromamba."
-    micromamba create -q -y -p "$PWD/target/docker-plugins" --override-channels -c conda-forge \
-        docker-buildx docker-compose
+find_missing() {
+    local group tool package
+    missing=()
+    while read -r group tool package; do
+        if [[ $groups == *" $group "* && " ${missing[*]} " != *" $package "* ]] && ! has "$tool"; then
+            missing+=("$package")
+        fi
+    done < <(tools | sed "s/LLVM/$(llvm_version)/g")
 }
-if [ "${1:-}" = --all ] && ! install_docker_plugins; then
-    echo "dev: the tests with buildx need micromamba on the PATH." >&2
-fi
 
-missing=()
-while read -r tool package; do
-    [ -e "$tool" ] || command -v "$tool" >/dev/null 2>&1 || missing+=("$package")
-done < <(tools "$@")
-jdk=openjdk-$QUEZTL_JAVA-jdk-headless
-find_jdk 2>/dev/null && jdk=
-if [ ${#missing[@]} -eq 0 ] && [ -z "$jdk" ]; then
-    echo "dev: everything the tests need is installed."
-    exit 0
-fi
-
-echo "dev: the tests need these Debian packages: ${missing[*]} $jdk"
-if ! command -v apt-get >/dev/null 2>&1; then
-    echo "dev: cannot install them without apt-get; install their equivalents by hand." >&2
-    exit 1
-fi
-root=()
-if [ "$(id -u)" -ne 0 ]; then
-    if ! command -v sudo >/dev/null 2>&1 || ! { sudo -n true 2>/dev/null || sudo -v; }; then
-        echo "dev: cannot install them without root or sudo; run './dev deps' as root." >&2
-        exit 1
+# install_from_conda FOLDER PROGRAM PACKAGE...: installs packages into target/FOLDER unless it has PROGRAM.
+install_from_conda() {
+    local folder=target/$1 program=$2
+    shift 2
+    [ ! -e "$folder/bin/$program" ] || return 0
+    if ! has micromamba; then
+        echo "dev: cannot install $* without micromamba on the PATH; their tests will not run." >&2
+        return 0
     fi
-    root=(sudo)
+    echo "dev: installing $* into $folder with micromamba."
+    timeout 1800 micromamba create -q -y -p "$PWD/$folder" --override-channels -c conda-forge "$@" ||
+        echo "dev: micromamba failed; the tests that need $* will not run." >&2
+}
+
+install_from_apt() {
+    local root=() offered=() unknown=() package log=target/deps.log
+    if ! has apt-get; then
+        echo "dev: this host has no apt-get; install its equivalents of: ${missing[*]}" >&2
+        return 1
+    fi
+    if [ "$(id -u)" -ne 0 ]; then
+        if ! has sudo || ! { sudo -n true 2>/dev/null || sudo -v; }; then
+            echo "dev: cannot install packages without root or sudo; as root, run: apt-get install ${missing[*]}" >&2
+            return 1
+        fi
+        root=(sudo)
+    fi
+    mkdir -p target
+    "${root[@]}" apt-get update -qq -o Acquire::http::Timeout=30 >"$log" 2>&1 || true
+    find_missing
+    # One name that this release does not have would fail the whole installation.
+    for package in "${missing[@]}"; do
+        if is_offered "$package"; then offered+=("$package"); else unknown+=("$package"); fi
+    done
+    if [ ${#offered[@]} -gt 0 ]; then
+        echo "dev: installing with apt-get (its output is in $log): ${offered[*]}"
+        if ! "${root[@]}" env DEBIAN_FRONTEND=noninteractive apt-get install -y -q --no-install-recommends \
+            -o DPkg::Lock::Timeout=600 "${offered[@]}" </dev/null >>"$log" 2>&1; then
+            echo "dev: apt-get failed:" >&2
+            tail -n 10 "$log" >&2
+            return 1
+        fi
+        echo "dev: apt-get has finished after $SECONDS s."
+    fi
+    if [ ${#unknown[@]} -gt 0 ]; then
+        echo "dev: apt offers no ${unknown[*]}; check its sources, or install them by hand." >&2
+        return 1
+    fi
+}
+
+if [[ $groups == *' rest '* ]]; then
+    # Debian 12 has no Kubernetes servers, no buildx and no current Compose.
+    {
+        has kube-apiserver || install_from_conda kubernetes kube-apiserver \
+            etcd kubernetes-helm kubernetes-client=1.34 kubernetes-server=1.34
+        install_from_conda docker-plugins docker-buildx docker-buildx docker-compose
+    } &
+    trap wait EXIT
 fi
-echo "dev: installing them with apt-get."
-"${root[@]}" apt-get update -qq || true
-if [ -n "$jdk" ] && apt-cache show "$jdk" >/dev/null 2>&1; then
-    missing+=("$jdk")
-fi
-"${root[@]}" env DEBIAN_FRONTEND=noninteractive apt-get install -y -qq --no-install-recommends "${missing[@]}"
-find_jdk
+find_missing
+[ ${#missing[@]} -eq 0 ] || install_from_apt

@@ -10,6 +10,15 @@ sum() {
     # shellcheck disable=SC2086
     find $sources -type f 2>/dev/null | LC_ALL=C sort | tr '\n' '\0' | xargs -0 cksum | cksum
 }
+# Minimal hosts have git, but neither find nor xargs.
+if ! command -v find >/dev/null 2>&1; then
+    sum() {
+        # shellcheck disable=SC2086
+        git ls-files --cached --others --exclude-standard $sources | git hash-object --stdin-paths | cksum
+    }
+    # Any source may be newer than the build.
+    find() { echo unknown; }
+fi
 if [ "${1:-}" = --sources ]; then
     sum
     exit

@@ -16,12 +16,16 @@
     <dependency><groupId>io.queztl</groupId><artifactId>queztl-hotspot</artifactId><version>${project.version}</version><scope>test</scope></dependency>
     <dependency><groupId>tools.jackson.core</groupId><artifactId>jackson-databind</artifactId><scope>test</scope></dependency>
     <dependency><groupId>io.queztl</groupId><artifactId>queztl-testkit</artifactId><scope>test</scope></dependency>
+    <dependency><groupId>io.queztl</groupId><artifactId>queztl-testcontainers</artifactId><version>${project.version}</version><scope>test</scope></dependency>
+    <dependency><groupId>org.testcontainers</groupId><artifactId>testcontainers</artifactId><version>2.0.5</version><scope>test</scope></dependency>
     <dependency><groupId>org.junit.platform</groupId><artifactId>junit-platform-launcher</artifactId><scope>test</scope></dependency>
   </dependencies>
   <properties>
-    <!-- As the launcher has them: the translator orders compilations. Other modules' tests do without. -->
+    <!-- scripts/test.sh chooses the set of tests by these. -->
+    <queztl.e2e.groups></queztl.e2e.groups>
     <queztl.debian13.groups>drivers</queztl.debian13.groups>
     <queztl.debian13.skip>false</queztl.debian13.skip>
+    <!-- As the launcher has them: the translator orders compilations. Other modules' tests do without. -->
     <hotspot>${project.basedir}/../../vm/hotspot</hotspot>
     <hotspot.jvmArgs>-Xbootclasspath/a:${hotspot}/target/classes -XX:+UnlockDiagnosticVMOptions -XX:+WhiteBoxAPI -XX:-DisplayVMOutput -XX:-DontCompileHugeMethods -XX:MaxInlineSize=80 -XX:-ClipInlining -XX:CompilerDirectivesFile=${hotspot}/src/main/directives/regions.json</hotspot.jvmArgs>
   </properties>
@@ -33,6 +37,8 @@
           <argLine>${test.jvmArgs} ${hotspot.jvmArgs}</argLine>
           <!-- A guest keeps little more than one CPU at work. -->
           <forkCount>2</forkCount>
+          <groups>${queztl.e2e.groups}</groups>
+          <runOrder>alphabetical</runOrder>
         </configuration>
         <executions>
           <execution>

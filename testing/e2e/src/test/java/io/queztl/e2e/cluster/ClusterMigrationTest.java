@@ -3,6 +3,7 @@ package io.queztl.e2e.cluster;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.queztl.base.json.Json;
+import io.queztl.e2e.support.Journey;
 import io.queztl.e2e.support.Queztl;
 import io.queztl.guests.oci.RootDisk;
 import io.queztl.images.disk.Images;
@@ -29,6 +30,7 @@ class ClusterMigrationTest extends ClusterFixture {
     }
 
     @Test
+    @Journey("a cluster that migrates running VMs")
     void runningThenStoppedVm_takesItsDiskAndVolumeAlong() throws Exception {
         CountingVm vm = CountingVm.run(cluster(), "count", 1);
 

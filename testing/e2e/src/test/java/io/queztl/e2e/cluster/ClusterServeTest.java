@@ -2,6 +2,7 @@ package io.queztl.e2e.cluster;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.queztl.e2e.support.Journey;
 import io.queztl.e2e.support.OwnFolders;
 import io.queztl.e2e.support.ServedNodes;
 import io.queztl.testkit.LongTest;
@@ -32,6 +33,7 @@ class ClusterServeTest {
     }
 
     @Test
+    @Journey("nodes as containers or pods")
     void stoppedNode_handsOverItsVm_andReturnsAtANewAddress() throws Exception {
         nodes.start("a", "b", "c");
         nodes.awaitMembers("a", "a", "b", "c");

@@ -25,7 +25,6 @@ import org.junit.jupiter.api.TestInstance;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Root disks and disk volumes on a real Ceph, by the cluster's setting {@code storage}. */
-@LongTest
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 class ClusterStorageTest {
     private static final String STORAGE = "rbd:" + TestCeph.POOL;
@@ -133,6 +132,7 @@ class ClusterStorageTest {
     }
 
     @Test
+    @LongTest
     void failuresOfCeph_areNamed_andLeaveNothing() throws Exception {
         OwnFolders node = cluster.node(1);
         String[] create = {"volume", "create", "--disk", "--size", "32M", "failed"};

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.queztl.base.ErrorCode;
 import io.queztl.e2e.daemon.Api;
+import io.queztl.e2e.support.Journey;
 import io.queztl.e2e.support.OwnFolders;
 import io.queztl.e2e.support.Tool;
 import io.queztl.linux.BootClock;
@@ -85,6 +86,7 @@ class FailoverTest {
     }
 
     @Test
+    @Journey("restarts the VMs of a failed node")
     void frozenNode_losesItsVmToAnother_andSetsItsDiskAside() throws Exception {
         int port = Tool.freePort();
         cluster.run("db", 3, "-p", port + ":7");

@@ -11,6 +11,7 @@ import io.queztl.base.files.RuntimeFolder;
 import io.queztl.base.json.Json;
 import io.queztl.e2e.daemon.Api;
 import io.queztl.e2e.daemon.Browser;
+import io.queztl.e2e.support.Journey;
 import io.queztl.e2e.support.Tool;
 import io.queztl.node.Nodes;
 import io.queztl.testkit.LongTest;
@@ -83,6 +84,7 @@ class GroupTest extends ClusterFixture {
     }
 
     @Test
+    @Journey("groups of VMs")
     void port_leadsToEachMember_andOneLeavesWithoutAFailedRequest() throws Exception {
         node(1).done(create("web", "--min", "2"));
         try (WebLoad load =

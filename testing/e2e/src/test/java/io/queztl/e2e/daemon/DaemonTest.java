@@ -2,6 +2,7 @@ package io.queztl.e2e.daemon;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.queztl.e2e.support.Journey;
 import io.queztl.e2e.support.OwnFolders;
 import io.queztl.e2e.support.OwnFoldersFixture;
 import io.queztl.e2e.support.TinyKernel;
@@ -69,6 +70,7 @@ class DaemonTest extends OwnFoldersFixture {
     }
 
     @Test
+    @Journey("the REST API")
     void vm_livesAsLongAsItIsWanted() throws Exception {
         JsonNode made = api.done("POST", "/v1/vms?wait=600", vm("a", TinyKernel.LOOP, ""));
         assertThat(made.path("state").asString()).isEqualTo("done");

@@ -13,7 +13,6 @@ import io.queztl.base.files.Home;
 import io.queztl.e2e.support.ExampleImages;
 import io.queztl.e2e.support.OwnFoldersFixture;
 import io.queztl.node.LocalNode;
-import io.queztl.testkit.LongTest;
 import java.io.OutputStream;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -28,7 +27,6 @@ import tools.jackson.databind.json.JsonMapper;
 
 /** The same steps through each front end leave the same state, which all front ends can see. */
 @Timeout(1200)
-@LongTest
 class FrontEndsTest extends OwnFoldersFixture {
     /** Its exit status shows that a stop has reached it. */
     private static final List<String> COMMAND =

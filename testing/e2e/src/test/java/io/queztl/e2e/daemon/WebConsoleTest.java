@@ -2,6 +2,7 @@ package io.queztl.e2e.daemon;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.queztl.e2e.support.Journey;
 import io.queztl.e2e.support.Launcher;
 import io.queztl.e2e.support.OwnFolders;
 import java.nio.file.Files;
@@ -17,6 +18,7 @@ class WebConsoleTest {
     @TempDir Path folder = Path.of("");
 
     @Test
+    @Journey("the web console")
     void vm_isMadeUsedAndDeleted() throws Exception {
         Launcher unpacked = Launcher.ofPackage(folder.resolve("package"));
         for (String file :

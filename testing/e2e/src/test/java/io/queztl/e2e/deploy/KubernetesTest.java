@@ -3,7 +3,6 @@ package io.queztl.e2e.deploy;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.queztl.e2e.support.Launcher;
-import io.queztl.testkit.LongTest;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -18,7 +17,6 @@ import org.junit.jupiter.api.io.TempDir;
 /**
  * What a real API server makes of the chart and of the sidecar's pod, in a restricted namespace.
  */
-@LongTest
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 class KubernetesTest {
     static final String CHART = Launcher.ROOT.resolve("deploy/helm/queztl").toString();

@@ -8,6 +8,7 @@ import io.queztl.api.control.Operation;
 import io.queztl.e2e.migration.MigrationHost;
 import io.queztl.e2e.migration.TwoHostsFixture;
 import io.queztl.e2e.support.DebianVm;
+import io.queztl.e2e.support.Journey;
 import io.queztl.testkit.LongTest;
 import io.queztl.testkit.Prerequisites;
 import java.net.URI;
@@ -94,6 +95,7 @@ public class GpuTest extends TwoHostsFixture {
     }
 
     @Test
+    @Journey("an OpenCL device")
     void guestThatComputes_migrates() throws Exception {
         startWithoutScreen();
         a.cli.done("migrate", "vm");

@@ -12,6 +12,7 @@ import io.queztl.e2e.daemon.Browser;
 import io.queztl.e2e.support.DebianVm;
 import io.queztl.e2e.support.ExampleImages;
 import io.queztl.e2e.support.GrubDisk;
+import io.queztl.e2e.support.Journey;
 import io.queztl.e2e.support.OwnFolders;
 import io.queztl.e2e.support.ScreenText;
 import io.queztl.guests.stock.StockGuest;
@@ -101,6 +102,7 @@ class ScreenTest {
     }
 
     @Test
+    @Journey("a screen")
     void textConsole_takesTheKeysOfAVncViewer_andItsForkHasTheSameScreen() throws Exception {
         startConsole("vnc,size=800x600");
         typeAndRead("vm", "Typed");

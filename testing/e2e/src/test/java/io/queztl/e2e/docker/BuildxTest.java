@@ -6,7 +6,6 @@ import io.queztl.base.files.CacheFolder;
 import io.queztl.base.files.Home;
 import io.queztl.e2e.support.Queztl;
 import io.queztl.e2e.support.Tool;
-import io.queztl.testkit.LongTest;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -17,7 +16,6 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
 /** Builds with Docker's buildx and Compose plugins installed, and no variable but DOCKER_HOST. */
-@LongTest
 @Timeout(600)
 class BuildxTest extends DockerFixture {
     private Path context = Path.of("");

@@ -12,7 +12,6 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
 /** The projects in {@code testing/e2e/compose}, unmodified, with current Compose and buildx. */
-@LongTest
 @Timeout(1200)
 class ComposeProjectsTest extends ComposeFixture {
     private void awaitPage(String service, int port, String text) throws Exception {
@@ -46,6 +45,7 @@ class ComposeProjectsTest extends ComposeFixture {
     }
 
     @Test
+    @LongTest
     void cacheMount_keepsObjectsForTheNextBuild() throws Exception {
         up("cache-mounts");
         awaitLog("Hello, user 10001");
@@ -56,6 +56,7 @@ class ComposeProjectsTest extends ComposeFixture {
     }
 
     @Test
+    @LongTest
     void sharedNetwork_hasBothServersOnLocalhost() throws Exception {
         up("shared-network");
         awaitPage("db", 8000, "compose.yaml");
@@ -66,6 +67,7 @@ class ComposeProjectsTest extends ComposeFixture {
     }
 
     @Test
+    @LongTest
     void socketProxy_findsANewReplica() throws Exception {
         up("socket-proxy");
         awaitReplicas("proxy", "whoami", 1);
@@ -74,6 +76,7 @@ class ComposeProjectsTest extends ComposeFixture {
     }
 
     @Test
+    @LongTest
     void database_keepsItsAnonymousVolumeInANewContainer() throws Exception {
         up("database");
         compose("run --rm psql -c", "INSERT INTO notes VALUES ('buy milk')");
@@ -89,6 +92,7 @@ class ComposeProjectsTest extends ComposeFixture {
     }
 
     @Test
+    @LongTest
     void liveReload_followsAnEditOnTheHost() throws Exception {
         up("live-reload");
         awaitPage("web", 5000, "Hello from the image");
@@ -102,6 +106,7 @@ class ComposeProjectsTest extends ComposeFixture {
     }
 
     @Test
+    @LongTest
     void watch_syncsAndRebuilds() throws Exception {
         up("watch");
         awaitPage("web", 80, "Draft");
@@ -134,6 +139,7 @@ class ComposeProjectsTest extends ComposeFixture {
     }
 
     @Test
+    @LongTest
     void hardenedService_hasItsRestrictions() throws Exception {
         up("hardened", "--wait");
         String script =
@@ -153,6 +159,7 @@ class ComposeProjectsTest extends ComposeFixture {
     }
 
     @Test
+    @LongTest
     void jobs_runInOrderOnOneVolume() throws Exception {
         up("jobs");
         awaitLog("100 numbers");

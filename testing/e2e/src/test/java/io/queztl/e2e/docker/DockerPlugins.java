@@ -9,7 +9,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 
-/** buildx and a current Compose, which {@code scripts/deps.sh --all} provides. */
+/** buildx and a current Compose, which {@code ./dev deps} provides. */
 final class DockerPlugins {
     /** conda-forge's buildx reports no version, and its clients then take it for too old. */
     private static final String PLUGIN =
@@ -26,7 +26,7 @@ final class DockerPlugins {
         Path plugins = Files.createDirectories(folder.resolve("config/cli-plugins"));
         for (String name : List.of("docker-buildx", "docker-compose")) {
             Path program = Launcher.ROOT.resolve("target/docker-plugins/bin").resolve(name);
-            Prerequisites.require(Files.exists(program), name + " is not installed (--all)");
+            Prerequisites.require(Files.exists(program), name + " is not installed");
             Path plugin = Files.writeString(plugins.resolve(name), PLUGIN.formatted(program));
             assertThat(plugin.toFile().setExecutable(true)).isTrue();
         }

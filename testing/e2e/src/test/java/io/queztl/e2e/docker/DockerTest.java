@@ -3,6 +3,7 @@ package io.queztl.e2e.docker;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
+import io.queztl.e2e.support.Journey;
 import io.queztl.e2e.support.LocalRegistry;
 import io.queztl.e2e.support.OwnFolders;
 import io.queztl.e2e.support.Queztl;
@@ -51,6 +52,7 @@ class DockerTest extends DockerFixture {
                     "web missing >/dev/null 2>&1\nstatus 127");
 
     @Test
+    @Journey("the docker command line")
     void run_hasStreamsAndStatus() throws Exception {
         String script = "cat; echo \"$A in $PWD\"; echo wrong >&2; exit 3";
         Queztl.Result result =

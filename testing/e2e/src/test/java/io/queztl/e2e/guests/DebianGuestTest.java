@@ -13,8 +13,6 @@ import java.util.List;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
-import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.CsvSource;
 
 /**
  * {@code queztl run debian}, from a disk that is kept: to the login, with packages installed by its
@@ -35,10 +33,18 @@ class DebianGuestTest {
             "dmesg | grep -E 'BUG|Oops|segfault|general protection|WARNING:|Call Trace"
                     + "|rcu.*stall|soft lockup|traps:|EXT4-fs error|I/O error'; true";
 
-    @ParameterizedTest
-    @CsvSource({"1, seabios", "2, ovmf"})
+    @Test
+    void debian_livesALifeOnAKeptDisk() throws Exception {
+        lifeCycle(1, "seabios");
+    }
+
+    @Test
     @LongTest
-    void debian_livesALifeOnAKeptDisk(int cpus, String firmware) throws Exception {
+    void debian_doesSoWithTwoCpusAndUefi() throws Exception {
+        lifeCycle(2, "ovmf");
+    }
+
+    private void lifeCycle(int cpus, String firmware) throws Exception {
         for (String name : List.of("mmdebstrap", "ssh", "ssh-keygen", "e2fsck", "qemu-img")) {
             Prerequisites.require(Files.exists(Tool.find(name)), name + " is not installed");
         }

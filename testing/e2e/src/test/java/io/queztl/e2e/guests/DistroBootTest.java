@@ -26,7 +26,6 @@ import org.junit.jupiter.params.provider.CsvSource;
 
 /** Guests of {@code --distro}, on the disks of {@code testing/e2e/suites/cloud-image.sh}. */
 @Timeout(2400)
-@LongTest
 class DistroBootTest extends DistroFixture {
     private static final String IDENTITY =
             "cat /etc/machine-id /etc/ssh/ssh_host_ed25519_key.pub | cut -c 1-80";
@@ -111,6 +110,7 @@ class DistroBootTest extends DistroFixture {
     }
 
     @ParameterizedTest
+    @LongTest
     @CsvSource({
         "ubuntu:22.04, jammy, ubuntu, sudo",
         "ubuntu:24.04, noble, ubuntu, sudo",
@@ -164,6 +164,7 @@ class DistroBootTest extends DistroFixture {
     }
 
     @Test
+    @LongTest
     void warmVm_migratesForksAndBootsAgain_withoutTheCache() throws Exception {
         publish("debian:12", "debian");
         for (String vm : List.of("first", "warm")) {
@@ -201,6 +202,7 @@ class DistroBootTest extends DistroFixture {
     }
 
     @Test
+    @LongTest
     void damagedCachedGuest_boots_andAWarmOneReboots() throws Exception {
         publish("alpine", "alpine");
         start("first", "--on-reboot", "restart");
@@ -223,6 +225,7 @@ class DistroBootTest extends DistroFixture {
     }
 
     @Test
+    @LongTest
     void userDataOnAPersistentDisk_leavesTheAgentAndTheLogin() throws Exception {
         publish("debian:12", "debian");
         Path data =

@@ -8,6 +8,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.queztl.api.spec.Guest;
 import io.queztl.base.files.Home;
+import io.queztl.e2e.support.Journey;
 import io.queztl.e2e.support.Queztl;
 import io.queztl.e2e.support.Tool;
 import io.queztl.guests.distro.Distro;
@@ -93,6 +94,7 @@ class DistroDownloadTest extends DistroFixture {
     }
 
     @Test
+    @Journey("Ubuntu, Debian and Alpine")
     void ubuntu_isResumed_andNotReplacedByAWrongChecksumOrSignature() throws Exception {
         String name = "ubuntu:22.04";
         mirror().publish(name, image(1), PUBLISHER);

@@ -2,6 +2,7 @@ package io.queztl.e2e.guests;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.queztl.e2e.support.Journey;
 import io.queztl.e2e.support.Queztl;
 import io.queztl.e2e.support.SuiteGuest;
 import io.queztl.e2e.support.Tool;
@@ -20,6 +21,7 @@ class KernelFormatTest {
 
     @Test
     @Timeout(600)
+    @Journey("your own kernels")
     void elfMultibootKernel_getsCommandLineAndModule() throws Exception {
         Path source = folder.resolve("multiboot.S");
         Path object = folder.resolve("multiboot.o");

@@ -2,6 +2,7 @@ package io.queztl.e2e.guests;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.queztl.e2e.support.Journey;
 import io.queztl.e2e.support.Queztl;
 import io.queztl.testkit.LongTest;
 import java.io.ByteArrayInputStream;
@@ -15,6 +16,7 @@ import org.junit.jupiter.api.Timeout;
 @Timeout(600)
 class StockGuestTest {
     @Test
+    @Journey("boots Linux")
     void run_withoutArguments_greets() {
         Queztl.Result result = Queztl.run("run");
         assertThat(result.out()).startsWith("Hello from Queztl VM\nLinux ").hasLineCount(2);

@@ -6,6 +6,7 @@ import static org.junit.jupiter.api.Assumptions.assumeTrue;
 import io.airlift.compress.v3.zstd.ZstdOutputStream;
 import io.queztl.base.files.CacheFolder;
 import io.queztl.base.files.Home;
+import io.queztl.e2e.support.Journey;
 import io.queztl.e2e.support.LocalRegistry;
 import io.queztl.e2e.support.OwnFolders;
 import io.queztl.e2e.support.Queztl;
@@ -202,6 +203,7 @@ class OciImageTest {
     }
 
     @Test
+    @Journey("OCI images")
     void image_runsAsDockerWouldRunIt() throws Exception {
         publish();
         String name = host + "/team/app:1";

@@ -9,6 +9,7 @@ import io.queztl.MiB;
 import io.queztl.QueztlException;
 import io.queztl.Vm;
 import io.queztl.VmBuilder;
+import io.queztl.e2e.support.Journey;
 import io.queztl.junit.VmExtension;
 import java.io.InputStream;
 import java.net.InetAddress;
@@ -35,6 +36,7 @@ class LibraryTest {
     @TempDir Path folder = Path.of("");
 
     @RepeatedTest(2)
+    @Journey("the Java library")
     void eachTest_hasAFreshCopy(Vm vm) {
         assertThat(vm.exec("ls", "/ready").output()).isEqualTo("/ready\n");
         assertThat(vm.exec("mkdir", "/mine").status()).isZero();

@@ -20,7 +20,6 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** Somebody else's Maven projects have VMs from the libraries that a clone installs. */
 @Timeout(7200)
-@LongTest
 class OutsideProjectTest {
     private static final Path ROOT = Path.of("../..").toAbsolutePath().normalize();
 
@@ -83,6 +82,7 @@ class OutsideProjectTest {
     }
 
     @Test
+    @LongTest
     void junit_givesEachTestItsVm() throws Exception {
         String said = maven(project("outside"), "test");
         assertThat(said).contains("Tests run: 51, Failures: 0, Errors: 0, Skipped: 0");

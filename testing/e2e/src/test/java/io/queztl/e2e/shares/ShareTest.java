@@ -3,15 +3,18 @@ package io.queztl.e2e.shares;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assumptions.assumeThat;
 
+import io.queztl.e2e.support.OrdinaryUser;
+import io.queztl.e2e.support.OwnFolders;
 import io.queztl.e2e.support.Queztl;
 import io.queztl.linux.HostFolder;
-import io.queztl.testkit.LongTest;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Folders of the host in the stock guest. */
 @Timeout(600)
@@ -23,9 +26,14 @@ class ShareTest {
         assumeThat(HostFolder.available()).as("sharing a folder needs Linux").isTrue();
     }
 
-    @Test
-    @LongTest
-    void sharedFolders_areReadWrittenAndNotLeft() throws Exception {
+    /** Runs commands, after the test has made its files. */
+    private OwnFolders user(boolean ordinary) throws Exception {
+        return ordinary ? OrdinaryUser.in(folder) : new OwnFolders(folder);
+    }
+
+    @ParameterizedTest(name = "as an ordinary user: {0}")
+    @ValueSource(booleans = {false, true})
+    void sharedFolders_areReadWrittenAndNotLeft(boolean ordinary) throws Exception {
         Path source = Files.createDirectories(folder.resolve("source/tree"));
         for (int i = 0; i < 50; i++) {
             Files.writeString(source.resolve("file" + i), "content " + i + "\n");
@@ -50,14 +58,15 @@ class ShareTest {
                         "rm -f /mnt/src/tree/file1 2>/dev/null || echo read-only",
                         "ls | sort | tr '\\n' ' '");
         Queztl.Result result =
-                Queztl.run(
-                        "run",
-                        "--share",
-                        folder.resolve("source") + ":src",
-                        "--share",
-                        out + ":out:rw",
-                        "--exec",
-                        script);
+                user(ordinary)
+                        .run(
+                                "run",
+                                "--share",
+                                folder.resolve("source") + ":src",
+                                "--share",
+                                out + ":out:rw",
+                                "--exec",
+                                script);
         assertThat(result.out())
                 .isEqualTo(
                         "50\n5aab7384353cefba1ab483a53bc258c7\n600 2 0\nnowhere\nread-only\nread-only\n"
@@ -71,9 +80,9 @@ class ShareTest {
         assertThat(source.resolve("file1")).exists();
     }
 
-    @Test
-    @LongTest
-    void usersOfTheGuest_canUseWhatTheyMake() throws Exception {
+    @ParameterizedTest(name = "as an ordinary user: {0}")
+    @ValueSource(booleans = {false, true})
+    void usersOfTheGuest_canUseWhatTheyMake(boolean ordinary) throws Exception {
         String script =
                 String.join(
                         "\n",
@@ -89,7 +98,8 @@ class ShareTest {
                         "echo old >o && exec 4<o && echo newer >n && mv n o",
                         "stat -L -c %s /proc/self/fd/4 && cat <&4 && cat o");
         Path out = Files.createDirectory(folder.resolve("out"));
-        Queztl.Result result = Queztl.run("run", "--share", out + ":out:rw", "--exec", script);
+        Queztl.Result result =
+                user(ordinary).run("run", "--share", out + ":out:rw", "--exec", script);
         assertThat(result.out())
                 .as(result.err())
                 .isEqualTo("one\ntwo\n1000:1000 400\nthrough\n4\nold\nnewer\n");

@@ -3,6 +3,7 @@ package io.queztl.e2e.shares;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.queztl.e2e.support.GuestProgram;
+import io.queztl.e2e.support.OrdinaryUser;
 import io.queztl.e2e.support.OwnFoldersFixture;
 import io.queztl.testkit.LongTest;
 import java.io.BufferedReader;
@@ -75,6 +76,13 @@ class SharedFilesTest extends OwnFoldersFixture {
     @Test
     void systemCalls_behaveAsOnADisk() throws Exception {
         assertThat(own.run(guest("shared-files calls")).out()).isEqualTo("0 failures\n");
+        assertThat(data.resolve("mapped")).hasContent("MW");
+    }
+
+    @Test
+    void systemCalls_behaveSoForAnOrdinaryUser() throws Exception {
+        assertThat(OrdinaryUser.in(folder).done(guest("shared-files calls")))
+                .isEqualTo("0 failures\n");
         assertThat(data.resolve("mapped")).hasContent("MW");
     }
 

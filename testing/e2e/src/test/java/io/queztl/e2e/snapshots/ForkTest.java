@@ -2,6 +2,7 @@ package io.queztl.e2e.snapshots;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.queztl.e2e.support.Journey;
 import io.queztl.e2e.support.OwnFoldersFixture;
 import io.queztl.e2e.support.Queztl;
 import io.queztl.e2e.support.TinyKernel;
@@ -19,6 +20,7 @@ import org.junit.jupiter.api.Timeout;
 @Timeout(900)
 class ForkTest extends OwnFoldersFixture {
     @Test
+    @Journey("forks")
     void copies_haveWhatTheVmHad_andAnIdentityOfTheirOwn() throws Exception {
         own.done(
                 "run",

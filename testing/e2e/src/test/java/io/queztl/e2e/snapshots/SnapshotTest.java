@@ -2,6 +2,7 @@ package io.queztl.e2e.snapshots;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.queztl.e2e.support.Journey;
 import io.queztl.e2e.support.OwnFoldersFixture;
 import io.queztl.e2e.support.Queztl;
 import io.queztl.e2e.support.TinyKernel;
@@ -55,6 +56,7 @@ class SnapshotTest extends OwnFoldersFixture {
     }
 
     @Test
+    @Journey("snapshots")
     void vmThatWasKilled_goesOnFromItsSnapshot_andSoDoCopies() throws Exception {
         done("run", "-d", "--name", "a", "--agent", "-c", "2", "--memory", "256M");
         done("exec", "-d", "a", "sh", "-c", CHAIN);

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.within;
 
 import io.queztl.base.files.CacheFolder;
 import io.queztl.base.files.Home;
+import io.queztl.e2e.support.Journey;
 import io.queztl.e2e.support.Queztl;
 import io.queztl.guests.debian.DebianImage;
 import io.queztl.guests.stock.AptSources;
@@ -77,6 +78,7 @@ class WarmStartTest {
     }
 
     @Test
+    @Journey("a repeated run")
     void laterRuns_beginWhereTheFirstHadBooted() throws Exception {
         String first = run("--exec", LOG);
         assertThat(kept()).hasSize(1);

@@ -7,6 +7,7 @@ import io.queztl.Vm;
 import io.queztl.VmBuilder;
 import io.queztl.VmHost;
 import io.queztl.e2e.cluster.TestCluster;
+import io.queztl.e2e.support.Journey;
 import io.queztl.e2e.support.OwnFolders;
 import io.queztl.e2e.support.Queztl;
 import io.queztl.images.disk.Ceph;
@@ -35,7 +36,6 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
 /** VMs with disks in a real Ceph, through the launcher. {@link FioTest} checks their data. */
-@LongTest
 @Timeout(1800)
 class RbdTest {
     /**
@@ -149,6 +149,7 @@ class RbdTest {
     }
 
     @Test
+    @Journey("Ceph")
     void runningVm_isSnapshottedClonedAndGrown() throws Exception {
         String disk = "rbd:vms/data";
         String write = "echo %s | dd of=/dev/vda seek=%d conv=sync,fsync";
@@ -201,6 +202,7 @@ class RbdTest {
     }
 
     @Test
+    @LongTest
     void lock_refusesASecondVm_outlivesNoProcess_andFences() throws Exception {
         String disk = created("locked");
         queztl.done(run("first", disk, COUNT));
@@ -231,6 +233,7 @@ class RbdTest {
     }
 
     @Test
+    @LongTest
     void lockOfAHolderThatDiedElsewhere_isTakenOver() throws Exception {
         String disk = created("orphan");
         queztl.done(run("orphan", disk, COUNT));
@@ -261,6 +264,7 @@ class RbdTest {
     }
 
     @Test
+    @LongTest
     void silentOrFullCeph_pausesTheGuest() throws Exception {
         String disk = created("paused");
         queztl.done(run("paused", disk, COUNT));
@@ -303,6 +307,7 @@ class RbdTest {
     }
 
     @Test
+    @LongTest
     void library_attachesAnImage() throws Exception {
         String disk = created("library");
         VmBuilder builder = VmHost.of(queztl.builder().environment()).builder();
@@ -316,6 +321,7 @@ class RbdTest {
     }
 
     @Test
+    @LongTest
     void unusableCeph_isOneSentence() throws Exception {
         String[] run = {"run", "--disk", created("unusable"), "--exec", "true"};
         Path keyring =
@@ -334,6 +340,7 @@ class RbdTest {
     }
 
     @Test
+    @LongTest
     void migration_handsTheLockOver_andTakesItBackAfterAFailure() throws Exception {
         String disk = created("moving");
         try (TestCluster cluster = TestCluster.start(2, server.environment())) {

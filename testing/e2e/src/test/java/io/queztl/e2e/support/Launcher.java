@@ -45,13 +45,33 @@ public record Launcher(Path script, String aot) {
         return launcher;
     }
 
-    /** Builds the archive of {@code ./dev package} and unpacks it in a folder. */
+    /** Unpacks the archive of {@code ./dev package} in a folder. */
     public static Launcher ofPackage(Path folder) throws IOException, InterruptedException {
-        String printed = Tool.run(ROOT.resolve("scripts/package.sh").toString(), "--archive");
-        String archive = printed.lines().toList().getLast();
         Files.createDirectories(folder);
-        Tool.run("tar", "-C", folder.toString(), "--strip-components=1", "-xzf", archive);
+        Tool.run(
+                "tar",
+                "-C",
+                folder.toString(),
+                "--strip-components=1",
+                "-xf",
+                archive().toString());
         return new Launcher(folder.resolve("queztl"), "off");
+    }
+
+    /** Builds the archive once for all tests of a run; {@code ./dev test} deletes it first. */
+    private static Path archive() throws IOException, InterruptedException {
+        Path archive = ROOT.resolve("target/test-package.tar.gz");
+        Path lock = archive.resolveSibling("test-package.lock");
+        try (FileChannel channel =
+                FileChannel.open(lock, StandardOpenOption.CREATE, StandardOpenOption.WRITE)) {
+            channel.lock();
+            if (!Files.exists(archive)) {
+                String printed =
+                        Tool.run(ROOT.resolve("scripts/package.sh").toString(), "--archive");
+                Files.move(Path.of(printed.lines().toList().getLast()), archive);
+            }
+        }
+        return archive;
     }
 
     /** The command line, with further options for the JVM. */

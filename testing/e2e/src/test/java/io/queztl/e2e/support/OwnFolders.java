@@ -2,8 +2,13 @@ package io.queztl.e2e.support;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.queztl.api.Node;
+import io.queztl.api.StopOptions;
+import io.queztl.api.VmInfo;
+import io.queztl.base.CommandException;
 import io.queztl.base.files.Home;
 import io.queztl.base.process.ProcessText;
+import io.queztl.node.LocalNode;
 import io.queztl.store.snapshot.SnapshotStore;
 import java.io.InputStream;
 import java.nio.charset.StandardCharsets;
@@ -66,8 +71,20 @@ public record OwnFolders(Path folder, List<String> launcher) {
 
     /** Ends all VMs there, and then what still runs, so that the folder can be deleted. */
     public void stopAll() throws Exception {
-        for (String name : done("ps", "-q").lines().toList()) {
-            run("stop", "--force", name);
+        if (launcher.equals(Queztl.command())) {
+            // This saves a JVM for each command. Other launchers may have other users or folders.
+            Node node = new LocalNode(new Home(Map.copyOf(builder().environment())));
+            for (VmInfo vm : node.list(false)) {
+                try {
+                    node.stop(vm.key(), StopOptions.FORCE);
+                } catch (CommandException e) {
+                    // It has ended by itself, or is killed below.
+                }
+            }
+        } else {
+            for (String name : done("ps", "-q").lines().toList()) {
+                run("stop", "--force", name);
+            }
         }
         endProcesses(folder);
     }
