@@ -221,6 +221,22 @@ class Qcow2ImageTest {
     }
 
     @Test
+    void zstdCluster_beforeThePaddingOfItsSector_isRead() throws Exception {
+        Prerequisites.require(hasQemu(), "qemu-img is not installed");
+        byte[] model = new byte[1 << 16];
+        model[0] = 1;
+        String raw = Files.write(folder.resolve("in.raw"), model).toString();
+        Path path = folder.resolve("zstd.qcow2");
+        String zstd = "compression_type=zstd";
+        qemu("qemu-img", "convert", "-c", "-O", "qcow2", "-o", zstd, raw, path.toString());
+        byte[] read = new byte[model.length];
+        try (DiskImage image = Images.open(path, ImageFormat.QCOW2, ImageOptions.READ_ONLY)) {
+            image.read(0, MemorySegment.ofArray(read));
+        }
+        assertThat(read).isEqualTo(model);
+    }
+
+    @Test
     void backingFile_isFollowedOnlyWhenAskedFor() throws Exception {
         Prerequisites.require(hasQemu(), "qemu-img is not installed");
         byte[] base = new byte[1 << 20];
