@@ -25,6 +25,7 @@ import org.junit.jupiter.api.TestInstance;
  * The image of {@code ./dev image}, and the files in {@code deploy}, under Podman and runc. The
  * system property {@code queztl.test.image} names an archive that is used instead of a new one.
  */
+@LongTest
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 class ContainerImageTest {
     static final List<String> RESTRICTED =
@@ -115,7 +116,6 @@ class ContainerImageTest {
     }
 
     @Test
-    @LongTest
     void compose_formsACluster_andTheVmOfAStoppedContainerLivesOn() throws Exception {
         podman.compose("up", "-d");
         awaitThreeNodes();
@@ -146,7 +146,6 @@ class ContainerImageTest {
     }
 
     @Test
-    @LongTest
     void chartsPod_becomesReady_andOffersItsLimits() throws Exception {
         String yaml =
                 Tool.run(
@@ -187,7 +186,6 @@ class ContainerImageTest {
 
     /** Docker's client stands in for Testcontainers, and Queztl's image for that of the tests. */
     @Test
-    @LongTest
     void sidecar_runsTheContainersOfItsNeighbour() throws Exception {
         Object spec = at(PodInPodman.parse(Files.readString(KubernetesTest.SIDECAR)), "spec");
         PodInPodman pod = new PodInPodman(podman, "sidecar", spec);
