@@ -2,7 +2,7 @@
 # Rebuilds the web console's copy of noVNC: its unchanged modules in one file, and their licences.
 set -eu
 version=1.7.0
-target=$(cd "$(dirname "$0")XXsrc/main/resources/io/queztl/daemon/web/novnc
+target=$(cd "$(dirname "$0")/.." && pwd)/frontends/daemon/src/main/resources/io/queztl/daemon/web/novnc
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 cd "$work"
