@@ -81,9 +81,8 @@ class SharedFilesTest extends OwnFoldersFixture {
 
     @Test
     void systemCalls_behaveSoForAnOrdinaryUser() throws Exception {
-        assertThat(OrdinaryUser.in(folder).done(guest("shared-files calls")))
-                .isEqualTo("0 failures\n");
-        assertThat(data.resolve("mapped")).hasContent("MW");
+        own = OrdinaryUser.in(folder);
+        systemCalls_behaveAsOnADisk();
     }
 
     @Test
