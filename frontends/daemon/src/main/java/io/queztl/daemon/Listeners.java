@@ -4,6 +4,7 @@ import io.queztl.api.DaemonService;
 import io.queztl.api.request.Limit;
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
+import io.queztl.base.tls.PemKeys;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;

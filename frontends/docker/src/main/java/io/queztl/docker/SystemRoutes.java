@@ -13,6 +13,7 @@ import io.queztl.docker.http.Routes;
 import io.queztl.docker.image.ImageRoutes;
 import io.queztl.docker.image.StoredImages;
 import io.queztl.docker.volume.VolumeRoutes;
+import io.queztl.guests.registry.DockerSettings;
 import io.queztl.linux.UsableMemory;
 import java.io.IOException;
 import java.util.ArrayList;
@@ -127,9 +128,13 @@ public final class SystemRoutes {
         members.put("OSType", "linux");
         members.put("Architecture", "x86_64");
         members.put("IndexServerAddress", "https://index.docker.io/v1/");
-        members.put(
-                "RegistryConfig",
-                Map.of("InsecureRegistryCIDRs", List.of("127.0.0.0/8"), "IndexConfigs", Map.of()));
+        List<String> warnings = new ArrayList<>();
+        try {
+            members.put(
+                    "RegistryConfig", registries(DockerSettings.read(containers.node().home())));
+        } catch (IOException e) {
+            warnings.add("WARNING: " + e.getMessage());
+        }
         members.put("NCPU", Runtime.getRuntime().availableProcessors());
         members.put("MemTotal", UsableMemory.measure().totalBytes());
         members.put("DockerRootDir", "");
@@ -142,8 +147,32 @@ public final class SystemRoutes {
         members.put("Swarm", Map.of("LocalNodeState", "inactive"));
         members.put("LiveRestoreEnabled", true);
         members.put("SecurityOptions", List.of());
-        members.put("Warnings", null);
+        members.put("Warnings", warnings.isEmpty() ? null : warnings);
         exchange.json(200, members);
+    }
+
+    private static Map<String, Object> registries(DockerSettings settings) {
+        List<String> mirrors = settings.mirrors().stream().map(each -> each + "/").toList();
+        List<String> blocks = new ArrayList<>(List.of("127.0.0.0/8"));
+        Map<String, Object> named = new LinkedHashMap<>();
+        for (String each : settings.insecure()) {
+            if (each.contains("/")) {
+                blocks.add(each);
+            } else {
+                named.put(
+                        each,
+                        Map.of(
+                                "Name",
+                                each,
+                                "Mirrors",
+                                List.of(),
+                                "Secure",
+                                false,
+                                "Official",
+                                false));
+            }
+        }
+        return Map.of("InsecureRegistryCIDRs", blocks, "IndexConfigs", named, "Mirrors", mirrors);
     }
 
     private void usage(HttpExchange exchange) throws DockerException, IOException {

@@ -43,7 +43,7 @@ public final class BuildRoutes {
         BuildClient client = new Client(ClientLogins.of(exchange));
         String dockerfile = exchange.query("dockerfile").lines().findFirst().orElse("");
         try (BuildDisks disks = BuildDisks.in(containers.images().steps());
-                BuildSources sources = new BuildSources(disks)) {
+                BuildSources sources = new BuildSources(disks, containers.node().home())) {
             List<Instruction> file;
             try {
                 String name = dockerfile.isEmpty() ? "Dockerfile" : dockerfile;
@@ -51,7 +51,7 @@ public final class BuildRoutes {
                 file =
                         url.isEmpty()
                                 ? sources.receive(exchange.body(), name)
-                                : sources.fetch(url, name, containers.node().home());
+                                : sources.fetch(url, name);
             } catch (DockerfileException e) {
                 throw DockerException.invalid(String.valueOf(e.getMessage()));
             }

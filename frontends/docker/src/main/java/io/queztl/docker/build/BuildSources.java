@@ -1,5 +1,6 @@
 package io.queztl.docker.build;
 
+import io.queztl.api.request.Limit;
 import io.queztl.api.spec.Digest;
 import io.queztl.api.spec.UserText;
 import io.queztl.base.files.Home;
@@ -43,6 +44,7 @@ public final class BuildSources implements Closeable {
     public static final String IGNORE = ".dockerignore";
 
     private final BuildDisks disks;
+    private final Home home;
 
     /** Holds the contents of the context, and of the archives that ADD unpacks. */
     private final Spool spool;
@@ -74,7 +76,8 @@ public final class BuildSources implements Closeable {
     }
 
     /** Begins with an empty context. */
-    public BuildSources(BuildDisks disks) throws IOException {
+    public BuildSources(BuildDisks disks, Home home) throws IOException {
+        this.home = home;
         this.disks = disks;
         spool = disks.newSpool();
     }
@@ -92,15 +95,16 @@ public final class BuildSources implements Closeable {
      * Fetches a context: a Git repository, an archive or a lone Dockerfile. Returns the parsed
      * Dockerfile.
      */
-    public List<Instruction> fetch(String url, String name, Home home)
+    public List<Instruction> fetch(String url, String name)
             throws IOException, InterruptedException {
         Path download = disks.newFile();
         GitContext git = GitContext.parse(url);
+        long maxBytes = (long) Limit.REMOTE_CONTEXT_MEBIBYTES.value() << 20;
         try {
             if (git == null) {
-                WebFile.fetchForUser(url, download);
+                WebFile.fetchForUser(url, download, maxBytes, home);
             } else {
-                git.fetch(download, home);
+                git.fetch(download, maxBytes, home);
             }
         } catch (IOException e) {
             throw new DockerfileException(
@@ -241,9 +245,12 @@ public final class BuildSources implements Closeable {
         URI uri;
         try {
             uri = new URI(word);
-            WebFile.fetch(uri, download);
+            WebFile.fetch(uri, download, (long) Limit.DOWNLOAD_MEBIBYTES.value() << 20, home);
         } catch (URISyntaxException | IOException e) {
-            throw DockerException.invalid("ADD failed: '%s': %s".formatted(word, e.getMessage()));
+            String reason =
+                    e instanceof URISyntaxException syntax ? syntax.getReason() : e.getMessage();
+            throw DockerException.invalid(
+                    "ADD failed: '%s': %s".formatted(WebFile.withoutLogin(word), reason));
         }
         if (!checksum.isEmpty()) {
             verify(download, checksum);

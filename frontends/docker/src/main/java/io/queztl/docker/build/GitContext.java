@@ -5,9 +5,13 @@ import io.queztl.base.files.Home;
 import io.queztl.base.process.HostProgram;
 import io.queztl.base.process.ProcessGuard;
 import io.queztl.docker.dockerfile.IgnoreRules;
+import io.queztl.guests.registry.WebSettings;
 import java.io.BufferedOutputStream;
+import java.io.File;
 import java.io.IOException;
 import java.io.InputStream;
+import java.net.URI;
+import java.net.URISyntaxException;
 import java.net.URL;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -19,6 +23,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.concurrent.TimeUnit;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
@@ -36,6 +41,7 @@ record GitContext(String repository, String ref, String folder) {
             Pattern.compile(
                     "((?:git://|ssh://|git@|github\\.com/)[^#]+|https?://[^#]+\\.git)(?:#([^:]*)(?::(.*))?)?");
     private static final int MESSAGE_BYTES = 1000;
+    private static final int LIMIT_MINUTES = 60;
 
     /** Returns null if a URL does not name a repository. */
     static @Nullable GitContext parse(String url) {
@@ -53,17 +59,26 @@ record GitContext(String repository, String ref, String folder) {
     /**
      * Writes the files, with those of submodules, as a tar archive. The checkout is made beside it.
      */
-    void fetch(Path archive, Home home) throws IOException, InterruptedException {
+    void fetch(Path archive, long maxBytes, Home home) throws IOException, InterruptedException {
         if (HostProgram.find("git", home) == null) {
             throw new IOException("git is not installed");
         }
         Path checkout = Files.createDirectory(Path.of(archive + ".checkout")).toRealPath();
         try {
-            git(checkout, home, "init", "-q");
-            git(checkout, home, "remote", "add", "--", "origin", repository);
-            git(checkout, home, "fetch", "-q", "--depth=1", "--", "origin", ref);
-            git(checkout, home, "checkout", "-q", "FETCH_HEAD");
-            git(checkout, home, "submodule", "-q", "update", "--init", "--recursive", "--depth=1");
+            git(checkout, maxBytes, home, "init", "-q");
+            git(checkout, maxBytes, home, "remote", "add", "--", "origin", repository);
+            git(checkout, maxBytes, home, "fetch", "-q", "--depth=1", "--", "origin", ref);
+            git(checkout, maxBytes, home, "checkout", "-q", "FETCH_HEAD");
+            git(
+                    checkout,
+                    maxBytes,
+                    home,
+                    "submodule",
+                    "-q",
+                    "update",
+                    "--init",
+                    "--recursive",
+                    "--depth=1");
             Path top = checkout.resolve(String.join("/", IgnoreRules.names(folder)));
             if (!Files.isDirectory(top) || !top.toRealPath().startsWith(checkout)) {
                 throw new IOException("the repository has no folder '%s'".formatted(folder));
@@ -80,7 +95,7 @@ record GitContext(String repository, String ref, String folder) {
         }
     }
 
-    private static void git(Path checkout, Home home, String... arguments)
+    private void git(Path checkout, long maxBytes, Home home, String... arguments)
             throws IOException, InterruptedException {
         List<String> command =
                 new ArrayList<>(
@@ -103,10 +118,28 @@ record GitContext(String repository, String ref, String folder) {
         environment.put("GIT_TERMINAL_PROMPT", "0");
         // A submodule must not name a local path or a helper program.
         environment.put("GIT_ALLOW_PROTOCOL", "https:http:git:ssh");
+        Path bundle = Path.of(checkout + ".pem");
+        if (new WebSettings(home).passOn(environment, bundle, server())) {
+            environment.putIfAbsent("GIT_SSL_CAINFO", bundle.toString());
+        }
         Process process = builder.start();
         try (ProcessGuard _ = new ProcessGuard(process, "git", checkout.resolve(".."))) {
             process.getOutputStream().close();
-            if (process.waitFor() != 0) {
+            long deadline = System.nanoTime() + TimeUnit.MINUTES.toNanos(LIMIT_MINUTES);
+            for (boolean ended = false; !ended; ) {
+                ended = process.waitFor(1, TimeUnit.SECONDS);
+                if (size(checkout.toFile()) > maxBytes) {
+                    throw new IOException(
+                            "the checkout is larger than the limit of %d MiB"
+                                    .formatted(maxBytes >> 20));
+                }
+                if (System.nanoTime() - deadline > 0) {
+                    throw new IOException(
+                            "git %s did not finish in %d minutes"
+                                    .formatted(arguments[0], LIMIT_MINUTES));
+                }
+            }
+            if (process.exitValue() != 0) {
                 try (InputStream in = Files.newInputStream(log)) {
                     String message =
                             new String(in.readNBytes(MESSAGE_BYTES), StandardCharsets.UTF_8);
@@ -117,6 +150,27 @@ record GitContext(String repository, String ref, String folder) {
                                             message.replaceAll("\\p{Cntrl}+", " ").strip()));
                 }
             }
+        }
+    }
+
+    /** The bytes below a file, which git may be changing. */
+    private static long size(File file) {
+        if (Files.isSymbolicLink(file.toPath())) {
+            return 0;
+        }
+        File[] children = file.listFiles();
+        return children == null
+                ? file.length()
+                : Stream.of(children).mapToLong(GitContext::size).sum();
+    }
+
+    /** The repository's server; null unless it is reached by HTTPS. */
+    private @Nullable URI server() {
+        try {
+            URI uri = new URI(repository);
+            return "https".equals(uri.getScheme()) && uri.getHost() != null ? uri : null;
+        } catch (URISyntaxException e) {
+            return null;
         }
     }
 

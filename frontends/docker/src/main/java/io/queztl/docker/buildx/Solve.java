@@ -187,7 +187,7 @@ final class Solve {
             throws DockerException, IOException, InterruptedException {
         Session session = new Session(sessions.await(request.text(SESSION)));
         try (BuildDisks disks = BuildDisks.in(containers.images().steps());
-                BuildSources sources = new BuildSources(disks)) {
+                BuildSources sources = new BuildSources(disks, containers.node().home())) {
             Map<String, BuildContext> folders = new HashMap<>();
             for (Map.Entry<String, String> each : options.folders().entrySet()) {
                 folders.put(each.getKey(), folder(each.getValue(), options, sources));
@@ -199,7 +199,7 @@ final class Solve {
             }
             List<Instruction> file;
             if (!options.url().isEmpty()) {
-                file = sources.fetch(options.url(), options.dockerfile(), containers.node().home());
+                file = sources.fetch(options.url(), options.dockerfile());
             } else if (options.upload().isEmpty()) {
                 ClientFolder context = folder("context", options, sources);
                 file =

@@ -14,8 +14,8 @@ import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Registry logins that a client sends with a request: one for the addressed registry, or one for
- * each registry. They take precedence over the user's stored logins.
+ * Registry logins that a client sends with a request: one that names no registry and is for the
+ * addressed one, or one for each registry. They take precedence over the user's stored logins.
  */
 public record ClientLogins(@Nullable RegistryLogin one, Map<String, RegistryLogin> all) {
     /** Reads the logins from a request's headers. */
@@ -28,7 +28,14 @@ public record ClientLogins(@Nullable RegistryLogin one, Map<String, RegistryLogi
                 all.put(RegistryLogin.registry(registry), login);
             }
         }
-        return new ClientLogins(login(header(exchange, "X-Registry-Auth")), all);
+        JsonObject single = header(exchange, "X-Registry-Auth");
+        RegistryLogin login = login(single);
+        String server =
+                RegistryLogin.registry(single.text("serveraddress")).replaceFirst("/.*", "");
+        if (login != null && !server.isEmpty()) {
+            all.put(server, login);
+        }
+        return new ClientLogins(server.isEmpty() ? login : null, all);
     }
 
     private static @Nullable RegistryLogin login(JsonObject fields) {

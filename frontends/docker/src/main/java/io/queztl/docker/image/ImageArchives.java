@@ -1,5 +1,6 @@
 package io.queztl.docker.image;
 
+import io.queztl.api.request.Limit;
 import io.queztl.api.spec.Digest;
 import io.queztl.api.spec.ImageReference;
 import io.queztl.base.CommandException;
@@ -130,7 +131,7 @@ public final class ImageArchives {
         }
     }
 
-    private static InputStream source(HttpExchange exchange, ArchiveFolder folder)
+    private InputStream source(HttpExchange exchange, ArchiveFolder folder)
             throws DockerException, IOException {
         String url = exchange.query("fromSrc");
         if (url.equals("-")) {
@@ -138,7 +139,8 @@ public final class ImageArchives {
         }
         Path download = folder.newFile();
         try {
-            WebFile.fetchForUser(url, download);
+            WebFile.fetchForUser(
+                    url, download, (long) Limit.DOWNLOAD_MEBIBYTES.value() << 20, images.home());
         } catch (IOException e) {
             throw DockerException.invalid(
                     "cannot download the archive: %s.".formatted(e.getMessage()));

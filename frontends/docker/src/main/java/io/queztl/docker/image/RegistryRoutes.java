@@ -33,28 +33,14 @@ public final class RegistryRoutes {
             throws DockerException {
         ImageReference image = ImageReference.parse(exchange.name("name"));
         RegistryLogin login = ClientLogins.of(exchange).of(image);
-        try (Registry registry =
-                new Registry(image, home, login, RetryPolicy.DEFAULT, line -> {})) {
-            byte[] bytes = registry.manifest(image.version());
-            JsonObject document = JsonObject.parseDocument(bytes);
-            List<Object> platforms = new ArrayList<>();
-            document.objects("manifests")
-                    .forEach(each -> platforms.add(platform(each.object("platform"))));
-            String config = document.object("config").text("digest");
-            if (Digest.isOne(config)) {
-                platforms.add(platform(JsonObject.parseDocument(registry.blob(config))));
-            }
-            String type = document.text("mediaType");
-            if (type.isEmpty()) { // only OCI's formats may omit it
-                type =
-                        "application/vnd.oci.image.%s.v1+json"
-                                .formatted(config.isEmpty() ? "index" : "manifest");
-            }
-            return Map.of(
-                    "Descriptor",
-                    Map.of("mediaType", type, "digest", Digest.of(bytes), "size", bytes.length),
-                    "Platforms",
-                    platforms);
+        try {
+            return Registry.read(
+                    image,
+                    home,
+                    login,
+                    RetryPolicy.DEFAULT,
+                    line -> {},
+                    registry -> describe(image, registry));
         } catch (IOException e) {
             throw new DockerException(
                     e instanceof NoSuchImageException
@@ -62,6 +48,30 @@ public final class RegistryRoutes {
                             : DockerException.FAILED,
                     "cannot inspect image %s: %s.".formatted(image, ImageErrors.reason(e)));
         }
+    }
+
+    private static Map<String, Object> describe(ImageReference image, Registry registry)
+            throws IOException {
+        byte[] bytes = registry.manifest(image.version());
+        JsonObject document = JsonObject.parseDocument(bytes);
+        List<Object> platforms = new ArrayList<>();
+        document.objects("manifests")
+                .forEach(each -> platforms.add(platform(each.object("platform"))));
+        String config = document.object("config").text("digest");
+        if (Digest.isOne(config)) {
+            platforms.add(platform(JsonObject.parseDocument(registry.blob(config))));
+        }
+        String type = document.text("mediaType");
+        if (type.isEmpty()) { // only OCI's formats may omit it
+            type =
+                    "application/vnd.oci.image.%s.v1+json"
+                            .formatted(config.isEmpty() ? "index" : "manifest");
+        }
+        return Map.of(
+                "Descriptor",
+                Map.of("mediaType", type, "digest", Digest.of(bytes), "size", bytes.length),
+                "Platforms",
+                platforms);
     }
 
     private static Map<String, String> platform(JsonObject document) {

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.queztl.base.files.CacheFolder;
+import io.queztl.base.files.Home;
 import io.queztl.base.json.JsonObject;
 import io.queztl.docker.copy.BuildTree;
 import io.queztl.docker.copy.CopyStep;
@@ -45,7 +46,7 @@ class BuildCopyTest {
     @BeforeEach
     void open(@TempDir Path folder) throws Exception {
         disks = BuildDisks.in(new StepStore(new CacheFolder(folder)));
-        sources = new BuildSources(disks);
+        sources = new BuildSources(disks, new Home(Map.of()));
     }
 
     @AfterEach

@@ -32,7 +32,9 @@ public enum Limit {
     WEBSOCKET_MESSAGE_BYTES(1 << 20),
     EXEC_OUTPUT_BYTES(16 << 20),
     ARCHIVE_MEMBERS(20_000),
-    ARCHIVE_DOCUMENT_BYTES(4 << 20);
+    ARCHIVE_DOCUMENT_BYTES(4 << 20),
+    REMOTE_CONTEXT_MEBIBYTES(4 << 10),
+    DOWNLOAD_MEBIBYTES(128 << 10);
 
     private final int value;
 

@@ -14,6 +14,7 @@ import java.security.cert.X509Certificate;
 import java.time.Instant;
 import java.time.ZoneOffset;
 import java.time.format.DateTimeFormatter;
+import java.util.Arrays;
 import java.util.HexFormat;
 import java.util.Locale;
 
@@ -24,6 +25,7 @@ import java.util.Locale;
 final class Certificates {
     private static final int INTEGER = 0x02;
     private static final int BIT_STRING = 0x03;
+    private static final int OCTET_STRING = 0x04;
     private static final int UTF8_STRING = 0x0c;
     private static final int GENERALIZED_TIME = 0x18;
     private static final int SEQUENCE = 0x30;
@@ -65,6 +67,15 @@ final class Certificates {
         return (X509Certificate)
                 CertificateFactory.getInstance("X.509")
                         .generateCertificate(new ByteArrayInputStream(encoded));
+    }
+
+    /** Wraps a private key in PKCS #1 or SEC 1, which the JDK cannot read (RFC 5208, 5). */
+    static byte[] inPkcs8(byte[] key, PublicKey its) {
+        // The public key is a sequence that begins with the identifier of the algorithm.
+        byte[] info = its.getEncoded();
+        int start = 2 + (info[1] < 0 ? info[1] & 0x7f : 0);
+        byte[] algorithm = Arrays.copyOfRange(info, start, start + 2 + info[start + 1]);
+        return der(SEQUENCE, der(INTEGER, new byte[1]), algorithm, der(OCTET_STRING, key));
     }
 
     private static byte[] name(String text) {

@@ -5,6 +5,8 @@ import io.queztl.base.ErrorCode;
 import io.queztl.base.files.Home;
 import io.queztl.base.process.HostProgram;
 import io.queztl.base.process.ProcessGuard;
+import io.queztl.base.process.ShellText;
+import io.queztl.guests.registry.WebSettings;
 import io.queztl.guests.stock.Apt;
 import io.queztl.guests.stock.AptException;
 import io.queztl.guests.stock.Bundles;
@@ -160,20 +162,29 @@ final class Bootstrap {
     }
 
     private Process start(List<String> program, List<String> arguments) throws IOException {
-        List<String> line = new ArrayList<>(program);
-        line.addAll(arguments);
-        ProcessBuilder builder = HostProgram.builder(line, home);
+        ProcessBuilder builder = HostProgram.builder(program, home);
         builder.environment().put("LC_ALL", "C");
+        Path bundle = sharedFile(".pem");
+        if (new WebSettings(home).passOn(builder.environment(), bundle, null)) {
+            // Unlike --aptopt, this leaves nothing in the built system.
+            builder.command()
+                    .add(
+                            "--setup-hook=echo %s >>\"$MMDEBSTRAP_APT_CONFIG\""
+                                    .formatted(ShellText.quoted(Apt.trusting(bundle))));
+        }
+        builder.command().addAll(arguments);
         return builder.start();
     }
 
-    /** World-readable, because in a user namespace the hook runs as another user. */
     private static Path hook(String name) throws IOException {
-        Path hook = Files.createTempFile("queztl-", ".hook");
-        hook.toFile().deleteOnExit();
-        Files.write(hook, DebianTree.resource(name));
-        Files.setPosixFilePermissions(hook, PosixFilePermissions.fromString("rwxr-xr-x"));
-        return hook;
+        return Files.write(sharedFile(".hook"), DebianTree.resource(name));
+    }
+
+    /** World-readable, because in a user namespace hooks and apt run as another user. */
+    private static Path sharedFile(String ending) throws IOException {
+        Path file = Files.createTempFile("queztl-", ending);
+        file.toFile().deleteOnExit();
+        return Files.setPosixFilePermissions(file, PosixFilePermissions.fromString("rwxr-xr-x"));
     }
 
     private List<String> fetched() throws IOException {

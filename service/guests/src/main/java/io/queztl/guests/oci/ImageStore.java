@@ -45,6 +45,8 @@ public final class ImageStore {
 
     static final String DIGEST = "digest";
 
+    private static final String INDEX = "index";
+
     /** A minimal configuration. */
     private static final String PLAIN = "{\"os\":\"linux\",\"architecture\":\"amd64\"}";
 
@@ -488,20 +490,15 @@ public final class ImageStore {
             ImageReference reference, Consumer<String> steps, LayerProgress listener)
             throws IOException {
         steps.accept("pulling " + reference);
-        try (Registry registry = new Registry(reference, home, login, retryPolicy, progress)) {
-            ManifestChoice choice = ManifestChoice.of(registry, reference.version());
+        try {
             Image image =
-                    catalog.addPulled(
-                            reference.toString(),
-                            choice.digest(),
-                            true,
-                            work -> {
-                                try (LayerDownloads downloads =
-                                        new LayerDownloads(
-                                                registry, layers(), catalog.blobs(), listener)) {
-                                    new ImageMaker(registry, downloads, work, steps).make(choice);
-                                }
-                            });
+                    Registry.read(
+                            reference,
+                            home,
+                            login,
+                            retryPolicy,
+                            progress,
+                            registry -> pullFrom(registry, reference, steps, listener));
             LayerDownloads.sweep(layers());
             return image;
         } catch (IOException e) {
@@ -509,5 +506,42 @@ public final class ImageStore {
                     ? new IOException(DiskSpace.full(folder(), 0), e)
                     : e;
         }
+    }
+
+    private Image pullFrom(
+            Registry registry,
+            ImageReference reference,
+            Consumer<String> steps,
+            LayerProgress listener)
+            throws IOException {
+        Image stored = reference.tag() == null ? null : find(reference);
+        String tagged = stored == null ? null : registry.digestOf(reference.version());
+        if (stored != null
+                && tagged != null
+                && blobs(stored) != null
+                && isPulled(reference)
+                && (tagged.equals(stored.digest()) || tagged.equals(indexOf(stored)))) {
+            return stored;
+        }
+        ManifestChoice choice = ManifestChoice.of(registry, reference.version());
+        return catalog.addPulled(
+                reference.toString(),
+                choice.digest(),
+                true,
+                work -> {
+                    try (LayerDownloads downloads =
+                            new LayerDownloads(registry, layers(), catalog.blobs(), listener)) {
+                        new ImageMaker(registry, downloads, work, steps).make(choice);
+                    }
+                    if (!choice.top().equals(choice.digest())) {
+                        Files.writeString(work.resolve(INDEX), choice.top());
+                    }
+                });
+    }
+
+    /** The digest of the index that an image was pulled from; empty if there was none. */
+    private static String indexOf(Image image) throws IOException {
+        Path file = image.disk().resolveSibling(INDEX);
+        return Files.exists(file) ? Files.readString(file, StandardCharsets.ISO_8859_1) : "";
     }
 }

@@ -31,15 +31,22 @@ public final class ManifestChoice {
     private final String digest;
     private final byte[] bytes;
     private final JsonObject manifest;
+    private String top;
 
     private ManifestChoice(String digest, byte[] bytes) throws IOException {
         this.digest = digest;
         this.bytes = bytes;
+        top = digest;
         manifest = JsonObject.parseDocument(bytes);
     }
 
     String digest() {
         return digest;
+    }
+
+    /** The digest of the document that the name refers to: an index, or this manifest. */
+    String top() {
+        return top;
     }
 
     /** Returns the parsed document. */
@@ -64,6 +71,7 @@ public final class ManifestChoice {
         Search search = new Search(source);
         ManifestChoice found = search.in(new ManifestChoice(digest, bytes), MAX_DEPTH);
         if (found != null) {
+            found.top = digest;
             return found;
         }
         List<String> others = search.others.stream().distinct().limit(20).toList();

@@ -59,7 +59,7 @@ final class EnvironmentProxies extends ProxySelector implements AutoCloseable {
     }
 
     private Route route(URI uri) throws IOException {
-        String name = uri.getScheme() + "_proxy";
+        String name = uri.getScheme().toLowerCase(Locale.ROOT) + "_proxy";
         String text = value(name);
         if (text.isEmpty() || isDirect(uri)) {
             return Route.DIRECT;
@@ -168,7 +168,7 @@ final class EnvironmentProxies extends ProxySelector implements AutoCloseable {
 
     private boolean isDirect(URI uri) {
         String host = uri.getHost().toLowerCase(Locale.ROOT);
-        if (host.equals("localhost") || host.startsWith("127.") || host.equals("[::1]")) {
+        if (Registry.isLoopback(host)) {
             return true;
         }
         for (String each : value("no_proxy").toLowerCase(Locale.ROOT).split("[,\\s]+")) {
@@ -202,7 +202,8 @@ final class EnvironmentProxies extends ProxySelector implements AutoCloseable {
                 || !name.isEmpty() && (plain.equals(name) || plain.endsWith("." + name));
     }
 
-    private static boolean isInBlock(String host, String block, String bits) {
+    /** Whether an address is in a block of addresses. */
+    static boolean isInBlock(String host, String block, String bits) {
         // Names are not resolved: a block matches only IP addresses.
         if (!NUMBER.matcher(host).matches()
                 || !NUMBER.matcher(block).matches()

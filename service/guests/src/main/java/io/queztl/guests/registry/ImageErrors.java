@@ -2,7 +2,6 @@ package io.queztl.guests.registry;
 
 import java.io.IOException;
 import java.nio.file.FileSystemException;
-import javax.net.ssl.SSLException;
 
 /** Describes failures to transfer or store an image. */
 public final class ImageErrors {
@@ -10,9 +9,6 @@ public final class ImageErrors {
 
     /** Returns the cause of a failure, as a clause for an error message. */
     public static String reason(IOException e) {
-        if (e instanceof SSLException) {
-            return "the TLS connection to its registry failed: " + e.getMessage();
-        }
         if (e instanceof FileSystemException f) {
             return f.getFile()
                     + ": "

@@ -7,7 +7,6 @@ import io.queztl.base.files.Home;
 import java.io.IOException;
 import java.io.InputStream;
 import java.net.URI;
-import java.net.http.HttpRequest;
 import java.net.http.HttpResponse;
 
 /**
@@ -29,27 +28,11 @@ public final class LoginCheck {
     public static boolean isKnown(String registry, RegistryLogin login, Home home) {
         String name = RegistryLogin.registry(registry);
         ImageReference image = ImageReference.parse(name + "/" + ANY);
-        URI base = Registry.baseUri(image);
-        try (RegistryClient client = new RegistryClient(home, RetryPolicy.DEFAULT, line -> {})) {
-            RegistryAccess access = new RegistryAccess(image, base, "pull", client, home, login);
-            URI uri = base.resolve("/v2/");
-            HttpResponse<InputStream> response = client.send(client.request(uri).build());
-            if (response.statusCode() == 401) {
-                RegistryClient.close(response);
-                try {
-                    access.authorize(response);
-                } catch (RegistryAccess.UnknownUserException e) {
-                    return false;
-                }
-                HttpRequest.Builder again = client.request(uri);
-                String authorization = access.authorization();
-                response =
-                        client.send(
-                                (authorization == null
-                                                ? again
-                                                : again.header("Authorization", authorization))
-                                        .build());
-            }
+        try (RegistryAccess access =
+                new RegistryAccess(
+                        image, null, "pull", home, login, RetryPolicy.DEFAULT, line -> {})) {
+            HttpResponse<InputStream> response =
+                    access.send(URI.create("/v2/"), () -> 0, request -> request);
             if (response.statusCode() / 100 == 2) {
                 RegistryClient.close(response);
                 return true;
@@ -58,7 +41,9 @@ public final class LoginCheck {
                 RegistryClient.close(response);
                 return false;
             }
-            throw client.refusal(response, name);
+            throw access.client().refusal(response, name);
+        } catch (RegistryAccess.UnknownUserException e) {
+            return false;
         } catch (IOException e) {
             throw new CommandException(
                     ErrorCode.BAD_IMAGE,

@@ -8,12 +8,12 @@ import java.io.InputStream;
 import java.io.OutputStream;
 import java.net.InetAddress;
 import java.net.URI;
-import java.net.http.HttpRequest;
 import java.net.http.HttpResponse;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import java.time.Duration;
+import java.util.List;
 import java.util.function.Consumer;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
@@ -24,6 +24,8 @@ import org.jspecify.annotations.Nullable;
  * untrusted: digests and sizes are checked, and only HTTP(S) redirects are followed.
  */
 public final class Registry implements ImageSource, AutoCloseable {
+    static final String DOCKER_HUB = "docker.io";
+
     private static final String MANIFESTS =
             String.join(
                     ", ",
@@ -42,39 +44,92 @@ public final class Registry implements ImageSource, AutoCloseable {
             Pattern.compile("bytes ([0-9]{1,18})-[0-9]+/([0-9]{1,18}|\\*)");
 
     private final ImageReference image;
-    private final URI base;
+
     private final RegistryClient client;
     private final RegistryAccess access;
 
-    /**
-     * @param progress receives the reason for each retry
-     */
-    Registry(ImageReference image, Home home, RetryPolicy retryPolicy, Consumer<String> progress) {
-        this(image, home, null, retryPolicy, progress);
+    /** Reads from a registry or a mirror. */
+    public interface Reading<T> {
+        T from(Registry registry) throws IOException;
     }
 
     /**
-     * Uses the given login.
+     * Reads from the image's registry itself.
      *
      * @param login null for the user's own
+     * @param progress receives the reason for each retry
      */
     public Registry(
             ImageReference image,
             Home home,
             @Nullable RegistryLogin login,
             RetryPolicy retryPolicy,
-            Consumer<String> progress) {
-        this.image = image;
-        base = baseUri(image);
-        client = new RegistryClient(home, retryPolicy, progress);
-        access = new RegistryAccess(image, base, "pull", client, home, login);
+            Consumer<String> progress)
+            throws IOException {
+        this(image, new RegistryAccess(image, null, "pull", home, login, retryPolicy, progress));
     }
 
-    /** Returns the base URI of an image's registry. */
-    static URI baseUri(ImageReference image) {
-        String host =
-                image.registry().equals("docker.io") ? "registry-1.docker.io" : image.registry();
-        return URI.create((isLoopback(host) ? "http://" : "https://") + host);
+    private Registry(ImageReference image, RegistryAccess access) {
+        this.image = image;
+        this.access = access;
+        client = access.client();
+    }
+
+    /**
+     * Reads from the first of the registry's mirrors where that succeeds, or else from the
+     * registry.
+     *
+     * @param login for the registry; null for the user's own. A mirror gets only its own login
+     */
+    public static <T> T read(
+            ImageReference image,
+            Home home,
+            @Nullable RegistryLogin login,
+            RetryPolicy retryPolicy,
+            Consumer<String> progress,
+            Reading<T> reading)
+            throws IOException {
+        StringBuilder failures = new StringBuilder();
+        for (URI mirror :
+                image.registry().equals(DOCKER_HUB)
+                        ? DockerSettings.read(home).mirrors()
+                        : List.<URI>of()) {
+            ImageReference there =
+                    new ImageReference(
+                            mirror.getAuthority(), image.repository(), image.tag(), image.digest());
+            try (Registry registry =
+                    new Registry(
+                            there,
+                            new RegistryAccess(
+                                    there,
+                                    mirror,
+                                    "pull",
+                                    home,
+                                    null,
+                                    retryPolicy.brief(),
+                                    progress))) {
+                return reading.from(registry);
+            } catch (IOException e) {
+                if (Thread.currentThread().isInterrupted()) {
+                    throw e;
+                }
+                String failure =
+                        "the mirror %s failed: %s".formatted(mirror, ImageErrors.reason(e));
+                progress.accept(failure);
+                failures.append("; ").append(failure);
+            }
+        }
+        try (Registry registry = new Registry(image, home, login, retryPolicy, progress)) {
+            return reading.from(registry);
+        } catch (IOException e) {
+            if (failures.isEmpty()) {
+                throw e;
+            }
+            String message = ImageErrors.reason(e) + failures;
+            throw e instanceof NoSuchImageException
+                    ? new NoSuchImageException(message)
+                    : new IOException(message, e);
+        }
     }
 
     /** Whether a host name or address is loopback, where traffic cannot be intercepted. */
@@ -94,6 +149,23 @@ public final class Registry implements ImageSource, AutoCloseable {
     @Override
     public byte[] manifest(String version) throws IOException {
         return document("manifests/" + version, MANIFESTS, Digest.isOne(version) ? version : null);
+    }
+
+    /**
+     * Returns the digest of a tag's document by a HEAD request, which rate limits do not count;
+     * null if the registry does not give it.
+     */
+    public @Nullable String digestOf(String tag) throws IOException {
+        HttpResponse<InputStream> response =
+                client.withRetries(_ ->
+                        follow(
+                                "manifests/" + tag,
+                                request -> request.header("Accept", MANIFESTS).HEAD()));
+        RegistryClient.close(response);
+        return response.headers()
+                .firstValue("Docker-Content-Digest")
+                .filter(digest -> response.statusCode() == 200 && Digest.isOne(digest))
+                .orElse(null);
     }
 
     @Override
@@ -220,22 +292,15 @@ public final class Registry implements ImageSource, AutoCloseable {
      */
     private HttpResponse<InputStream> get(String path, String accept, long from)
             throws IOException {
-        URI uri = base.resolve("/v2/" + image.repository() + "/" + path);
-        HttpResponse<InputStream> response = send(uri, accept, access.authorization(), from);
-        if (response.statusCode() == 401) {
-            RegistryClient.close(response);
-            access.authorize(response);
-            response = send(uri, accept, access.authorization(), from);
-        }
-        for (int i = 0; response.statusCode() / 100 == 3; i++) {
-            RegistryClient.close(response);
-            URI next =
-                    RegistryClient.redirect(
-                            uri, response.headers().firstValue("Location").orElse(""), i);
-            boolean same = next.getAuthority().equals(uri.getAuthority());
-            response = send(next, accept, same ? access.authorization() : null, from);
-            uri = next;
-        }
+        HttpResponse<InputStream> response =
+                follow(
+                        path,
+                        request -> {
+                            request.header("Accept", accept);
+                            return from > 0
+                                    ? request.header("Range", "bytes=" + from + "-")
+                                    : request;
+                        });
         if (from > 0 && response.statusCode() == NOT_SATISFIABLE) {
             RegistryClient.close(response);
             return get(path, accept, 0);
@@ -246,20 +311,21 @@ public final class Registry implements ImageSource, AutoCloseable {
         return response;
     }
 
-    private HttpResponse<InputStream> send(
-            URI uri, String accept, @Nullable String credential, long from) throws IOException {
-        HttpRequest.Builder request = client.request(uri).header("Accept", accept);
-        if (credential != null) {
-            request.header("Authorization", credential);
+    private HttpResponse<InputStream> follow(String path, RegistryAccess.Request request)
+            throws IOException {
+        HttpResponse<InputStream> response = access.send(access.uri(path), () -> 0, request);
+        for (int i = 0; response.statusCode() / 100 == 3; i++) {
+            RegistryClient.close(response);
+            String location = response.headers().firstValue("Location").orElse("");
+            response =
+                    access.send(
+                            RegistryClient.redirect(response.uri(), location, i), () -> 0, request);
         }
-        if (from > 0) {
-            request.header("Range", "bytes=" + from + "-");
-        }
-        return client.send(request.build());
+        return response;
     }
 
     @Override
     public void close() {
-        client.close();
+        access.close();
     }
 }

@@ -15,13 +15,19 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Objects;
 import java.util.Set;
+import java.util.concurrent.TimeoutException;
+import java.util.function.Consumer;
+import java.util.function.LongSupplier;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
-/** Authenticates requests for a repository in the way that the registry demands. */
-final class RegistryAccess {
+/**
+ * Sends the requests for a repository, authenticated in the way that the registry demands. Only the
+ * registry receives the credentials, and only the registry can name a token server for them.
+ */
+final class RegistryAccess implements AutoCloseable {
     private static final Pattern PARAMETER = Pattern.compile("([a-z_]+)=\"([^\"]*)\"");
     private static final int MAX_DOCUMENT_BYTES = 4 << 20;
 
@@ -35,44 +41,149 @@ final class RegistryAccess {
     }
 
     private final ImageReference image;
-    private final URI base;
+    private volatile URI base;
+
+    /** The base with the other scheme, while it is unknown whether the registry has TLS. */
+    private volatile @Nullable URI alternative;
+
     private final String actions;
     private final RegistryClient client;
     private final Home home;
+    private final WebSettings settings;
     private volatile @Nullable String authorization;
     private volatile List<String> challenges = List.of();
     private volatile @Nullable String source;
     private @Nullable RegistryLogin login;
 
+    /** Makes a request, as often as needed. */
+    interface Request {
+        HttpRequest.Builder complete(HttpRequest.Builder request) throws IOException;
+    }
+
     /**
-     * @param base the registry's base URI
+     * @param mirror the base URI of a mirror, whose name {@code image} has; null for a registry
      * @param actions the scope's actions: {@code pull} or {@code pull,push}
      * @param login null for the user's stored login
      */
     RegistryAccess(
             ImageReference image,
-            URI base,
+            @Nullable URI mirror,
             String actions,
-            RegistryClient client,
             Home home,
-            @Nullable RegistryLogin login) {
+            @Nullable RegistryLogin login,
+            RetryPolicy retryPolicy,
+            Consumer<String> progress)
+            throws IOException {
         this.login = login;
         this.image = image;
-        this.base = base;
         this.actions = actions;
-        this.client = client;
         this.home = home;
+        settings = new WebSettings(home);
+        String host =
+                image.registry().equals(Registry.DOCKER_HUB)
+                        ? "registry-1.docker.io"
+                        : image.registry();
+        URI secure = URI.create("https://" + host);
+        URI plain = URI.create("http://" + host);
+        if (secure.getHost() == null) {
+            throw new IOException("'%s' is not a valid host name".formatted(host));
+        }
+        if (mirror != null) {
+            base = mirror;
+        } else if (Registry.isLoopback(host)) {
+            base = plain;
+            alternative = secure;
+        } else {
+            base = secure;
+            alternative = settings.docker().isInsecure(secure) ? plain : null;
+        }
+        client = new RegistryClient(settings, base, retryPolicy, progress);
     }
 
-    /** Returns the {@code Authorization} header; null until the registry demands one. */
-    @Nullable String authorization() {
-        return authorization;
+    RegistryClient client() {
+        return client;
     }
 
-    /** Answers the challenge of a response with status 401. */
-    void authorize(HttpResponse<?> response) throws IOException {
-        challenges = response.headers().allValues("WWW-Authenticate");
-        authorization = authorize();
+    /** Returns the relative URI of something in the repository. */
+    URI uri(String path) {
+        return URI.create("/v2/" + image.repository() + "/" + path);
+    }
+
+    /**
+     * Sends a request, and repeats it with credentials if the registry asks for them.
+     *
+     * @param uri a path in the registry, or a URL of any server
+     * @param sent see {@link RegistryClient#send(HttpRequest, LongSupplier)}
+     */
+    HttpResponse<InputStream> send(URI uri, LongSupplier sent, Request request) throws IOException {
+        URI other = alternative;
+        HttpResponse<InputStream> response =
+                other == null ? sendOnce(base, uri, sent, request) : sendFirst(other, uri, request);
+        if (response.statusCode() == 401 && RegistryClient.isSameServer(base, response.uri())) {
+            RegistryClient.close(response);
+            challenges = response.headers().allValues("WWW-Authenticate");
+            authorization = authorize();
+            response = sendOnce(base, uri, sent, request);
+        }
+        return response;
+    }
+
+    private HttpResponse<InputStream> sendOnce(URI to, URI uri, LongSupplier sent, Request request)
+            throws IOException {
+        URI whole = uri.isAbsolute() ? uri : URI.create(to + uri.toString());
+        HttpRequest.Builder builder = request.complete(client.request(whole));
+        String credentials = authorization;
+        if (credentials != null && RegistryClient.isSameServer(to, whole)) {
+            builder.header("Authorization", credentials);
+        }
+        try {
+            return client.send(builder.build(), sent);
+        } catch (WebSettings.TlsException e) {
+            if (e.isPlainServer() && !uri.isAbsolute()) {
+                throw new IOException(
+                        "%s does not use TLS; to allow plain HTTP, add it to \"insecure-registries\" in %s"
+                                .formatted(image.registry(), settings.docker().file()),
+                        e);
+            }
+            throw e;
+        }
+    }
+
+    /** Finds the registry's scheme with the first request, which has no credentials. */
+    private HttpResponse<InputStream> sendFirst(URI other, URI uri, Request request)
+            throws IOException {
+        IOException failure = null;
+        HttpResponse<InputStream> response = null;
+        try {
+            response = sendOnce(base, uri, () -> 0, request);
+        } catch (IOException e) {
+            // A server that is silent, or has answered with TLS, has the right scheme.
+            if (e.getCause() instanceof TimeoutException
+                    || e instanceof WebSettings.TlsException tls && tls.isAboutCertificate()) {
+                throw e;
+            }
+            failure = e;
+        }
+        // Servers with TLS answer a plain request with status 400, or close the connection.
+        if (response == null || response.statusCode() == 400 && base.getScheme().equals("http")) {
+            try {
+                HttpResponse<InputStream> second = sendOnce(other, uri, () -> 0, request);
+                if (response != null) {
+                    RegistryClient.close(response);
+                }
+                response = second;
+                base = other;
+            } catch (IOException e) {
+                if (e instanceof WebSettings.TlsException tls && tls.isAboutCertificate()) {
+                    throw e;
+                }
+                if (response == null) {
+                    throw Objects.requireNonNull(failure);
+                }
+            }
+        }
+        alternative = null;
+        return response;
     }
 
     /**
@@ -204,5 +315,10 @@ final class RegistryAccess {
             }
             return "Bearer " + token;
         }
+    }
+
+    @Override
+    public void close() {
+        client.close();
     }
 }

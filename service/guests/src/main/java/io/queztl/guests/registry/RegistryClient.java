@@ -1,6 +1,5 @@
 package io.queztl.guests.registry;
 
-import io.queztl.base.files.Home;
 import io.queztl.base.json.JsonObject;
 import io.queztl.images.tree.FileTree;
 import java.io.EOFException;
@@ -20,6 +19,8 @@ import java.time.Duration;
 import java.time.Instant;
 import java.time.ZonedDateTime;
 import java.time.format.DateTimeFormatter;
+import java.util.HashMap;
+import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
@@ -64,22 +65,76 @@ final class RegistryClient implements AutoCloseable {
         T run(Runnable onProgress) throws IOException;
     }
 
-    private final HttpClient client;
+    /** One for each server, because each has its own certificates. */
+    private final Map<String, HttpClient> clients = new HashMap<>();
+
+    private final WebSettings settings;
+    private final @Nullable URI registry;
     private final EnvironmentProxies proxies;
     private final RetryPolicy retryPolicy;
     private final Consumer<String> progress;
     private volatile boolean reached;
+    private boolean closed;
 
-    RegistryClient(Home home, RetryPolicy retryPolicy, Consumer<String> progress) {
+    /**
+     * @param registry the registry that the requests are for; null for other downloads
+     */
+    RegistryClient(
+            WebSettings settings,
+            @Nullable URI registry,
+            RetryPolicy retryPolicy,
+            Consumer<String> progress) {
+        this.settings = settings;
+        this.registry = registry;
         this.retryPolicy = retryPolicy;
         this.progress = progress;
-        proxies = new EnvironmentProxies(home);
-        client =
-                HttpClient.newBuilder()
-                        .connectTimeout(CONNECT)
-                        .followRedirects(HttpClient.Redirect.NEVER)
-                        .proxy(proxies)
-                        .build();
+        proxies = settings.proxies();
+    }
+
+    private synchronized HttpClient client(URI uri) throws IOException {
+        if (closed) {
+            throw new IOException("interrupted");
+        }
+        String server = uri.getScheme().equals("http") ? "" : uri.getHost() + ":" + port(uri);
+        HttpClient client = clients.get(server);
+        if (client == null) {
+            client =
+                    HttpClient.newBuilder()
+                            .connectTimeout(CONNECT)
+                            .followRedirects(HttpClient.Redirect.NEVER)
+                            .proxy(proxies)
+                            .sslContext(settings.tls(uri, registry))
+                            .build();
+            clients.put(server, client);
+        }
+        return client;
+    }
+
+    /** Returns a URI's port, or else its scheme's. */
+    static int port(URI uri) {
+        return uri.getPort() >= 0
+                ? uri.getPort()
+                : "https".equalsIgnoreCase(uri.getScheme()) ? 443 : 80;
+    }
+
+    /**
+     * Whether a request may carry the credentials of a server: it goes to the same host and port,
+     * and is no less secure.
+     */
+    static boolean isSameServer(URI server, URI request) {
+        boolean upgraded =
+                server.getScheme().equalsIgnoreCase("http") && request.getScheme().equals("https");
+        return server.getHost().equalsIgnoreCase(request.getHost())
+                && (upgraded
+                        ? server.getPort() == request.getPort()
+                        : server.getScheme().equalsIgnoreCase(request.getScheme())
+                                && port(server) == port(request));
+    }
+
+    /** Whether requests for a URI go to a proxy. */
+    boolean isProxied(URI uri) throws IOException {
+        String _ = proxies.authorization(uri); // fails if the proxy is unusable
+        return proxies.name(uri) != null;
     }
 
     /** Retries an action until it succeeds, fails permanently, or has failed too often. */
@@ -158,7 +213,7 @@ final class RegistryClient implements AutoCloseable {
     HttpResponse<InputStream> send(HttpRequest request, LongSupplier sent) throws IOException {
         URI uri = request.uri();
         CompletableFuture<HttpResponse<InputStream>> future =
-                client.sendAsync(request, HttpResponse.BodyHandlers.ofInputStream());
+                client(uri).sendAsync(request, HttpResponse.BodyHandlers.ofInputStream());
         try {
             for (long before = -1; ; ) {
                 try {
@@ -181,14 +236,16 @@ final class RegistryClient implements AutoCloseable {
         } catch (TimeoutException e) {
             future.cancel(true);
             throw new TransientException(
-                    uri.getAuthority() + " is not responding", Duration.ZERO, e);
+                    uri.getAuthority().replaceFirst(".*@", "") + " is not responding",
+                    Duration.ZERO,
+                    e);
         } catch (ExecutionException e) {
             throw failure(uri, e.getCause());
         }
     }
 
     private IOException failure(URI uri, @Nullable Throwable e) {
-        String place = uri.getAuthority();
+        String place = uri.getAuthority().replaceFirst(".*@", "");
         String proxy = proxies.name(uri);
         boolean unknown = false;
         boolean refused = false;
@@ -215,7 +272,7 @@ final class RegistryClient implements AutoCloseable {
             tls = each instanceof SSLException s ? s : tls;
         }
         if (tls != null && !broken) {
-            return tls;
+            return settings.explain(uri, tls);
         }
         if (unknown) {
             return new IOException(
@@ -331,8 +388,9 @@ final class RegistryClient implements AutoCloseable {
     }
 
     @Override
-    public void close() {
-        client.shutdownNow();
+    public synchronized void close() {
+        closed = true;
+        clients.values().forEach(HttpClient::shutdownNow);
         proxies.close();
     }
 }

@@ -44,7 +44,7 @@ public final class RegistryPush implements AutoCloseable {
     private static final Pattern RANGE = Pattern.compile("(?:bytes=)?0-([0-9]{1,18})");
 
     private final ImageReference image;
-    private final URI base;
+
     private final RegistryClient client;
     private final RegistryAccess access;
 
@@ -63,53 +63,27 @@ public final class RegistryPush implements AutoCloseable {
             Home home,
             @Nullable RegistryLogin login,
             RetryPolicy retryPolicy,
-            Consumer<String> progress) {
-        this.image = image;
-        base = Registry.baseUri(image);
-        client = new RegistryClient(home, retryPolicy, progress);
-        access = new RegistryAccess(image, base, "pull,push", client, home, login);
-    }
-
-    private URI uri(String path) {
-        return base.resolve("/v2/" + image.repository() + "/" + path);
-    }
-
-    /** A repeatable request. */
-    private interface Request {
-        HttpRequest.Builder make() throws IOException;
-    }
-
-    private HttpResponse<InputStream> send(URI uri, LongSupplier sent, Request request)
+            Consumer<String> progress)
             throws IOException {
-        HttpResponse<InputStream> response = client.send(built(uri, request), sent);
-        if (response.statusCode() == 401) {
-            RegistryClient.close(response);
-            try {
-                access.authorize(response);
-            } catch (RegistryAccess.UnknownUserException e) {
-                throw new IOException(loginRequired(), e);
-            }
-            response = client.send(built(uri, request), sent);
-        }
-        return response;
+        this.image = image;
+        access = new RegistryAccess(image, null, "pull,push", home, login, retryPolicy, progress);
+        client = access.client();
     }
 
-    private HttpRequest built(URI uri, Request request) throws IOException {
-        HttpRequest.Builder builder = request.make();
-        String authorization = access.authorization();
-        // An upload may be redirected to another server, which must not receive the token.
-        if (authorization != null && uri.getAuthority().equals(base.getAuthority())) {
-            builder.header("Authorization", authorization);
+    private HttpResponse<InputStream> send(
+            URI uri, LongSupplier sent, RegistryAccess.Request request) throws IOException {
+        try {
+            return access.send(uri, sent, request);
+        } catch (RegistryAccess.UnknownUserException e) {
+            throw new IOException(loginRequired(), e);
         }
-        return builder.build();
     }
 
     /** Whether the registry already has a blob. */
     public boolean has(String digest) throws IOException {
-        URI uri = uri("blobs/" + digest);
+        URI uri = access.uri("blobs/" + digest);
         return client.withRetries(onProgress -> {
-            HttpResponse<InputStream> response =
-                    send(uri, () -> 0, () -> client.request(uri).HEAD());
+            HttpResponse<InputStream> response = send(uri, () -> 0, request -> request.HEAD());
             RegistryClient.close(response);
             int status = response.statusCode();
             if (status != 404 && status >= 400) {
@@ -136,27 +110,28 @@ public final class RegistryPush implements AutoCloseable {
 
     /** Starts an upload and returns its URI; null if there is nothing to send. */
     private @Nullable URI begin(String query) throws IOException {
-        URI uri = uri("blobs/uploads/" + query);
+        URI uri = access.uri("blobs/uploads/" + query);
         return client.withRetries(onProgress -> {
             HttpResponse<InputStream> response =
                     send(
                             uri,
                             () -> 0,
-                            () -> client.request(uri).POST(HttpRequest.BodyPublishers.noBody()));
+                            request -> request.POST(HttpRequest.BodyPublishers.noBody()));
             if (response.statusCode() == CREATED) {
                 RegistryClient.close(response);
                 return null;
             }
-            return next(uri, response);
+            return next(response);
         });
     }
 
     /** Where an upload continues. Registries differ in their 2xx status: ECR has 201, Pulp 204. */
-    private URI next(URI from, HttpResponse<InputStream> response) throws IOException {
+    private URI next(HttpResponse<InputStream> response) throws IOException {
         if (response.statusCode() / 100 != 2) {
             throw refusal(response);
         }
         RegistryClient.close(response);
+        URI from = response.uri();
         return RegistryClient.redirect(
                 from, response.headers().firstValue("Location").orElse(from.toString()), 0);
     }
@@ -174,7 +149,7 @@ public final class RegistryPush implements AutoCloseable {
      */
     public void upload(String digest, Path file, long size, LongConsumer sent) throws IOException {
         Upload upload = new Upload();
-        URI _ =
+        Upload _ =
                 client.withRetries(onProgress -> {
                     URI place = upload.place;
                     long before = upload.done;
@@ -192,14 +167,16 @@ public final class RegistryPush implements AutoCloseable {
                         place = sendPart(upload, place, file, size, sent);
                         onProgress.run();
                     }
-                    return place == null ? base : finish(place, digest);
+                    if (place != null) {
+                        finish(place, digest);
+                    }
+                    return upload;
                 });
     }
 
     /** Queries the progress of a broken upload; returns null if it must restart. */
     private @Nullable URI resumed(Upload upload, URI place) throws IOException {
-        HttpResponse<InputStream> response =
-                send(place, () -> 0, () -> client.request(place).GET());
+        HttpResponse<InputStream> response = send(place, () -> 0, request -> request.GET());
         RegistryClient.close(response);
         Matcher range = RANGE.matcher(response.headers().firstValue("Range").orElse(""));
         if (response.statusCode() != NO_CONTENT || !range.matches()) {
@@ -207,7 +184,7 @@ public final class RegistryPush implements AutoCloseable {
         }
         long end = Long.parseLong(range.group(1));
         upload.done = end == 0 ? 0 : end + 1; // "0-0" can also mean no bytes
-        return next(place, response);
+        return next(response);
     }
 
     private @Nullable URI sendPart(
@@ -222,9 +199,8 @@ public final class RegistryPush implements AutoCloseable {
                     send(
                             place,
                             gone::get,
-                            () -> {
-                                HttpRequest.Builder request =
-                                        client.request(place).header("Content-Type", BYTES);
+                            request -> {
+                                request.header("Content-Type", BYTES);
                                 if (length < size) {
                                     request.header(
                                             "Content-Range",
@@ -261,7 +237,7 @@ public final class RegistryPush implements AutoCloseable {
             upload.done = 0;
             return begin("");
         }
-        URI next = next(place, response);
+        URI next = next(response);
         upload.done = from + length;
         upload.place = next;
         return next;
@@ -288,7 +264,7 @@ public final class RegistryPush implements AutoCloseable {
         }
     }
 
-    private URI finish(URI place, String digest) throws IOException {
+    private void finish(URI place, String digest) throws IOException {
         String text = place.toString();
         URI whole =
                 URI.create(
@@ -297,15 +273,13 @@ public final class RegistryPush implements AutoCloseable {
                 send(
                         whole,
                         () -> 0,
-                        () ->
-                                client.request(whole)
-                                        .header("Content-Type", BYTES)
+                        request ->
+                                request.header("Content-Type", BYTES)
                                         .PUT(HttpRequest.BodyPublishers.noBody()));
         if (response.statusCode() / 100 != 2) {
             throw refusal(response);
         }
         RegistryClient.close(response);
-        return whole;
     }
 
     /**
@@ -315,15 +289,14 @@ public final class RegistryPush implements AutoCloseable {
      * @return false if the registry does not accept this media type
      */
     public boolean manifest(String version, String type, byte[] document) throws IOException {
-        URI uri = uri("manifests/" + version);
+        URI uri = access.uri("manifests/" + version);
         return client.withRetries(onProgress -> {
             HttpResponse<InputStream> response =
                     send(
                             uri,
                             () -> 0,
-                            () ->
-                                    client.request(uri)
-                                            .header("Content-Type", type)
+                            request ->
+                                    request.header("Content-Type", type)
                                             .PUT(HttpRequest.BodyPublishers.ofByteArray(document)));
             int status = response.statusCode();
             if (status == 415 || status == 400) {
@@ -378,7 +351,7 @@ public final class RegistryPush implements AutoCloseable {
 
     @Override
     public void close() {
-        client.close();
+        access.close();
     }
 
     /** A range of a file that reports how much has been read. */

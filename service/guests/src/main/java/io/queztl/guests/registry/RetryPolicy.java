@@ -15,4 +15,9 @@ public record RetryPolicy(Duration silence, Duration pause, Duration most, int t
     /** For interactive use. */
     public static final RetryPolicy DEFAULT =
             new RetryPolicy(Duration.ofMinutes(1), Duration.ofSeconds(1), Duration.ofMinutes(2), 6);
+
+    /** For a server that has a substitute: it gets one retry. */
+    RetryPolicy brief() {
+        return new RetryPolicy(silence, pause, pause, Math.min(tries, 2));
+    }
 }

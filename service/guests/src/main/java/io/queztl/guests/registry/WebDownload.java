@@ -36,8 +36,8 @@ public final class WebDownload implements AutoCloseable {
     private final Consumer<String> progress;
 
     /** Creates a client that reports its progress and retries as lines. */
-    public WebDownload(Home home, Consumer<String> progress) {
-        client = new RegistryClient(home, RetryPolicy.DEFAULT, progress);
+    public WebDownload(Home home, Consumer<String> progress) throws IOException {
+        client = new RegistryClient(new WebSettings(home), null, RetryPolicy.DEFAULT, progress);
         this.progress = progress;
     }
 

@@ -1,8 +1,10 @@
 package io.queztl.guests.registry;
 
+import io.queztl.base.files.Home;
 import io.queztl.devices.net.user.UsualReach;
 import java.io.BufferedInputStream;
 import java.io.EOFException;
+import java.io.FilterOutputStream;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
@@ -12,13 +14,19 @@ import java.net.Socket;
 import java.net.URI;
 import java.net.URISyntaxException;
 import java.net.UnknownHostException;
+import java.net.http.HttpClient;
+import java.net.http.HttpRequest;
+import java.net.http.HttpResponse;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.Arrays;
+import java.util.Base64;
 import java.util.Locale;
 import java.util.Map;
 import java.util.TreeMap;
 import java.util.function.Predicate;
+import javax.net.ssl.SSLException;
 import javax.net.ssl.SSLParameters;
 import javax.net.ssl.SSLSocket;
 import javax.net.ssl.SSLSocketFactory;
@@ -27,7 +35,8 @@ import org.jspecify.annotations.Nullable;
 /**
  * Downloads a file for a guest. The URL may be untrusted, so only addresses that the guest itself
  * could reach are allowed. The address that is checked is the one that is connected to, which
- * Java's own clients do not guarantee.
+ * Java's own clients do not guarantee. A proxy resolves names itself, so there the check covers
+ * only the names that this host can resolve.
  */
 public final class WebFile {
     private static final int CONNECT_MILLIS = 20_000;
@@ -35,23 +44,46 @@ public final class WebFile {
     private static final int MAX_LINE = 1 << 16;
     private static final int MAX_HEADERS = 200;
     private static final int MAX_REDIRECTS = 5;
+    private static final long SPACE_CHECK_BYTES = 16 << 20;
+    private static final long FREE_BYTES = 512 << 20;
 
-    private WebFile() {}
+    private final WebSettings settings;
+    private final RegistryClient client;
+    private final URI first;
+    private final Path target;
+    private final long maxBytes;
+    private final Predicate<InetAddress> reached;
+
+    private WebFile(
+            WebSettings settings,
+            RegistryClient client,
+            URI first,
+            Path target,
+            long maxBytes,
+            Predicate<InetAddress> reached) {
+        this.settings = settings;
+        this.client = client;
+        this.first = first;
+        this.target = target;
+        this.maxBytes = maxBytes;
+        this.reached = reached;
+    }
 
     /**
-     * Downloads a file.
+     * Downloads a file. A login in the URL goes only to that URL's server.
      *
      * @throws IOException if the download fails; the message is a clause that callers complete
      */
-    public static void fetch(URI uri, Path target) throws IOException {
-        fetch(uri, target, new UsualReach()::has);
+    public static void fetch(URI uri, Path target, long maxBytes, Home home) throws IOException {
+        fetch(uri, target, maxBytes, home, new UsualReach()::has);
     }
 
     /**
      * Downloads a file that the user has named. Its server may also be on the loopback address, but
      * no other server can redirect there.
      */
-    public static void fetchForUser(String url, Path target) throws IOException {
+    public static void fetchForUser(String url, Path target, long maxBytes, Home home)
+            throws IOException {
         URI uri;
         try {
             uri = new URI(url);
@@ -60,74 +92,168 @@ public final class WebFile {
         }
         boolean local = Registry.isLoopback(String.valueOf(uri.getHost()));
         UsualReach usual = new UsualReach();
-        fetch(uri, target, address -> local && address.isLoopbackAddress() || usual.has(address));
+        fetch(
+                uri,
+                target,
+                maxBytes,
+                home,
+                address -> local && address.isLoopbackAddress() || usual.has(address));
     }
 
-    static void fetch(URI uri, Path target, Predicate<InetAddress> reached) throws IOException {
-        URI next = uri;
-        for (int i = 0; next != null; i++) {
-            next = step(next, target, reached, i);
+    static void fetch(
+            URI uri, Path target, long maxBytes, Home home, Predicate<InetAddress> reached)
+            throws IOException {
+        if (uri.getHost() == null || !String.valueOf(uri.getScheme()).matches("(?i)https?")) {
+            throw new IOException(
+                    "'%s' is not an HTTP or HTTPS URL".formatted(withoutLogin(uri.toString())));
+        }
+        WebSettings settings = new WebSettings(home);
+        try (RegistryClient client =
+                new RegistryClient(settings, null, RetryPolicy.DEFAULT, _ -> {})) {
+            WebFile file = new WebFile(settings, client, uri, target, maxBytes, reached);
+            URI next = uri;
+            for (int i = 0; next != null; i++) {
+                URI plain = URI.create(withoutLogin(next.toString()));
+                next =
+                        client.isProxied(plain)
+                                ? file.throughProxy(plain, i)
+                                : file.directly(plain, i);
+            }
         }
     }
 
+    /** Returns a URL without its user name and password. */
+    public static String withoutLogin(String url) {
+        return url.replaceFirst("^([A-Za-z]+://)[^/?#]*@", "$1");
+    }
+
+    private Map<String, String> requestHeaders(URI uri) {
+        Map<String, String> headers =
+                new TreeMap<>(Map.of("Accept", "*/*", "Accept-Encoding", "identity"));
+        String login = first.getUserInfo();
+        if (login != null && RegistryClient.isSameServer(first, uri)) {
+            byte[] bytes =
+                    (login.contains(":") ? login : login + ":").getBytes(StandardCharsets.UTF_8);
+            headers.put("Authorization", "Basic " + Base64.getEncoder().encodeToString(bytes));
+        }
+        return headers;
+    }
+
     /** Sends one request; returns the redirect target, or null once the file is written. */
-    private static @Nullable URI step(
-            URI uri, Path target, Predicate<InetAddress> reached, int redirects)
-            throws IOException {
-        try (Socket socket = connect(uri, reached)) {
+    private @Nullable URI throughProxy(URI uri, int redirects) throws IOException {
+        try {
+            if (!Arrays.stream(InetAddress.getAllByName(uri.getHost())).allMatch(reached)) {
+                throw forbidden(uri);
+            }
+        } catch (UnknownHostException e) {
+            // Behind a proxy, hosts often cannot resolve names of the internet.
+        }
+        HttpRequest.Builder request = client.request(uri).version(HttpClient.Version.HTTP_1_1);
+        requestHeaders(uri).forEach(request::header);
+        HttpResponse<InputStream> response = client.send(request.build());
+        if (response.statusCode() != 200) {
+            RegistryClient.close(response);
+            String location = response.headers().firstValue("Location").orElse("");
+            return redirect(uri, "" + response.statusCode(), location, redirects);
+        }
+        try (InputStream in = client.body(response);
+                OutputStream out = open()) {
+            long _ = in.transferTo(out);
+        }
+        return null;
+    }
+
+    /** Like {@link #throughProxy}. */
+    private @Nullable URI directly(URI uri, int redirects) throws IOException {
+        try (Socket socket = connect(uri)) {
             String path = uri.getRawPath().isEmpty() ? "/" : uri.getRawPath();
             String query = uri.getRawQuery() == null ? "" : "?" + uri.getRawQuery();
-            String request =
-                    ("GET %s%s HTTP/1.1\r\nHost: %s\r\nUser-Agent: queztl\r\nAccept: */*\r\n"
-                                    + "Accept-Encoding: identity\r\nConnection: close\r\n\r\n")
-                            .formatted(path, query, uri.getRawAuthority().replaceFirst(".*@", ""));
-            socket.getOutputStream().write(request.getBytes(StandardCharsets.US_ASCII));
+            StringBuilder request =
+                    new StringBuilder(
+                            "GET %s%s HTTP/1.1\r\nHost: %s\r\n"
+                                    .formatted(path, query, uri.getRawAuthority()));
+            requestHeaders(uri)
+                    .forEach((name, value) -> request.append(name + ": " + value + "\r\n"));
+            request.append("User-Agent: queztl\r\nConnection: close\r\n\r\n");
+            socket.getOutputStream().write(request.toString().getBytes(StandardCharsets.US_ASCII));
             InputStream in = new BufferedInputStream(socket.getInputStream());
             String[] status = line(in).split(" ", 3);
             Map<String, String> headers = headers(in);
             if (status.length < 2 || !status[1].matches("[0-9]{3}")) {
                 throw new IOException("%s did not send an HTTP response".formatted(uri.getHost()));
             }
-            if (status[1].matches("30[12378]") && redirects < MAX_REDIRECTS) {
-                return RegistryClient.redirect(uri, headers.getOrDefault("location", ""), 0);
-            }
             if (!status[1].equals("200")) {
-                throw new IOException(
-                        "%s returned HTTP status %s".formatted(uri.getHost(), status[1]));
+                return redirect(uri, status[1], headers.getOrDefault("location", ""), redirects);
             }
-            try (OutputStream out = Files.newOutputStream(target)) {
+            try (OutputStream out = open()) {
                 body(in, headers, out);
             }
             return null;
+        } catch (SSLException e) {
+            throw settings.explain(uri, e);
         }
     }
 
-    private static Socket connect(URI uri, Predicate<InetAddress> reached) throws IOException {
-        String host = uri.getHost();
-        boolean secure = "https".equalsIgnoreCase(uri.getScheme());
-        if (host == null || !secure && !"http".equalsIgnoreCase(uri.getScheme())) {
-            throw new IOException("'%s' is not an HTTP or HTTPS URL".formatted(uri));
+    /** Returns where a response without the file points to, or fails. */
+    private static URI redirect(URI uri, String status, String location, int redirects)
+            throws IOException {
+        if (status.matches("30[12378]") && redirects < MAX_REDIRECTS) {
+            return RegistryClient.redirect(uri, location, 0);
         }
+        throw new IOException("%s returned HTTP status %s".formatted(uri.getHost(), status));
+    }
+
+    /** Opens the target, for at most the allowed bytes. */
+    private OutputStream open() throws IOException {
+        return new FilterOutputStream(Files.newOutputStream(target)) {
+            private long written;
+
+            @Override
+            public void write(byte[] bytes, int start, int length) throws IOException {
+                written += length;
+                if (written > maxBytes) {
+                    throw new IOException(
+                            "the download is larger than the limit of %d MiB"
+                                    .formatted(maxBytes >> 20));
+                }
+                if (written % SPACE_CHECK_BYTES < length
+                        && target.toFile().getUsableSpace() < FREE_BYTES) {
+                    throw new IOException(
+                            "the download does not fit on the disk of " + target.getParent());
+                }
+                out.write(bytes, start, length);
+            }
+        };
+    }
+
+    private static IOException forbidden(URI uri) {
+        return new IOException(
+                "%s is this host, or another address that guests may not reach"
+                        .formatted(uri.getHost()));
+    }
+
+    private Socket connect(URI uri) throws IOException {
+        String host = uri.getHost();
         InetAddress[] addresses;
         try {
             addresses = InetAddress.getAllByName(host);
         } catch (UnknownHostException e) {
             throw new IOException("cannot resolve %s".formatted(host), e);
         }
-        int port = uri.getPort() < 0 ? secure ? 443 : 80 : uri.getPort();
-        IOException failure =
-                new IOException(
-                        "%s is this host, or another address that guests may not reach"
-                                .formatted(host));
+        IOException failure = forbidden(uri);
         for (InetAddress address : addresses) {
             if (!reached.test(address)) {
                 continue;
             }
             Socket socket = new Socket();
             try {
-                socket.connect(new InetSocketAddress(address, port), CONNECT_MILLIS);
+                socket.connect(
+                        new InetSocketAddress(address, RegistryClient.port(uri)), CONNECT_MILLIS);
                 socket.setSoTimeout(SILENCE_MILLIS);
-                return secure ? secured(socket, host, port) : socket;
+                return uri.getScheme().equalsIgnoreCase("https") ? secured(socket, uri) : socket;
+            } catch (SSLException e) {
+                socket.close();
+                throw e;
             } catch (IOException e) {
                 socket.close();
                 failure =
@@ -138,9 +264,10 @@ public final class WebFile {
         throw failure;
     }
 
-    private static Socket secured(Socket socket, String host, int port) throws IOException {
-        SSLSocketFactory factory = (SSLSocketFactory) SSLSocketFactory.getDefault();
-        SSLSocket secure = (SSLSocket) factory.createSocket(socket, host, port, true);
+    private Socket secured(Socket socket, URI uri) throws IOException {
+        SSLSocketFactory factory = settings.tls(uri, null).getSocketFactory();
+        SSLSocket secure =
+                (SSLSocket) factory.createSocket(socket, uri.getHost(), socket.getPort(), true);
         SSLParameters parameters = secure.getSSLParameters();
         parameters.setEndpointIdentificationAlgorithm("HTTPS");
         secure.setSSLParameters(parameters);

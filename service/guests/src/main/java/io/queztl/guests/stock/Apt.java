@@ -4,6 +4,7 @@ import io.queztl.base.files.Home;
 import io.queztl.base.process.HostProgram;
 import io.queztl.base.process.ProcessGuard;
 import io.queztl.guests.mirror.Stanza;
+import io.queztl.guests.registry.WebSettings;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -148,6 +149,11 @@ public final class Apt implements PackageSource {
         }
     }
 
+    /** Returns the setting that makes apt trust the certificate authorities in a file. */
+    public static String trusting(Path bundle) {
+        return "Acquire::https::CaInfo \"%s\";".formatted(bundle);
+    }
+
     private record Result(int status, String output) {}
 
     private Result run(List<String> command) throws IOException {
@@ -185,6 +191,13 @@ public final class Apt implements PackageSource {
         builder.redirectErrorStream(true).redirectOutput(log.toFile());
         builder.redirectInput(ProcessBuilder.Redirect.from(Path.of("/dev/null").toFile()));
         builder.environment().put("LC_ALL", "C");
+        Path bundle = folder.resolve("authorities.pem");
+        if (new WebSettings(home).passOn(builder.environment(), bundle, null)) {
+            // apt reads this file first, so the host's own settings take precedence.
+            Path settings =
+                    Files.writeString(folder.resolve("trust.conf"), trusting(bundle) + "\n");
+            builder.environment().putIfAbsent("APT_CONFIG", settings.toString());
+        }
         Process process;
         try {
             process = builder.start();

@@ -1,5 +1,6 @@
 package io.queztl.guests.oci;
 
+import io.queztl.api.spec.Digest;
 import java.io.BufferedInputStream;
 import java.io.IOException;
 import java.io.InputStream;
@@ -191,9 +192,9 @@ public final class FakeRegistry implements AutoCloseable {
         send(
                 out,
                 from > 0 ? "206 Partial Content" : "200 OK",
-                from > 0 ? headers : "",
+                from > 0 ? headers : "Docker-Content-Digest: " + Digest.of(body) + "\r\n",
                 part,
-                Math.min(most, part.length));
+                request.line().startsWith("HEAD ") ? 0 : Math.min(most, part.length));
     }
 
     private static void send(OutputStream out, String status, String headers, byte[] body)

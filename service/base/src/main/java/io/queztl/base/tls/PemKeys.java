@@ -1,4 +1,4 @@
-package io.queztl.daemon;
+package io.queztl.base.tls;
 
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
@@ -20,9 +20,9 @@ import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /** Loads a TLS certificate and its private key from PEM files. */
-final class PemKeys {
+public final class PemKeys {
     private static final Pattern KEY =
-            Pattern.compile("-----BEGIN PRIVATE KEY-----([^-]+)-----END PRIVATE KEY-----");
+            Pattern.compile("-----BEGIN (RSA |EC |)PRIVATE KEY-----([^-]+)-----END ");
 
     private PemKeys() {}
 
@@ -31,7 +31,7 @@ final class PemKeys {
      *
      * @param key null if it is in the certificate's file
      */
-    static KeyStore read(Path certificate, @Nullable Path key) {
+    public static KeyStore read(Path certificate, @Nullable Path key) {
         Path file = key == null ? certificate : key;
         try (InputStream in = Files.newInputStream(certificate)) {
             Certificate[] chain =
@@ -45,7 +45,7 @@ final class PemKeys {
             store.load(null, null);
             store.setKeyEntry("queztl", key(file, chain[0]), new char[0], chain);
             return store;
-        } catch (IOException | GeneralSecurityException e) {
+        } catch (IOException | GeneralSecurityException | IllegalArgumentException e) {
             throw unusable(certificate, String.valueOf(e.getMessage()), e);
         }
     }
@@ -54,9 +54,12 @@ final class PemKeys {
             throws IOException, GeneralSecurityException {
         Matcher key = KEY.matcher(Files.readString(file, StandardCharsets.ISO_8859_1));
         if (!key.find()) {
-            throw unusable(file, "it has no private key in PKCS #8, 'BEGIN PRIVATE KEY'", null);
+            throw unusable(file, "it has no private key, or only an encrypted one", null);
         }
-        byte[] bytes = Base64.getMimeDecoder().decode(key.group(1));
+        byte[] bytes = Base64.getMimeDecoder().decode(key.group(2));
+        if (!key.group(1).isEmpty()) {
+            bytes = Certificates.inPkcs8(bytes, certificate.getPublicKey());
+        }
         return KeyFactory.getInstance(certificate.getPublicKey().getAlgorithm())
                 .generatePrivate(new PKCS8EncodedKeySpec(bytes));
     }
