@@ -3,6 +3,7 @@ package io.queztl.cluster;
 import io.queztl.api.GroupService;
 import io.queztl.api.Node;
 import io.queztl.api.cluster.ClusterService;
+import io.queztl.api.cluster.FailoverService;
 import io.queztl.api.cluster.Invitations;
 import io.queztl.api.cluster.MigrationService;
 import io.queztl.api.rpc.RpcServer;
@@ -68,9 +69,13 @@ public final class ClusterHost implements AutoCloseable {
         return all;
     }
 
+    private Parts parts() {
+        return members.isRunning() ? joined : alone;
+    }
+
     private @Nullable Object call(Method method, @Nullable Object @Nullable [] arguments)
             throws Throwable {
-        Parts parts = members.isRunning() ? joined : alone;
+        Parts parts = parts();
         if (method.getReturnType() == ClusterService.class) {
             return members;
         }
@@ -94,6 +99,9 @@ public final class ClusterHost implements AutoCloseable {
         RpcServer server = new RpcServer(local.home());
         server.add(Node.class, node);
         server.add(Invitations.class, members.invitations());
+        server.add(
+                FailoverService.class,
+                (vm, force, progress) -> parts().failovers().order(vm, force, progress));
         listener = LocalListener.open(local.home(), server);
     }
 

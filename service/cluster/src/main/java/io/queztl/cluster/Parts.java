@@ -3,6 +3,7 @@ package io.queztl.cluster;
 import io.queztl.api.GroupService;
 import io.queztl.api.NoGroups;
 import io.queztl.api.Node;
+import io.queztl.api.cluster.FailoverService;
 import io.queztl.api.cluster.MigrationService;
 import io.queztl.cluster.checkpoint.CheckpointPart;
 import io.queztl.cluster.failover.FailoverPart;
@@ -28,7 +29,12 @@ import java.util.List;
  * @param node reaches every VM that this daemon's clients can see
  * @param all what runs in the background
  */
-record Parts(Node node, MigrationService migrations, GroupService groups, List<ClusterPart> all) {
+record Parts(
+        Node node,
+        MigrationService migrations,
+        GroupService groups,
+        FailoverService failovers,
+        List<ClusterPart> all) {
     /** Returns those of a node that is in no cluster. */
     static Parts alone(LocalNode local) {
         MigrationService migrations =
@@ -37,7 +43,14 @@ record Parts(Node node, MigrationService migrations, GroupService groups, List<C
                         () -> {
                             throw MemberFile.notAMember();
                         });
-        return new Parts(local, migrations, new NoGroups(), List.of());
+        return new Parts(
+                local,
+                migrations,
+                new NoGroups(),
+                (_, _, _) -> {
+                    throw MemberFile.notAMember();
+                },
+                List.of());
     }
 
     /** Builds those of a member. */
@@ -66,6 +79,6 @@ record Parts(Node node, MigrationService migrations, GroupService groups, List<C
         // Last, so that a daemon that is stopping asks for its grace first.
         all.add(new FailoverPart(cluster, checkpoints.recovery()));
 
-        return new Parts(node, migration.service(), groups.service(), all);
+        return new Parts(node, migration.service(), groups.service(), view.failovers(), all);
     }
 }

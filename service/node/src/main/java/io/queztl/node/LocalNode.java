@@ -61,6 +61,7 @@ public final class LocalNode implements Node {
     private final StartQueue queue;
     private final @Nullable Supervision supervision;
     private final VmCatalog catalog;
+    private final StartGate gate;
     private final VmWaiter waiter = new VmWaiter();
 
     /** The names of the forks that are being started. */
@@ -83,6 +84,7 @@ public final class LocalNode implements Node {
         this.queue = queue;
         this.supervision = supervision;
         catalog = new VmCatalog(home);
+        gate = new StartGate(home);
     }
 
     /** Returns the folders and settings of this node. */
@@ -266,8 +268,11 @@ public final class LocalNode implements Node {
             throws IOException, InterruptedException {
         StoredVm stored = catalog.persistent(vm);
         boolean leased = needsLease(stored);
-        if (leased) {
+        if (leased || !stored.running() && !gate.isOpen(stored)) {
             ensureDaemon();
+        }
+        if (!stored.running()) {
+            gate.await(stored, leased, progress);
         }
         startIf(stored, current -> true, progress);
         if (leased) {
@@ -452,7 +457,12 @@ public final class LocalNode implements Node {
 
     /** Returns whether and how this node has a VM, without querying it; null if it has none. */
     public @Nullable VmPresence presence(String vm) {
-        return catalog.presence(vm);
+        VmPresence found = catalog.presence(vm);
+        return found != null
+                        && found.id() instanceof String id
+                        && gate.hasMoved(new StoredVm(id, null, store().path(id)))
+                ? null
+                : found;
     }
 
     @Override

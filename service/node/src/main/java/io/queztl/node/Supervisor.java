@@ -11,6 +11,7 @@ import java.io.IOException;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
@@ -40,7 +41,14 @@ public final class Supervisor {
     /** The revisions of the VMs that need nothing until they change, by id; scan thread only. */
     private Map<String, Object> dormant = Map.of();
 
-    private boolean booting;
+    /** The VMs that have not been looked at since the boot; scan thread only. */
+    private final Set<String> booting = new HashSet<>();
+
+    /** The VMs whose wait for the cluster has been logged; scan thread only. */
+    private final Set<String> announced = new HashSet<>();
+
+    private boolean firstScan;
+    private final long created = System.nanoTime();
     private volatile boolean needed;
 
     /**
@@ -73,7 +81,7 @@ public final class Supervisor {
      * @param boot first start the VMs whose policy is {@code always}, even if they were stopped
      */
     public void run(boolean boot) {
-        booting = boot;
+        firstScan = boot;
         ServiceLoop.run(
                 "restarting VMs",
                 message -> log.accept(null, message),
@@ -91,6 +99,9 @@ public final class Supervisor {
             if (!supervised.test(vm.id())) {
                 continue;
             }
+            if (firstScan) {
+                booting.add(vm.id());
+            }
             Object revision = vm.revision();
             if (revision.equals(dormant.get(vm.id()))) {
                 stillDormant.put(vm.id(), revision);
@@ -103,11 +114,12 @@ public final class Supervisor {
         }
         dormant = stillDormant;
         needed = any;
-        booting = false;
+        firstScan = false;
     }
 
     /** Returns whether the VM needs another look even if its metadata does not change. */
     private boolean restartIfDue(StoredVm vm) {
+        boolean boot = booting.remove(vm.id());
         VmMetadata metadata = vm.metadata();
         if (metadata.restart().equals(Restart.NO)) {
             return false;
@@ -120,18 +132,39 @@ public final class Supervisor {
         if (run == null || run.status() == null) {
             return false;
         }
-        boolean always = booting && metadata.restart().policy() == Restart.Policy.ALWAYS;
+        boolean always = boot && metadata.restart().policy() == Restart.Policy.ALWAYS;
         boolean due =
                 always
                         || metadata.restart()
                                 .applies(run.status(), !metadata.wanted(), run.failures());
-        if (due) {
+        if (due && !isCleared(vm)) {
+            if (boot) {
+                booting.add(vm.id());
+            }
+        } else if (due) {
             restarting.add(vm.id());
             Thread.ofVirtual()
                     .name("queztl-restart-" + vm.title())
                     .start(() -> restart(vm, run, always));
         }
         return due;
+    }
+
+    /** Without a quorum, a VM that the cluster is not known to have a record of starts late. */
+    private boolean isCleared(StoredVm vm) {
+        StartGate gate = new StartGate(node.home());
+        boolean overdue = System.nanoTime() - created > StartGate.PATIENCE.toNanos();
+        if (gate.isOpen(vm) || overdue && !gate.isWithheld(vm)) {
+            announced.remove(vm.id());
+            return true;
+        }
+        if (overdue && announced.add(vm.id())) {
+            log.accept(
+                    vm,
+                    "VM %s is restarted once the cluster has confirmed that it belongs here; see 'queztl cluster status'."
+                            .formatted(vm.title()));
+        }
+        return false;
     }
 
     private void restart(StoredVm unnamed, VmRun last, boolean always) {

@@ -1,5 +1,7 @@
 package io.queztl.cli.cluster;
 
+import io.queztl.api.Node;
+import io.queztl.api.VmInfo;
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
 import io.queztl.base.files.CacheFolder;
@@ -8,8 +10,11 @@ import io.queztl.base.process.HostIo;
 import io.queztl.cli.common.CommandGroup;
 import io.queztl.cli.common.ListCommand;
 import io.queztl.cli.common.RemoveCommand;
+import io.queztl.node.Nodes;
 import io.queztl.runner.ExitStatus;
+import io.queztl.store.vm.AsideRestore;
 import io.queztl.store.vm.AsideStore;
+import io.queztl.store.vm.StoredVm;
 import io.queztl.store.vm.VmFile;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -19,10 +24,12 @@ import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.TreeMap;
 import java.util.concurrent.Callable;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
+import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
 /** {@code queztl cluster aside} and its subcommands. */
@@ -42,6 +49,7 @@ final class AsideCommands extends CommandGroup {
         return new CommandLine(new AsideCommands())
                 .addSubcommand(new Ls(home, io))
                 .addSubcommand(new Disks(home, io))
+                .addSubcommand(new Restore(home, io))
                 .addSubcommand(new Rm(home, io));
     }
 
@@ -129,6 +137,72 @@ final class AsideCommands extends CommandGroup {
             } catch (IOException e) {
                 throw failed(e);
             }
+        }
+    }
+
+    /** Makes a copy a VM. */
+    @Command(
+            name = "restore",
+            description = {
+                "Makes a copy a stopped VM of this node, with a new id.",
+                "While the original VM exists, the copy's volumes are renamed to NAME-VOLUME."
+            },
+            mixinStandardHelpOptions = true)
+    static final class Restore implements Callable<Integer> {
+        private final Home home;
+        private final HostIo io;
+
+        @Parameters(paramLabel = "ID", description = "an id that 'ls' shows, or the VM's name")
+        private String id = "";
+
+        @Option(
+                names = "--name",
+                paramLabel = "NAME",
+                description = "the new VM's name (default: the one that it had)")
+        private @Nullable String name;
+
+        Restore(Home home, HostIo io) {
+            this.home = home;
+            this.io = io;
+        }
+
+        @Override
+        public Integer call() {
+            try {
+                io.lines().println(restore(AsideStore.of(home).get(id)).title());
+                return ExitStatus.OK;
+            } catch (IOException e) {
+                throw failed(e);
+            }
+        }
+
+        private StoredVm restore(AsideStore.Copy copy) throws IOException {
+            AsideStore.Origin origin = copy.origin();
+            String title = name != null ? name : origin != null ? origin.name() : copy.id();
+            Node node = Nodes.of(home);
+            List<VmInfo> vms = node.list(true);
+            if (vms.stream().anyMatch(vm -> vm.name().equals(title))) {
+                throw new CommandException(
+                        ErrorCode.CONFLICT,
+                        "there is a VM '%s' already; choose another name with --name."
+                                .formatted(title));
+            }
+            boolean beside =
+                    origin == null || vms.stream().anyMatch(vm -> origin.vm().equals(vm.id()));
+            AsideRestore restore = new AsideRestore(home, copy);
+            Map<String, String> renamed = new TreeMap<>();
+            for (String volume : restore.volumes()) {
+                if (beside || node.volumes().find(volume) != null) {
+                    renamed.put(volume, title + "-" + volume);
+                }
+            }
+            StoredVm vm = restore.run(title, renamed);
+            renamed.forEach((from, to) ->
+                    io.err()
+                            .println(
+                                    "queztl: the copy of volume '%s' is now the volume '%s'."
+                                            .formatted(from, to)));
+            return vm;
         }
     }
 

@@ -47,6 +47,8 @@ public final class ClusterCommands extends CommandGroup {
                 .addSubcommand(new ConfigCommand(home, io))
                 .addSubcommand(new LabelCommand(home, io))
                 .addSubcommand(new DrainCommand(home, io))
+                .addSubcommand(new FailoverCommand(home, io))
+                .addSubcommand(new AddressCommand(home, io))
                 .addSubcommand(new Leave(home, io))
                 .addSubcommand(new Recover(home, io))
                 .addSubcommand(new ServeCommand(home, io))

@@ -40,7 +40,7 @@ final class NodeOptions {
         if (address == null) {
             io.err()
                     .println(
-                            "queztl: only nodes on this host can reach that address; for others, run 'queztl cluster leave' and give --address.");
+                            "queztl: only nodes on this host can reach that address; for others, change it with 'queztl cluster address'.");
         }
     }
 }

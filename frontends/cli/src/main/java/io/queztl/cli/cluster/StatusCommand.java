@@ -59,6 +59,14 @@ final class StatusCommand implements Callable<Integer> {
         List<List<String>> rows = new ArrayList<>(List.of(with(HEADING, labelled ? "LABELS" : "")));
         status.nodes().forEach(node -> rows.add(with(row(node), NodeLabels.text(node.labels()))));
         print(io, rows);
+        for (NodeInfo node : status.nodes()) {
+            if (node.problem() != null) {
+                io.err()
+                        .println(
+                                "queztl: the data disk of node '%s' has failed: %s."
+                                        .formatted(node.name(), node.problem()));
+            }
+        }
         if (!status.quorum()) {
             io.err()
                     .println(
@@ -76,7 +84,7 @@ final class StatusCommand implements Callable<Integer> {
                 node.name(),
                 node.address(),
                 node.role(),
-                node.drained() ? "drained" : "ready",
+                node.problem() != null ? "failed" : node.drained() ? "drained" : "ready",
                 Objects.requireNonNullElse(node.version(), "-"),
                 node.usedCpus() + "/" + node.cpus(),
                 (node.freeMemoryBytes() >> 20) + "/" + (node.memoryBytes() >> 20) + " MiB",

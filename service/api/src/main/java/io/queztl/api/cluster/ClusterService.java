@@ -68,4 +68,12 @@ public interface ClusterService {
 
     /** Makes this node the only voter, after a majority was lost for good. All members remain. */
     ClusterStatus recover() throws InterruptedException;
+
+    /**
+     * Tells this node new addresses of members, also without a quorum. Each node records its own in
+     * the cluster once it reaches a leader.
+     *
+     * @param addresses by name
+     */
+    ClusterStatus readdress(Map<String, NodeAddress> addresses) throws InterruptedException;
 }

@@ -17,6 +17,7 @@ import org.jspecify.annotations.Nullable;
  * @param freeMemoryBytes the memory that new VMs can have
  * @param vms how many VMs run on it
  * @param labels those of {@code queztl cluster label}
+ * @param problem why its data disk cannot be written; null if it can
  */
 public record NodeInfo(
         String name,
@@ -30,7 +31,8 @@ public record NodeInfo(
         long memoryBytes,
         long freeMemoryBytes,
         int vms,
-        Map<String, String> labels) {
+        Map<String, String> labels,
+        @Nullable String problem) {
     /** Sorts the labels. */
     public NodeInfo {
         labels = Collections.unmodifiableMap(new TreeMap<>(labels));
@@ -61,6 +63,7 @@ public record NodeInfo(
                 memoryBytes,
                 freeMemoryBytes,
                 vms,
-                Map.of());
+                Map.of(),
+                null);
     }
 }

@@ -51,7 +51,7 @@ final class Capture implements AutoCloseable {
     static final class Failure extends IOException {
         private static final long serialVersionUID = 1L;
 
-        private Failure(Exception cause) {
+        Failure(Exception cause) {
             super(
                     cause instanceof NoSuchFileException
                             ? cause.getMessage() + " is missing"

@@ -6,6 +6,8 @@ import io.queztl.cluster.state.Change;
 import io.queztl.cluster.state.CheckpointChange;
 import io.queztl.cluster.state.CheckpointHolders.Holders;
 import io.queztl.cluster.state.ClusterState;
+import io.queztl.cluster.state.FailoverChange;
+import io.queztl.cluster.state.Failovers;
 import io.queztl.cluster.state.VmRecord;
 import io.queztl.store.checkpoint.CheckpointCopy;
 import io.queztl.store.vm.StoredVm;
@@ -30,6 +32,7 @@ public final class CheckpointPart implements ClusterPart {
     private final Cluster cluster;
     private final Holdings holdings;
     private final Holder holder;
+    private final Ancestry ancestry;
     private final Map<String, Protection> protections = new HashMap<>(); // guarded by itself
     private boolean closed; // guarded by protections
     private long cleanedIndex = -1;
@@ -41,12 +44,13 @@ public final class CheckpointPart implements ClusterPart {
         this.cluster = cluster;
         holdings = new Holdings(cluster.home());
         holder = new Holder(cluster, holdings);
+        ancestry = new Ancestry(cluster);
         cluster.peerServer().add(CheckpointPeer.class, holder);
     }
 
     /** Returns what a failover needs. */
     public CheckpointRecovery recovery() {
-        return new Recovery(cluster);
+        return new Recovery(cluster, ancestry);
     }
 
     @Override
@@ -56,6 +60,7 @@ public final class CheckpointPart implements ClusterPart {
         }
         long now = System.nanoTime();
         if (state.index() != cleanedIndex || now - cleaned > CLEAN_NANOS) {
+            ancestry.retain(state);
             holder.clean(state);
             cleanedIndex = state.index();
             cleaned = now;
@@ -66,7 +71,7 @@ public final class CheckpointPart implements ClusterPart {
         }
     }
 
-    /** Runs a protection for each VM that needs one, and returns the changes of their holders. */
+    /** Runs a protection for each VM that needs one, and returns what they have to commit. */
     private List<Change> protect(ClusterState state) {
         List<Change> changes = new ArrayList<>();
         synchronized (protections) {
@@ -76,10 +81,17 @@ public final class CheckpointPart implements ClusterPart {
                 Holders next = listed;
                 if (Protection.ownFolder(cluster, state, record) instanceof StoredVm vm) {
                     ended.remove(vm.id());
-                    next =
-                            protections
-                                    .computeIfAbsent(vm.id(), _ -> new Protection(cluster, vm))
-                                    .step(state);
+                    Protection protection =
+                            protections.computeIfAbsent(
+                                    vm.id(), _ -> new Protection(cluster, ancestry, vm));
+                    next = protection.step(state);
+                    Failovers.Entry entry = state.failovers().entry(vm.id());
+                    Long loss = protection.loss(state);
+                    if (!Objects.equals(loss, entry.loss())) {
+                        changes.add(
+                                new FailoverChange.PromiseLoss(
+                                        vm.id(), record.epoch(), entry.reports(), loss));
+                    }
                 } else if (record.node().equals(cluster.self())
                         && !record.placement().failsOver()) {
                     next = Holders.NONE;

@@ -3,6 +3,7 @@ package io.queztl.cluster.checkpoint;
 import io.queztl.api.control.VmStream;
 import io.queztl.store.checkpoint.Checkpoint;
 import io.queztl.store.checkpoint.CheckpointCopy;
+import io.queztl.store.checkpoint.Lineage;
 import java.io.IOException;
 import java.time.Instant;
 import org.jspecify.annotations.Nullable;
@@ -18,6 +19,9 @@ public interface CheckpointPeer {
 
     /** Returns the node's checkpoint of a VM; null if it has none, or a damaged one. */
     @Nullable Checkpoint checkpoint(String vm) throws IOException;
+
+    /** Returns the lineage of the node's own folder of a VM; null unless it is on this node. */
+    @Nullable Lineage lineage(String vm) throws IOException;
 
     /** Notes that a VM still equalled one of its checkpoints at a time. Nothing is written. */
     void confirm(String vm, long sequence, Instant time);

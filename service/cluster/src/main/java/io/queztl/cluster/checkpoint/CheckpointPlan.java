@@ -8,6 +8,7 @@ import io.queztl.images.disk.ImageFormat;
 import io.queztl.images.disk.UnlockedImage;
 import io.queztl.node.LocalNode;
 import io.queztl.store.checkpoint.Checkpoint;
+import io.queztl.store.checkpoint.Lineage;
 import io.queztl.store.snapshot.RestoredState;
 import io.queztl.store.vm.StoredVm;
 import io.queztl.store.vm.VmMetadata;
@@ -91,7 +92,7 @@ record CheckpointPlan(
 
     private static boolean isKept(String name, FolderSurvey survey) {
         return switch (name) {
-            case "restored/resume.json", "health.json" -> false;
+            case "restored/resume.json", "health.json", Lineage.FILE -> false;
             case "root.qcow2" -> !survey.files().containsKey("restored/root.qcow2");
             default -> true;
         };

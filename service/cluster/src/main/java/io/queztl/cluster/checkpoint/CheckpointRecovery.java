@@ -1,8 +1,11 @@
 package io.queztl.cluster.checkpoint;
 
+import io.queztl.store.checkpoint.Lineage;
+import io.queztl.store.vm.StoredVm;
 import java.io.IOException;
 import java.time.Instant;
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 
 /** What a failover needs from the checkpoints of a VM. Each call may be repeated. */
 public interface CheckpointRecovery {
@@ -13,8 +16,31 @@ public interface CheckpointRecovery {
      * @param older the other nodes with a recent one, in case the newest is damaged
      * @param taken the newest has all that the guest had written by then, by its node's clock
      * @param hasDiskData false if the VM has no local disk, so that no data is lost
+     * @param lineage the latest of those that the nodes in {@code newest} have for the same content
      */
-    record Fenced(List<String> newest, List<String> older, Instant taken, boolean hasDiskData) {}
+    record Fenced(
+            List<String> newest,
+            List<String> older,
+            Instant taken,
+            boolean hasDiskData,
+            @Nullable Lineage lineage) {}
+
+    /** How a folder compares with its VM's checkpoints. */
+    enum Age {
+        /** It has not been compared since the daemon started, or since it was replaced. */
+        UNKNOWN,
+        CURRENT,
+        /** It has gone back in time. */
+        OUTDATED
+    }
+
+    /** Returns at once what is known of a folder of this node. */
+    Age age(StoredVm vm);
+
+    /**
+     * Compares a folder with the checkpoints of the holders that answer, unless its age is known.
+     */
+    void verify(StoredVm vm) throws InterruptedException;
 
     /**
      * Makes the holders that answer refuse checkpoints below an epoch, which must be committed.

@@ -9,7 +9,6 @@ import io.queztl.store.vm.StoredVm;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
-import java.time.Instant;
 import java.util.Collections;
 import java.util.List;
 import java.util.Map;
@@ -30,6 +29,7 @@ final class Feed implements AutoCloseable {
     private static final Duration FIRST_RETRY = Duration.ofMillis(500);
 
     private final Cluster cluster;
+    private final Ancestry ancestry;
     private final String vm;
     private final String node;
     private final Listener listener;
@@ -43,7 +43,8 @@ final class Feed implements AutoCloseable {
         /** Returns the sequence of a checkpoint that is being taken. */
         long nextSequence();
 
-        void confirmed(String node, Instant taken);
+        /** Reports a checkpoint that a node has, or one with the same content. */
+        void confirmed(String node, Checkpoint checkpoint);
 
         /**
          * @param ofHolder false if no node could have received the checkpoint
@@ -60,8 +61,9 @@ final class Feed implements AutoCloseable {
         }
     }
 
-    Feed(Cluster cluster, String vm, String node, Listener listener) {
+    Feed(Cluster cluster, Ancestry ancestry, String vm, String node, Listener listener) {
         this.cluster = cluster;
+        this.ancestry = ancestry;
         this.vm = vm;
         this.node = node;
         this.listener = listener;
@@ -102,7 +104,7 @@ final class Feed implements AutoCloseable {
             }
             Shipment shipment = new Shipment(cluster, vm, node);
             sending = shipment;
-            Instant taken = checkpoint(shipment);
+            Checkpoint taken = checkpoint(shipment);
             // A supply may take long, and the checkpoint should be of the time after it.
             taken = taken == null ? checkpoint(shipment) : taken;
             if (taken != null) {
@@ -119,8 +121,8 @@ final class Feed implements AutoCloseable {
         }
     }
 
-    /** Returns the checkpoint's time; null if there was none to take, or a supply came first. */
-    private @Nullable Instant checkpoint(Shipment shipment)
+    /** Returns the checkpoint; null if there was none to take, or a supply came first. */
+    private @Nullable Checkpoint checkpoint(Shipment shipment)
             throws IOException, InterruptedException {
         ClusterState state = cluster.store().current();
         VmRecord record = state.vms().get(vm);
@@ -129,6 +131,7 @@ final class Feed implements AutoCloseable {
         if (closed || record == null || stored == null) {
             return null;
         }
+        ancestry.verify(stored);
         try (Capture capture = new Capture(cluster.local(), stored)) {
             CheckpointPlan plan = capture.plan();
             if (supply == null || !supply.covers(plan)) {
@@ -136,6 +139,7 @@ final class Feed implements AutoCloseable {
                 return null;
             }
             Checkpoint parent = shipment.peer().checkpoint(vm);
+            ancestry.requireCurrent(stored, parent);
             List<DeltaSender.Source> sources = capture.freeze(parent);
             Checkpoint next =
                     new Checkpoint(
@@ -147,14 +151,20 @@ final class Feed implements AutoCloseable {
                             supply.result().spec(),
                             plan.needsImage(),
                             supply.result().contents(),
-                            sources.stream().map(DeltaSender.Source::part).toList());
+                            sources.stream().map(DeltaSender.Source::part).toList(),
+                            null);
             if (parent != null && next.hasSameContent(parent)) {
                 capture.confirm();
                 shipment.peer().confirm(vm, parent.sequence(), next.taken());
             } else {
-                shipment.send(next, parent, record.epoch(), sources, capture::confirm);
+                shipment.send(
+                        next.withLineage(ancestry.advance(stored)),
+                        parent,
+                        record.epoch(),
+                        sources,
+                        capture::confirm);
             }
-            return next.taken();
+            return next;
         }
     }
 

@@ -21,6 +21,8 @@ import io.queztl.images.disk.UnlockedImage;
 import io.queztl.linux.DurableFiles;
 import io.queztl.store.checkpoint.Checkpoint;
 import io.queztl.store.checkpoint.CheckpointCopy;
+import io.queztl.store.checkpoint.Lineage;
+import io.queztl.store.vm.AsideStore;
 import io.queztl.store.vm.Place;
 import io.queztl.store.vm.StoredVm;
 import io.queztl.store.vm.VmFile;
@@ -31,6 +33,7 @@ import java.lang.foreign.MemorySegment;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
+import java.time.Instant;
 import java.util.BitSet;
 import java.util.List;
 import java.util.Map;
@@ -153,16 +156,52 @@ final class FolderRestore {
                         draft -> {
                             draft.place(new Place(epoch, Place.State.ARRIVING, null));
                             Files.createDirectory(draft.folder().resolve(STAGE));
-                            new ContentReceiver(home).place(checkpoint.contents(), draft.folder());
-                            for (Checkpoint.Part part : checkpoint.parts()) {
-                                write(part.target(), copy.read(checkpoint.sequence(), part), draft);
-                            }
+                            fill(draft, checkpoint, copy);
                         });
         finish(vm, name);
     }
 
+    private void fill(StoredVm draft, Checkpoint checkpoint, CheckpointCopy copy)
+            throws IOException {
+        new ContentReceiver(home).place(checkpoint.contents(), draft.folder());
+        for (Checkpoint.Part part : checkpoint.parts()) {
+            write(part.target(), copy.read(checkpoint.sequence(), part), draft);
+        }
+        if (checkpoint.lineage() instanceof Lineage lineage) {
+            lineage.write(draft);
+        }
+    }
+
+    /** Builds a folder among the copies that are set aside, with its volumes beside it. */
+    AsideStore.Copy setAside(String id, Checkpoint checkpoint, CheckpointCopy copy)
+            throws IOException {
+        return AsideStore.of(home)
+                .create(
+                        new AsideStore.Origin(
+                                id,
+                                checkpoint.name(),
+                                checkpoint.epoch(),
+                                Instant.now(),
+                                "the VM has continued without what this node's checkpoint of it had"),
+                        checkpoint.metadata().in(vms.path(id)),
+                        checkpoint.spec(),
+                        (draft, own) -> {
+                            fill(draft, checkpoint, copy);
+                            for (String volume : stagedVolumes(draft)) {
+                                Path file = stage(draft, volume);
+                                own.createForDisk(volume, labels(file));
+                                Files.move(file, own.folder(volume).resolve(VolumePaths.DISK));
+                            }
+                            CacheFolder.delete(draft.folder().resolve(STAGE));
+                        });
+    }
+
     private static Path stage(StoredVm vm, String volume) {
         return vm.folder().resolve(STAGE).resolve(volume).resolve(DISK);
+    }
+
+    private static Map<String, String> labels(Path staged) throws IOException {
+        return VmFile.read(staged.resolveSibling(LABELS), Checkpoint.Target.class).labels();
     }
 
     private static List<String> stagedVolumes(StoredVm vm) {
@@ -218,9 +257,7 @@ final class FolderRestore {
         for (String volume : stagedVolumes(vm)) {
             Path file = stage(vm, volume);
             if (Files.exists(file)) { // or it was moved before a crash
-                volumes.createForDisk(
-                        volume,
-                        VmFile.read(file.resolveSibling(LABELS), Checkpoint.Target.class).labels());
+                volumes.createForDisk(volume, labels(file));
                 DurableFiles.move(file, VolumePaths.disk(home, volume));
             }
             DurableFiles.sync(

@@ -3,7 +3,9 @@ package io.queztl.cluster.checkpoint;
 import io.queztl.api.control.VmStream;
 import io.queztl.api.spec.VmSpec;
 import io.queztl.base.CommandException;
+import io.queztl.base.DebugLog;
 import io.queztl.base.ErrorCode;
+import io.queztl.base.files.CacheFolder;
 import io.queztl.cluster.content.Download;
 import io.queztl.cluster.member.Cluster;
 import io.queztl.cluster.state.ClusterState;
@@ -12,11 +14,13 @@ import io.queztl.store.checkpoint.Checkpoint;
 import io.queztl.store.checkpoint.CheckpointCopy;
 import io.queztl.store.checkpoint.CopyUpdate;
 import io.queztl.store.checkpoint.DeltaSender;
+import io.queztl.store.checkpoint.Lineage;
 import io.queztl.store.vm.StoredVm;
 import java.io.IOException;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Comparator;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -34,6 +38,9 @@ final class Holder implements CheckpointPeer {
     /** The epochs in which this node is restoring VMs. */
     private final Map<String, Long> restoring = new ConcurrentHashMap<>();
 
+    /** The sequences of the checkpoints that have been set aside; guarded by itself. */
+    private final Map<String, Long> preserved = new HashMap<>();
+
     private record Confirmation(long sequence, Instant time) {}
 
     Holder(Cluster cluster, Holdings holdings) {
@@ -45,6 +52,15 @@ final class Holder implements CheckpointPeer {
     @Override
     public @Nullable Checkpoint checkpoint(String vm) throws IOException {
         return holdings.find(vm) instanceof CheckpointCopy copy ? copy.checkpoint() : null;
+    }
+
+    @Override
+    public @Nullable Lineage lineage(String vm) throws IOException {
+        ClusterState state = cluster.store().current();
+        return state.vms().get(vm) instanceof VmRecord record
+                        && Protection.ownFolder(cluster, state, record) instanceof StoredVm own
+                ? Lineage.read(own).at(own.place())
+                : null;
     }
 
     @Override
@@ -115,11 +131,41 @@ final class Holder implements CheckpointPeer {
             copy.unfence(fenced, epoch);
         }
         try {
+            if (next.lineage() instanceof Lineage lineage) {
+                preserve(vm, copy, lineage);
+            }
             CopyUpdate update = copy.begin(next, parent, epoch);
             return new Download(
                     update::receive, () -> holdings.commit(vm, update, next), update::close);
         } catch (IOException e) {
             throw conflict(Recovery.reason(e));
+        }
+    }
+
+    /** Sets a checkpoint aside if it has writes that the VM's present lineage lacks. */
+    private void preserve(String vm, CheckpointCopy copy, Lineage present) throws IOException {
+        if (!(copy.checkpoint() instanceof Checkpoint held)
+                || !held.hasDiskData()
+                || !(held.lineage() instanceof Lineage lineage)
+                || present.includes(lineage)) {
+            return;
+        }
+        synchronized (preserved) {
+            if (Objects.equals(preserved.get(vm), held.sequence())) {
+                return;
+            }
+            try {
+                holdings.contents(vm, held);
+                cluster.log().accept(folders.setAside(vm, held, copy).notice());
+                preserved.put(vm, held.sequence());
+            } catch (IOException e) {
+                if (copy.damage() == null) {
+                    throw new IOException(
+                            "it cannot set its own, newer checkpoint aside: "
+                                    + CacheFolder.reason(e),
+                            e);
+                }
+            }
         }
     }
 
@@ -187,7 +233,12 @@ final class Holder implements CheckpointPeer {
                 Stream.of(fenced.newest(), fenced.older())
                         .flatMap(nodes -> nodes.stream().sorted(ownFirst))
                         .toList()) {
-            String failure = restoreFrom(node, vm, epoch);
+            String failure =
+                    restoreFrom(
+                            node,
+                            vm,
+                            epoch,
+                            fenced.newest().contains(node) ? fenced.lineage() : null);
             if (failure == null) {
                 return;
             }
@@ -203,8 +254,13 @@ final class Holder implements CheckpointPeer {
                         .formatted(vm.name(), String.join("; ", failures)));
     }
 
-    /** Returns why another holder should be tried; null on success. */
-    private @Nullable String restoreFrom(String node, VmRecord vm, long epoch)
+    /**
+     * Returns why another holder should be tried; null on success.
+     *
+     * @param lineage null for that of the node's checkpoint
+     */
+    private @Nullable String restoreFrom(
+            String node, VmRecord vm, long epoch, @Nullable Lineage lineage)
             throws IOException, InterruptedException {
         CheckpointCopy copy;
         Checkpoint checkpoint;
@@ -221,7 +277,12 @@ final class Holder implements CheckpointPeer {
             return Recovery.reason(e);
         }
         try {
-            folders.create(vm.id(), vm.name(), epoch, checkpoint, copy);
+            folders.create(
+                    vm.id(),
+                    vm.name(),
+                    epoch,
+                    lineage == null ? checkpoint : checkpoint.withLineage(lineage),
+                    copy);
             return null;
         } catch (CommandException e) {
             if (copy.damage() == null) {
@@ -230,11 +291,12 @@ final class Holder implements CheckpointPeer {
             // Damage in this node's older copy is repaired by receiving all of the other's.
             return node.equals(cluster.self())
                     ? copy.damage()
-                    : restoreAfterDamage(node, vm, epoch);
+                    : restoreAfterDamage(node, vm, epoch, lineage);
         }
     }
 
-    private @Nullable String restoreAfterDamage(String node, VmRecord vm, long epoch)
+    private @Nullable String restoreAfterDamage(
+            String node, VmRecord vm, long epoch, @Nullable Lineage lineage)
             throws IOException, InterruptedException {
         try {
             cluster.peers()
@@ -243,7 +305,7 @@ final class Holder implements CheckpointPeer {
         } catch (CommandException e) {
             return Recovery.reason(e);
         }
-        return restoreFrom(cluster.self(), vm, epoch);
+        return restoreFrom(cluster.self(), vm, epoch, lineage);
     }
 
     /** Deletes the copies that this node no longer holds, and what abandoned restores have left. */
@@ -252,6 +314,7 @@ final class Holder implements CheckpointPeer {
         for (String vm : holdings.list()) {
             if (isUnwanted(state, vm)
                     && isUnwanted(cluster.store().latest(), vm)
+                    && isDispensable(vm)
                     && holdings.deleteIf(vm, () -> isUnwanted(cluster.store().current(), vm))) {
                 confirmations.remove(vm);
             }
@@ -264,6 +327,31 @@ final class Holder implements CheckpointPeer {
                     restoring.remove(vm.id());
                 }
             }
+        }
+    }
+
+    /** A holder that was replaced while it was away may have the newest copy, or the last one. */
+    private boolean isDispensable(String vm) {
+        ClusterState state = cluster.store().current();
+        if (!(state.vms().get(vm) instanceof VmRecord record)
+                || !record.placement().failsOver()
+                || state.roster().version(record.node()) < 3) {
+            return true;
+        }
+        try {
+            Lineage present =
+                    cluster.health().apply(record.node()) == null
+                            ? null
+                            : cluster.peers()
+                                    .service(record.node(), CheckpointPeer.class)
+                                    .lineage(vm);
+            if (present != null && holdings.find(vm) instanceof CheckpointCopy copy) {
+                preserve(vm, copy, present);
+            }
+            return present != null;
+        } catch (IOException | CommandException e) {
+            DebugLog.ended(Holder.class, "comparing a checkpoint, which stays", e);
+            return false;
         }
     }
 

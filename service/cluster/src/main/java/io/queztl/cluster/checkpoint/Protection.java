@@ -7,6 +7,7 @@ import io.queztl.cluster.state.ClusterState;
 import io.queztl.cluster.state.Member;
 import io.queztl.cluster.state.Setting;
 import io.queztl.cluster.state.VmRecord;
+import io.queztl.store.checkpoint.Checkpoint;
 import io.queztl.store.checkpoint.CheckpointStatus;
 import io.queztl.store.vm.Place;
 import io.queztl.store.vm.StoredVm;
@@ -41,6 +42,7 @@ final class Protection implements Feed.Listener, AutoCloseable {
     private static final Duration PASSING = Duration.ofSeconds(3);
 
     private final Cluster cluster;
+    private final Ancestry ancestry;
     private final StoredVm vm;
     private final Instant started = Instant.now();
 
@@ -50,6 +52,8 @@ final class Protection implements Feed.Listener, AutoCloseable {
     private final Map<String, Trouble> troubles = new TreeMap<>();
     private long sequence;
     private @Nullable Object phase;
+    private Instant phaseBegan = started;
+    private boolean hasDiskData = true;
     private @Nullable CheckpointStatus published;
 
     /** Failures in a row; the times are those of {@link System#nanoTime}. */
@@ -59,8 +63,9 @@ final class Protection implements Feed.Listener, AutoCloseable {
         }
     }
 
-    Protection(Cluster cluster, StoredVm vm) {
+    Protection(Cluster cluster, Ancestry ancestry, StoredVm vm) {
         this.cluster = cluster;
+        this.ancestry = ancestry;
         this.vm = vm;
         // What the holders had before the daemon's restart is still there.
         if (CheckpointStatus.read(vm) instanceof CheckpointStatus last
@@ -107,10 +112,11 @@ final class Protection implements Feed.Listener, AutoCloseable {
         Object now = List.of(vm.running(), interval(state));
         if (!now.equals(phase)) {
             phase = now;
+            phaseBegan = Instant.now();
             feeds.values().forEach(Feed::wake);
         }
-        targets.forEach(
-                node -> feeds.computeIfAbsent(node, _ -> new Feed(cluster, vm.id(), node, this)));
+        targets.forEach(node ->
+                feeds.computeIfAbsent(node, _ -> new Feed(cluster, ancestry, vm.id(), node, this)));
         publish();
         Duration interval = cluster.scaled(interval(state));
         List<HolderPlan.Candidate> others =
@@ -127,6 +133,25 @@ final class Protection implements Feed.Listener, AutoCloseable {
                 interval.multipliedBy(LAG_INTERVALS));
     }
 
+    /** Returns what the VM's {@link Failovers.Entry#loss} should be after a {@link #step}. */
+    synchronized @Nullable Long loss(ClusterState state) {
+        double bound = state.settings().number(Setting.FAILOVER_MAX_LOSS);
+        Instant taken = published == null ? null : published.taken();
+        if (Double.isInfinite(bound) || taken == null) {
+            return null;
+        }
+        boolean saved =
+                !state.failovers().entry(vm.id()).wanted()
+                        && !vm.running()
+                        && taken.isAfter(phaseBegan);
+        return saved || !hasDiskData
+                ? 0
+                : LossPromise.of(
+                        interval(state).toSeconds(),
+                        Duration.between(taken, Instant.now()).abs().toSeconds(),
+                        (long) bound);
+    }
+
     private HolderPlan.Candidate candidate(Member member, Duration interval) {
         return new HolderPlan.Candidate(
                 member.name(),
@@ -140,15 +165,16 @@ final class Protection implements Feed.Listener, AutoCloseable {
 
     @Override
     public synchronized long nextSequence() {
-        // From the clock, so that it also grows across restarts of the daemon.
+        // From the clock, since holders that know no lineages order checkpoints by it.
         sequence = Math.max(sequence + 1, System.currentTimeMillis());
         return sequence;
     }
 
     @Override
-    public synchronized void confirmed(String node, Instant taken) {
+    public synchronized void confirmed(String node, Checkpoint checkpoint) {
         if (feeds.containsKey(node)) {
-            confirmed.put(node, taken);
+            confirmed.put(node, checkpoint.taken());
+            hasDiskData = checkpoint.hasDiskData();
             troubles.remove(node);
             publish();
         }

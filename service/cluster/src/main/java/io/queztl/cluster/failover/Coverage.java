@@ -20,7 +20,8 @@ final class Coverage {
         this.state = state;
         vms =
                 state.vms().values().stream()
-                        .filter(vm -> vm.placement().failsOver())
+                        .filter(vm ->
+                                vm.placement().failsOver() || state.failovers().isPending(vm.id()))
                         .sorted(Comparator.comparing(VmRecord::id))
                         .toList();
         for (VmRecord vm : vms) {

@@ -5,6 +5,7 @@ import io.queztl.base.CommandException;
 import io.queztl.base.DebugLog;
 import io.queztl.base.ErrorCode;
 import io.queztl.cluster.member.Cluster;
+import io.queztl.cluster.member.NodeHealth;
 import io.queztl.cluster.migration.Migration;
 import io.queztl.cluster.migration.MigrationSource;
 import io.queztl.cluster.migration.MigrationTarget;
@@ -18,6 +19,7 @@ import io.queztl.cluster.state.VmRecord;
 import io.queztl.cluster.view.NodeLoads;
 import io.queztl.cluster.view.VmRecords;
 import java.io.IOException;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
@@ -46,7 +48,7 @@ final class FailoverLeader implements LeaseService {
         this.current = current;
         times = LeaseTimes.scaled(cluster.timeScale());
         table = new LeaseTable(times);
-        plan = new LeaderPlan(table, this::workload);
+        plan = new LeaderPlan(table, times, this::workload);
     }
 
     private Workload workload(VmRecord vm) {
@@ -76,6 +78,15 @@ final class FailoverLeader implements LeaseService {
                 : null;
     }
 
+    @Override
+    public @Nullable Granted relay(String node, boolean stopping) throws InterruptedException {
+        return cluster.store().expectedLeader() instanceof String leader && !leader.equals(node)
+                ? cluster.peers()
+                        .service(leader, LeaseService.class, cluster.scaled(LeaseRenewer.CALL))
+                        .renew(node, stopping)
+                : null;
+    }
+
     /** Takes the steps that are due, if this member leads. One thread calls this. */
     void lead() throws InterruptedException {
         long term = observe();
@@ -97,7 +108,13 @@ final class FailoverLeader implements LeaseService {
         if (observe() != term) {
             return;
         }
-        for (LeaderPlan.Step step : plan.steps(coverage.state(), due, loads, System.nanoTime())) {
+        for (LeaderPlan.Step step :
+                plan.steps(
+                        coverage.state(),
+                        due,
+                        loads,
+                        unheard(coverage.state()),
+                        System.nanoTime())) {
             switch (step) {
                 case LeaderPlan.Commit(VmRecord vm, FailoverChange change) -> commit(vm, change);
                 case LeaderPlan.Conclude(VmRecord vm, VmRecord.Migration migration) ->
@@ -106,6 +123,16 @@ final class FailoverLeader implements LeaseService {
                         inBackground(vm, () -> cancel(vm, otherwise));
             }
         }
+    }
+
+    private Set<String> unheard(ClusterState state) {
+        Set<String> unheard = new HashSet<>(state.members().keySet());
+        for (String node : state.members().keySet()) {
+            if (cluster.health().apply(node) instanceof NodeHealth health) {
+                unheard.retainAll(health.unheard());
+            }
+        }
+        return unheard;
     }
 
     private void commit(VmRecord vm, FailoverChange change) throws InterruptedException {

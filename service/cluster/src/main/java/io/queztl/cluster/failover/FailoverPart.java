@@ -12,6 +12,7 @@ import io.queztl.store.vm.StoredVm;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.function.BooleanSupplier;
 
 /**
  * A member's duty in failovers: as the holder of a lease, as the leader, and as a VM's new node.
@@ -63,21 +64,23 @@ public final class FailoverPart implements ClusterPart {
                 now -> {
                     leader.observe();
                     renewer.renew(now);
-                });
-        loop("watching the leases", _ -> leader.lead());
-        loop("keeping VMs that fail over", keeper::pass);
+                },
+                () -> false);
+        loop("watching the leases", _ -> leader.lead(), () -> false);
+        loop("keeping the folders of VMs", keeper::pass, keeper::isUnsettled);
     }
 
-    private void loop(String what, Turn turn) {
+    private void loop(String what, Turn turn, BooleanSupplier urgent) {
         threads.add(
                 Thread.ofPlatform()
                         .daemon()
                         .name("queztl-failover")
                         .start(() ->
-                                ServiceLoop.run(what, cluster.log(), () -> !closed && take(turn))));
+                                ServiceLoop.run(
+                                        what, cluster.log(), () -> !closed && take(turn, urgent))));
     }
 
-    private boolean take(Turn turn) throws InterruptedException {
+    private boolean take(Turn turn, BooleanSupplier urgent) throws InterruptedException {
         Coverage now = current();
         try {
             turn.take(now);
@@ -86,7 +89,10 @@ public final class FailoverPart implements ClusterPart {
                 throw e;
             }
         }
-        cluster.store().await(now.state().index(), now.vms().isEmpty() ? IDLE_TICK : TICK);
+        cluster.store()
+                .await(
+                        now.state().index(),
+                        now.vms().isEmpty() && !urgent.getAsBoolean() ? IDLE_TICK : TICK);
         return true;
     }
 

@@ -4,14 +4,17 @@ import io.queztl.cluster.scheduler.Decision;
 import io.queztl.cluster.scheduler.NodeLoad;
 import io.queztl.cluster.scheduler.Workload;
 import io.queztl.cluster.state.ClusterState;
+import io.queztl.cluster.state.Damage;
 import io.queztl.cluster.state.FailoverChange;
 import io.queztl.cluster.state.Failovers;
+import io.queztl.cluster.state.Setting;
 import io.queztl.cluster.state.VmRecord;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Set;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
@@ -45,19 +48,25 @@ final class LeaderPlan {
     record Cancel(VmRecord vm, FailoverChange otherwise) implements Step {}
 
     private final LeaseTable table;
+    private final LeaseTimes times;
     private final Function<VmRecord, Workload> workloads;
 
     // By the VM's id, the time until which each of these waits.
     private final Map<String, Long> resting = new HashMap<>();
     private final Map<String, Long> explained = new HashMap<>();
 
-    LeaderPlan(LeaseTable table, Function<VmRecord, Workload> workloads) {
+    /** When this daemon first led the cluster. */
+    private @Nullable Long firstLed;
+
+    LeaderPlan(LeaseTable table, LeaseTimes times, Function<VmRecord, Workload> workloads) {
         this.table = table;
+        this.times = times;
         this.workloads = workloads;
     }
 
     /** Returns the VMs that need a step. */
     List<VmRecord> due(Coverage coverage, long now) {
+        firstLed = firstLed == null ? now : firstLed;
         table.retain(coverage);
         resting.values().removeIf(until -> now - until >= 0);
         explained.values().removeIf(until -> now - until >= 0);
@@ -74,7 +83,9 @@ final class LeaderPlan {
                     : table.hasExpired(state, vm.id(), pending, now);
         }
         boolean silent = !silentNodes(state, vm, now).isEmpty();
-        return silent && (entry.wanted() || vm.migration() != null) || entry.obstacle() != null;
+        return silent && (entry.wanted() || vm.migration() != null)
+                || state.failovers().damage(vm) != null
+                || entry.obstacle() != null;
     }
 
     private List<String> silentNodes(ClusterState state, VmRecord vm, long now) {
@@ -87,16 +98,26 @@ final class LeaderPlan {
      * Returns the steps for VMs that are due.
      *
      * @param loads of the members that answer
+     * @param unheard the members that none of these has heard from since its daemon started
      */
-    List<Step> steps(ClusterState state, List<VmRecord> due, List<NodeLoad> loads, long now) {
+    List<Step> steps(
+            ClusterState state,
+            List<VmRecord> due,
+            List<NodeLoad> loads,
+            Set<String> unheard,
+            long now) {
+        double waited =
+                (double) (now - Objects.requireNonNullElse(firstLed, now)) / LeaseTimes.SECOND;
+        Set<String> late =
+                waited < state.settings().number(Setting.COLD_START_WAIT) ? unheard : Set.of();
         NodeChoice choice = new NodeChoice(state, loads, workloads);
         List<Step> steps = new ArrayList<>();
         for (VmRecord vm : due) {
             Failovers.Pending pending = state.failovers().entry(vm.id()).pending();
             Step step =
                     pending == null
-                            ? begin(state, vm, choice, now)
-                            : proceed(state, vm, pending, choice, now);
+                            ? begin(state, vm, choice, late, now)
+                            : proceed(state, vm, pending, choice, late, now);
             if (step != null) {
                 steps.add(step);
             }
@@ -104,10 +125,14 @@ final class LeaderPlan {
         return steps;
     }
 
-    private @Nullable Step begin(ClusterState state, VmRecord vm, NodeChoice choice, long now) {
+    private @Nullable Step begin(
+            ClusterState state, VmRecord vm, NodeChoice choice, Set<String> late, long now) {
         List<String> silent = silentNodes(state, vm, now);
         VmRecord.Migration migration = vm.migration();
-        if (silent.isEmpty() || migration == null && !state.failovers().entry(vm.id()).wanted()) {
+        Damage damage = migration == null ? state.failovers().damage(vm) : null;
+        if (damage == null
+                && (silent.isEmpty()
+                        || migration == null && !state.failovers().entry(vm.id()).wanted())) {
             return explain(state, vm, null, now);
         }
         FailoverChange revoke =
@@ -119,11 +144,46 @@ final class LeaderPlan {
                     ? new Conclude(vm, migration)
                     : new Cancel(vm, revoke);
         }
+        String reason = lateNode(vm, silent, late);
+        // A folder that has gone back in time has nothing that its checkpoint lacks.
+        reason = reason != null || damage == Damage.OUTDATED ? reason : excessLoss(state, vm);
+        if (reason != null) {
+            return explain(state, vm, reason, now);
+        }
         // While no other node can take it, the VM stays paused, and resumes if its node returns.
-        Decision decision = choice.elsewhere(vm, silent);
+        Decision decision =
+                silent.isEmpty() ? choice.afresh(vm, silent) : choice.elsewhere(vm, silent);
         return decision == null || decision.node() == null
                 ? explain(state, vm, decision == null ? NO_COPY : decision.reason(), now)
                 : new Commit(vm, revoke);
+    }
+
+    private static @Nullable String lateNode(VmRecord vm, List<String> nodes, Set<String> late) {
+        return nodes.stream()
+                .filter(late::contains)
+                .findFirst()
+                .map(node ->
+                        "the cluster has just started, and node '%s' may still be booting; 'queztl cluster failover %s' does not wait for it"
+                                .formatted(node, vm.name()))
+                .orElse(null);
+    }
+
+    /** The guest may have written until its lease ran out, after its node's last promise. */
+    private @Nullable String excessLoss(ClusterState state, VmRecord vm) {
+        double bound = state.settings().number(Setting.FAILOVER_MAX_LOSS);
+        Long promise = state.failovers().entry(vm.id()).loss();
+        long lease = Math.ceilDiv(times.length(state, vm.node()), LeaseTimes.SECOND);
+        if (Double.isInfinite(bound)
+                || promise != null && (promise == 0 || promise + lease <= bound)) {
+            return null;
+        }
+        return "%s, and failover-max-loss is %d; 'queztl cluster failover %s' accepts the loss"
+                .formatted(
+                        promise == null
+                                ? "the age of its checkpoint is not known"
+                                : "it may lose the writes of %d s".formatted(promise + lease),
+                        (long) bound,
+                        vm.name());
     }
 
     private @Nullable Step proceed(
@@ -131,6 +191,7 @@ final class LeaderPlan {
             VmRecord vm,
             Failovers.Pending pending,
             NodeChoice choice,
+            Set<String> late,
             long now) {
         if (pending.assigned()) {
             String obstacle = "node '%s' has stopped answering".formatted(vm.node());
@@ -140,6 +201,11 @@ final class LeaderPlan {
         Decision decision = choice.assign(vm, pending);
         if (decision == null || decision.node() == null) {
             return explain(state, vm, decision == null ? NO_COPY : decision.reason(), now);
+        }
+        if (!pending.ordered()
+                && !pending.keepers().contains(decision.node())
+                && lateNode(vm, pending.keepers(), late) instanceof String reason) {
+            return explain(state, vm, reason, now);
         }
         if (!pending.declined().isEmpty()) {
             resting.put(vm.id(), now + 2 * RETRY);

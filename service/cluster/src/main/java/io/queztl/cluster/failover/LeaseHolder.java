@@ -56,6 +56,11 @@ final class LeaseHolder {
         return last;
     }
 
+    /** Returns whether requests have gone unanswered for so long that others should relay them. */
+    boolean needsRelay(long now) {
+        return lease == null || now - lease.askedNanos() > 2 * LeaseTimes.SECOND;
+    }
+
     /** Ends the renewals; the daemon then commits its grace. */
     void stop() {
         stopping = true;

@@ -11,6 +11,9 @@ import io.queztl.store.cluster.Lease;
 import io.queztl.store.cluster.LeaseFile;
 import java.io.IOException;
 import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.List;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CountDownLatch;
@@ -20,7 +23,10 @@ import org.jspecify.annotations.Nullable;
 
 /** Renews this node's lease, and passes it to the runners. Thread-safe. */
 final class LeaseRenewer {
-    private static final Duration CALL = Duration.ofSeconds(3);
+    static final Duration CALL = Duration.ofSeconds(3);
+
+    /** How many members are asked to relay a request. */
+    private static final int RELAYS = 2;
 
     /** How long a daemon's exit waits for its grace. */
     private static final Duration STOP = Duration.ofSeconds(3);
@@ -31,8 +37,11 @@ final class LeaseRenewer {
     private final LeaseHolder holder;
     private boolean failing;
 
-    /** Bounds the requests that wait for each voter. */
-    private final Map<String, Semaphore> calls = new ConcurrentHashMap<>();
+    /** Bounds the requests that wait on each path. */
+    private final Map<Way, Semaphore> calls = new ConcurrentHashMap<>();
+
+    /** A member to ask, as the leader or as a relay. */
+    private record Way(String node, boolean relayed) {}
 
     LeaseRenewer(Cluster cluster) {
         this.cluster = cluster;
@@ -52,8 +61,8 @@ final class LeaseRenewer {
 
     /** All voters are asked, so that a new leader is found without waiting for the old one. */
     private void send(ClusterState state, LeaseHolder.Request request, CountDownLatch granted) {
-        for (String voter : state.roster().seats().keySet()) {
-            Semaphore slots = calls.computeIfAbsent(voter, _ -> new Semaphore(3));
+        for (Way way : ways(state, request)) {
+            Semaphore slots = calls.computeIfAbsent(way, _ -> new Semaphore(3));
             if (!slots.tryAcquire()) {
                 continue;
             }
@@ -61,7 +70,7 @@ final class LeaseRenewer {
                     .name("queztl-lease")
                     .start(() -> {
                         try {
-                            ask(voter, request, granted);
+                            ask(way, request, granted);
                         } catch (CommandException | InterruptedException e) {
                             DebugLog.ended(LeaseRenewer.class, "a request for a lease", e);
                         } finally {
@@ -71,12 +80,30 @@ final class LeaseRenewer {
         }
     }
 
-    private void ask(String voter, LeaseHolder.Request request, CountDownLatch granted)
+    private synchronized List<Way> ways(ClusterState state, LeaseHolder.Request request) {
+        List<Way> ways = new ArrayList<>();
+        state.roster().seats().keySet().forEach(voter -> ways.add(new Way(voter, false)));
+        if (request.stopping() || holder.needsRelay(request.askedNanos())) {
+            List<String> others = new ArrayList<>(state.members().keySet());
+            others.removeIf(node ->
+                    node.equals(cluster.self())
+                            || node.equals(cluster.store().expectedLeader())
+                            || state.roster().version(node) < 3
+                            || cluster.health().apply(node) == null);
+            Collections.shuffle(others);
+            others.stream().limit(RELAYS).forEach(node -> ways.add(new Way(node, true)));
+        }
+        return ways;
+    }
+
+    private void ask(Way way, LeaseHolder.Request request, CountDownLatch granted)
             throws InterruptedException {
+        LeaseService service =
+                cluster.peers().service(way.node(), LeaseService.class, cluster.scaled(CALL));
         LeaseService.Granted answer =
-                cluster.peers()
-                        .service(voter, LeaseService.class, cluster.scaled(CALL))
-                        .renew(cluster.self(), request.stopping());
+                way.relayed()
+                        ? service.relay(cluster.self(), request.stopping())
+                        : service.renew(cluster.self(), request.stopping());
         if (answer == null) {
             return;
         }

@@ -21,4 +21,7 @@ public interface LeaseService {
      * @param stopping the node's daemon has committed a grace, and asks for the last time
      */
     @Nullable Granted renew(String node, boolean stopping) throws InterruptedException;
+
+    /** Passes {@link #renew} on to the leader, for a node whose own link to it may be broken. */
+    @Nullable Granted relay(String node, boolean stopping) throws InterruptedException;
 }

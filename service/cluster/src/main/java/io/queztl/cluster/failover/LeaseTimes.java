@@ -19,8 +19,13 @@ record LeaseTimes(long lease, long grace, long margin) {
         return new LeaseTimes(6 * second, 60 * second, 2 * second);
     }
 
+    /** Returns how long a node's leases last at most. */
+    long length(ClusterState state, String node) {
+        return state.failovers().graces().containsKey(node) ? grace : lease;
+    }
+
     /** Returns how long after a node's last request its lease has certainly run out. */
     long expiry(ClusterState state, String node) {
-        return (state.failovers().graces().containsKey(node) ? grace : lease) + margin;
+        return length(state, node) + margin;
     }
 }

@@ -51,6 +51,11 @@ final class NodeChoice {
                 return new Decision(node, "it has the VM's disks");
             }
         }
+        return afresh(vm, except);
+    }
+
+    /** Chooses a node that builds a new folder: another if possible, or else the VM's own. */
+    @Nullable Decision afresh(VmRecord vm, List<String> except) {
         Decision other = elsewhere(vm, except);
         if (other == null || other.node() != null || except.contains(vm.node())) {
             return other;
@@ -69,7 +74,8 @@ final class NodeChoice {
      */
     @Nullable Decision elsewhere(VmRecord vm, List<String> except) {
         List<String> copies = state.checkpoints().holders(vm.id());
-        if (copies.stream().noneMatch(answering::contains)) {
+        // Without --ha only an order leads here, for a VM that its record describes completely.
+        if (vm.placement().failsOver() && copies.stream().noneMatch(answering::contains)) {
             return null;
         }
         Workload workload = workloads.apply(vm);

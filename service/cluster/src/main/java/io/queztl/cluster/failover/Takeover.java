@@ -13,6 +13,7 @@ import io.queztl.images.disk.Ceph;
 import io.queztl.images.disk.ImageFormat;
 import io.queztl.images.disk.RbdName;
 import io.queztl.store.vm.AsideStore;
+import io.queztl.store.vm.Place;
 import io.queztl.store.vm.StoredDefinition;
 import io.queztl.store.vm.StoredVm;
 import io.queztl.store.vm.VmLock;
@@ -45,6 +46,7 @@ final class Takeover {
         try {
             switch (action) {
                 case SET_ASIDE -> setAside(folder(vm), "the VM has run on another node since");
+                case VERIFY -> checkpoints.verify(folder(vm));
                 case ADOPT -> adopt(vm);
                 case RESTORE -> restore(vm);
                 default -> prepare(vm, state.failovers().entry(vm.id()).wanted());
@@ -90,6 +92,10 @@ final class Takeover {
         // Also before the folder exists, so that none is built in vain while Ceph is down.
         if (VmRecords.definition(vm, cluster.home()) instanceof VmDefinition definition) {
             breakLocks(vm, definition.spec());
+            if (!vm.placement().failsOver()) {
+                rebuild(vm, definition);
+                return;
+            }
         }
         CheckpointRecovery.Fenced fenced = checkpoints.fence(vm.id(), vm.epoch());
         checkpoints.restore(vm.id(), fenced, cluster.self(), vm.epoch());
@@ -101,8 +107,21 @@ final class Takeover {
         cluster.log().accept("VM '%s' is failing over to this node%s.".formatted(vm.name(), loss));
     }
 
+    /** Builds the folder of a VM without checkpoints, all of whose disks are in Ceph. */
+    private void rebuild(VmRecord vm, VmDefinition definition) throws IOException {
+        if (store.hasFolderNamed(vm.name())) {
+            throw new IOException("this node has another VM '%s'; rename it".formatted(vm.name()));
+        }
+        StoredDefinition.create(
+                cluster.home(),
+                vm.id(),
+                definition,
+                draft -> draft.place(new Place(vm.epoch(), Place.State.HERE, null)));
+        cluster.log().accept("VM '%s' is failing over to this node.".formatted(vm.name()));
+    }
+
     private void prepare(VmRecord vm, boolean wanted) throws IOException, InterruptedException {
-        StoredVm stored = folder(vm);
+        StoredVm stored = store.adopt(folder(vm), vm.name());
         breakLocks(vm, StoredDefinition.read(stored, cluster.home()).spec());
         store.interrupted(stored, wanted);
     }

@@ -11,6 +11,7 @@ import io.queztl.cluster.state.Member;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
@@ -24,6 +25,9 @@ import org.jspecify.annotations.Nullable;
 final class Heartbeats implements Liveness, Heartbeat.HeartbeatService, AutoCloseable {
     private static final Duration INTERVAL = Duration.ofSeconds(1);
     private static final Duration POLL = Duration.ofMillis(5);
+
+    /** How many timeouts a member may take to start, after its first answer. */
+    private static final int SETTLING = 4;
 
     private final String self;
     private final String fingerprint;
@@ -62,6 +66,8 @@ final class Heartbeats implements Liveness, Heartbeat.HeartbeatService, AutoClos
         private final Thread thread =
                 Thread.ofVirtual().name("queztl-heartbeat").unstarted(this::run);
         private volatile @Nullable Outcome last;
+        private volatile @Nullable Long firstHeard;
+        private volatile @Nullable Long logged;
 
         Watch(Member member) {
             this.member = member;
@@ -76,6 +82,14 @@ final class Heartbeats implements Liveness, Heartbeat.HeartbeatService, AutoClos
                             last instanceof Outcome before && before.beat() == null
                                     ? before.failingSince()
                                     : begun;
+                    if (beat != null) {
+                        if (firstHeard == null) {
+                            firstHeard = System.nanoTime();
+                        }
+                        if (beat.raft().logged() instanceof Long now) {
+                            logged = Math.max(now, Objects.requireNonNullElse(logged, now));
+                        }
+                    }
                     last = new Outcome(begun, beat, since);
                     if (hurry.tryAcquire(INTERVAL.toMillis(), TimeUnit.MILLISECONDS)) {
                         hurry.drainPermits();
@@ -150,7 +164,51 @@ final class Heartbeats implements Liveness, Heartbeat.HeartbeatService, AutoClos
         if (last(caller) == null) {
             hurry(caller);
         }
-        return own.get();
+        Heartbeat beat = own.get();
+        return new Heartbeat(
+                beat.health(),
+                beat.raft(),
+                watches.keySet().stream().filter(node -> last(node) != null).toList(),
+                watches.get(caller) instanceof Watch watch ? watch.logged : null);
+    }
+
+    /**
+     * Returns the members that have not answered since the daemon started. One that has just begun
+     * to still counts, since it needs a moment more to ask for its lease.
+     */
+    List<String> unheard() {
+        return replica.ledger().state().members().keySet().stream()
+                .filter(node ->
+                        !node.equals(self)
+                                && !(watches.get(node) instanceof Watch watch
+                                        && watch.firstHeard instanceof Long first
+                                        && System.nanoTime() - first
+                                                > SETTLING * timeout.toNanos()))
+                .toList();
+    }
+
+    @Override
+    public long witnessed() {
+        return watches.keySet().stream()
+                .mapToLong(node ->
+                        last(node) instanceof Heartbeat beat
+                                        && beat.witnessed() instanceof Long seen
+                                ? seen
+                                : 0)
+                .max()
+                .orElse(0);
+    }
+
+    @Override
+    public @Nullable String detour(String node) {
+        return silence(node).isZero()
+                ? null
+                : watches.keySet().stream()
+                        .filter(other ->
+                                last(other) instanceof Heartbeat beat
+                                        && beat.hears().contains(node))
+                        .findAny()
+                        .orElse(null);
     }
 
     /** Returns a member's last heartbeat, or null if it is silent. */

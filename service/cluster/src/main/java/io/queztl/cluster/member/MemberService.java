@@ -352,6 +352,30 @@ public final class MemberService implements ClusterService, AutoCloseable {
     }
 
     @Override
+    public ClusterStatus readdress(Map<String, NodeAddress> addresses) throws InterruptedException {
+        locked(() -> {
+            MemberFile file = MemberFile.read(home);
+            if (file == null) {
+                throw MemberFile.notAMember();
+            }
+            new NodeSetup(home, format()).readdress(file, addresses);
+            try (RunningMember _ = membership) {
+                membership = null;
+            }
+            return openIfMember();
+        });
+        RunningMember member = member();
+        boolean _ =
+                member.await(
+                        state ->
+                                state.member(member.node().name())
+                                        .address()
+                                        .equals(member.node().address()),
+                        member.node().scaled(JOIN_MILLIS / 2));
+        return member.status();
+    }
+
+    @Override
     public List<SettingInfo> settings() throws InterruptedException {
         Settings settings = member().freshState().settings();
         return Stream.of(Setting.values()).map(settings::info).toList();

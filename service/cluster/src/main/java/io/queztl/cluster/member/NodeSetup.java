@@ -4,6 +4,7 @@ import io.queztl.api.cluster.NodeAddress;
 import io.queztl.api.cluster.NodeName;
 import io.queztl.api.rpc.RpcClient;
 import io.queztl.base.CommandException;
+import io.queztl.base.DebugLog;
 import io.queztl.base.ErrorCode;
 import io.queztl.base.files.CacheFolder;
 import io.queztl.base.files.DataFolder;
@@ -11,6 +12,7 @@ import io.queztl.base.files.Home;
 import io.queztl.base.process.Checkpoints;
 import io.queztl.base.tls.Identity;
 import io.queztl.cluster.peer.TlsPeers;
+import io.queztl.cluster.raft.AddressBook;
 import io.queztl.cluster.raft.Replication;
 import io.queztl.cluster.replica.Ledger;
 import io.queztl.cluster.replica.LedgerFile;
@@ -19,16 +21,24 @@ import io.queztl.cluster.state.ClusterState;
 import io.queztl.cluster.state.Member;
 import io.queztl.cluster.state.MemberChange;
 import io.queztl.linux.DurableFiles;
+import io.queztl.store.cluster.Clearance;
 import io.queztl.store.cluster.MemberFile;
+import io.queztl.store.vm.Removals;
+import io.queztl.store.vm.StoredDefinition;
+import io.queztl.store.vm.StoredVm;
+import io.queztl.store.vm.VmStore;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.net.ServerSocket;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.attribute.FileTime;
 import java.security.cert.CertificateException;
 import java.time.Duration;
+import java.util.Map;
 import java.util.Objects;
+import java.util.TreeMap;
 import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 
@@ -194,14 +204,80 @@ final class NodeSetup {
             throws IOException {
         // Logs of an earlier membership may be left if the daemon was killed while it left.
         CacheFolder.delete(folder.resolve("raft"));
+        AddressBook.delete(folder);
+        CacheFolder.delete(Clearance.folder(home));
+        introduceVms();
         new LedgerFile(DataFolder.createPrivate(folder), format).save(ledger);
         new MemberFile(MemberFile.VERSION, cluster, self.name(), self.address(), key.encode())
                 .write(home);
         DurableFiles.delete(joining);
     }
 
+    /**
+     * VMs with --ha are from an earlier membership, and may have run elsewhere since. So they get a
+     * record, but only a user starts them.
+     */
+    private void introduceVms() throws IOException {
+        VmStore vms = VmStore.of(home);
+        for (StoredVm vm : vms.unsorted()) {
+            try {
+                if (StoredDefinition.placement(vm).failsOver()) {
+                    vms.change(vm, metadata -> metadata.wanted(false));
+                    vm.newcomer(true);
+                }
+            } catch (CommandException e) {
+                DebugLog.ended(NodeSetup.class, "reading a damaged VM, which does not start", e);
+            }
+        }
+    }
+
+    /**
+     * Checks and stores new addresses of members, which the next {@link RunningMember} uses.
+     *
+     * @param addresses by name
+     */
+    void readdress(MemberFile file, Map<String, NodeAddress> addresses) throws IOException {
+        ClusterState state = new LedgerFile(folder, format).read().state();
+        if (!state.supports(new MemberChange.SetAddress(file.name(), file.address()).version())
+                && state.members().size() > 1) {
+            throw new CommandException(
+                    ErrorCode.CONFLICT,
+                    "a change of addresses needs a newer Queztl on some nodes; see 'queztl cluster status'.");
+        }
+        AddressBook old = AddressBook.read(folder, file.name(), file.address());
+        Map<String, NodeAddress> all = new TreeMap<>();
+        state.members().forEach((name, member) -> all.put(name, old.locate(member).address()));
+        addresses.forEach((name, address) -> {
+            resolve(address);
+            all.put(state.member(name).name(), address);
+        });
+        all.forEach((name, address) ->
+                all.forEach((other, second) -> {
+                    if (!name.equals(other)
+                            && address.host().equalsIgnoreCase(second.host())
+                            && Math.abs(address.port() - second.port()) < NodeAddress.PORTS) {
+                        throw CommandException.usage(
+                                "nodes '%s' and '%s' would share ports at %s; each uses %d from its own."
+                                        .formatted(name, other, address.host(), NodeAddress.PORTS));
+                    }
+                }));
+        NodeAddress own = addresses.getOrDefault(file.name(), file.address());
+        if (!own.host().equals(file.address().host())
+                || Math.abs(own.port() - file.address().port()) >= NodeAddress.PORTS) {
+            occupy(own).close();
+        }
+        old.write(state, all);
+        // The file's time says since when the node is a member.
+        FileTime joined = Files.getLastModifiedTime(MemberFile.path(home));
+        new MemberFile(file.version(), file.cluster(), file.name(), own, file.key()).write(home);
+        Files.setLastModifiedTime(MemberFile.path(home), joined);
+    }
+
     /** Deletes all of the node's cluster files. */
     void deleteAll() {
         CacheFolder.delete(folder);
+        CacheFolder.delete(Clearance.folder(home));
+        Removals removals = VmStore.of(home).removals();
+        removals.list().forEach(removals::forget);
     }
 }

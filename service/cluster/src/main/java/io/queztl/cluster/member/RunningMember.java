@@ -11,6 +11,7 @@ import io.queztl.base.tls.Identity;
 import io.queztl.base.tls.MutualTls;
 import io.queztl.cluster.peer.PeerListener;
 import io.queztl.cluster.peer.TlsPeers;
+import io.queztl.cluster.raft.AddressBook;
 import io.queztl.cluster.raft.RaftNode;
 import io.queztl.cluster.raft.RaftReport;
 import io.queztl.cluster.raft.RaftStore;
@@ -48,6 +49,7 @@ final class RunningMember implements AutoCloseable {
     private final Replica replica;
     private final TlsPeers peers;
     private final Capacity capacity;
+    private final DiskProbe disk;
     private final Heartbeats heartbeats;
     private final RaftNode node;
     private final RaftStore store;
@@ -70,14 +72,16 @@ final class RunningMember implements AutoCloseable {
         LedgerFile stored = new LedgerFile(folder, format);
         identity = NodeSetup.key(file.key(), folder.resolve("member.json"));
         replica = new Replica(format, stored.read());
+        AddressBook addresses = AddressBook.read(folder, file.name(), file.address());
         peers =
                 new TlsPeers(
                         home,
                         identity,
-                        name -> replica.ledger().state().member(name),
+                        name -> addresses.locate(replica.ledger().state().member(name)),
                         Duration.ofMillis(Math.round(PEER_MILLIS * timeScale)));
         VmShares shares = new VmShares();
         capacity = new Capacity(local, shares);
+        disk = new DiskProbe(home, log);
         heartbeats =
                 new Heartbeats(
                         new Member(file.name(), file.address(), identity.fingerprint(), false),
@@ -90,6 +94,7 @@ final class RunningMember implements AutoCloseable {
                         file.cluster(),
                         file.name(),
                         file.address(),
+                        addresses,
                         folder,
                         new MutualTls(identity, this::trusts),
                         replica,
@@ -131,7 +136,11 @@ final class RunningMember implements AutoCloseable {
     }
 
     private Heartbeat heartbeat() {
-        return new Heartbeat(capacity.health(), store.report());
+        return new Heartbeat(
+                capacity.health().with(disk.problem(), heartbeats.unheard()),
+                store.report(),
+                List.of(),
+                null);
     }
 
     private @Nullable NodeHealth health(String name) {
@@ -153,12 +162,13 @@ final class RunningMember implements AutoCloseable {
         } catch (IOException e) {
             throw new CommandException(
                     ErrorCode.HOST_FAILURE,
-                    "cannot listen on this node's cluster address %s: %s; free it, or run 'queztl cluster leave --force' and join with another."
+                    "cannot listen on this node's cluster address %s: %s; free it, or choose another with 'queztl cluster address'."
                             .formatted(node.address(), e.getMessage()),
                     e);
         }
         store.start();
         loop("queztl-capacity", "measuring this node", capacity::step);
+        loop("queztl-disk-probe", "probing the data disk", disk::step);
         loop(
                 "queztl-heartbeats",
                 "watching the members",
@@ -298,7 +308,7 @@ final class RunningMember implements AutoCloseable {
         NodeHealth sizes = health == null ? new NodeHealth("", 0, 0, 0, 0, 0) : health;
         return new NodeInfo(
                 member.name(),
-                member.address().toString(),
+                node.addresses().locate(member).address().toString(),
                 role,
                 health != null,
                 member.drained(),
@@ -308,7 +318,8 @@ final class RunningMember implements AutoCloseable {
                 sizes.memoryBytes(),
                 sizes.freeMemoryBytes(),
                 sizes.vms(),
-                store.current().settings().labels(member.name()));
+                store.current().settings().labels(member.name()),
+                sizes.problem());
     }
 
     @Override

@@ -13,4 +13,14 @@ public interface Liveness {
 
     /** Asks a member for its next heartbeat now. */
     void hurry(String node);
+
+    /**
+     * Returns the highest {@link RaftReport#logged} that those that answer have seen of this one.
+     */
+    long witnessed();
+
+    /**
+     * Returns a member that answers and reaches a silent one; null if there is no need, or none.
+     */
+    @Nullable String detour(String node);
 }

@@ -21,6 +21,7 @@ public record RaftNode(
         String cluster,
         String name,
         NodeAddress address,
+        AddressBook addresses,
         Path folder,
         MutualTls tls,
         Replica replica,

@@ -7,17 +7,17 @@ import io.queztl.base.process.ServiceLoop;
 import io.queztl.cluster.replica.Entry;
 import io.queztl.cluster.replica.Ledger;
 import io.queztl.cluster.replica.Replica;
+import io.queztl.cluster.replica.Update;
 import io.queztl.cluster.state.Change;
 import io.queztl.cluster.state.ClusterState;
 import io.queztl.cluster.state.ClusterStore;
 import io.queztl.cluster.state.Leadership;
+import io.queztl.cluster.state.Member;
 import io.queztl.cluster.state.MemberChange;
 import io.queztl.cluster.state.Seat;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
-import java.time.Instant;
-import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
@@ -29,7 +29,7 @@ public final class RaftStore implements ClusterStore, AutoCloseable {
     /** How long a call waits for a leader while most voters answer. */
     private static final int QUORUM_MILLIS = 15_000;
 
-    private static final int SILENCE_MILLIS = 3000;
+    static final int SILENCE_MILLIS = 3000;
     private static final Duration SECOND = Duration.ofSeconds(1);
     private static final Duration RETRY = Duration.ofMillis(200);
 
@@ -50,7 +50,7 @@ public final class RaftStore implements ClusterStore, AutoCloseable {
         this.node = node;
         replica = node.replica();
         duty = new VoterDuty(node);
-        service = new ReplicationService(replica, duty);
+        service = new ReplicationService(node, duty);
     }
 
     /** Returns how many of a number of members vote. */
@@ -73,7 +73,7 @@ public final class RaftStore implements ClusterStore, AutoCloseable {
         start("queztl-raft-voter", "voting", duty::step);
         start("queztl-raft-follow", "following the cluster's changes", this::follow);
         start("queztl-raft-save", "saving the cluster's state", this::save);
-        start("queztl-raft-version", "recording this node's version", this::recordVersion);
+        start("queztl-raft-version", "recording this node's version and address", this::recordSelf);
     }
 
     private void start(String name, String what, ServiceLoop.Step step) {
@@ -132,7 +132,16 @@ public final class RaftStore implements ClusterStore, AutoCloseable {
     }
 
     private LeaderCall readCall() {
-        return new LeaderCall(node, voter -> at(voter).read(replica.ledger().position()));
+        return new LeaderCall(node, voter -> send(voter, null));
+    }
+
+    /** Commits an entry, or reads; through another member if only this one's link is broken. */
+    private @Nullable Update send(String voter, @Nullable Entry entry) throws InterruptedException {
+        long position = replica.ledger().position();
+        if (node.liveness().detour(voter) instanceof String relay) {
+            return at(relay).relay(voter, entry, position);
+        }
+        return entry == null ? at(voter).read(position) : at(voter).commit(entry, position);
     }
 
     @Override
@@ -149,9 +158,7 @@ public final class RaftStore implements ClusterStore, AutoCloseable {
                 throw CommandException.usage(
                         "the change is larger than the cluster's limit of 1 MiB; shorten the VM's description.");
             }
-            LeaderCall call =
-                    new LeaderCall(
-                            node, voter -> at(voter).commit(entry, replica.ledger().position()));
+            LeaderCall call = new LeaderCall(node, voter -> send(voter, entry));
             boolean answered = run(call, node.scaled(QUORUM_MILLIS)) != null;
             Ledger ledger = replica.ledger();
             if (ledger.result(entry.id()) instanceof Ledger.Result result) {
@@ -189,7 +196,8 @@ public final class RaftStore implements ClusterStore, AutoCloseable {
                 : node.peers().service(name, Replication.class, node.scaled(SILENCE_MILLIS));
     }
 
-    private @Nullable String expectedLeader() {
+    @Override
+    public @Nullable String expectedLeader() {
         if (duty.voter() instanceof Voter voter && voter.leader() instanceof String leader) {
             return leader;
         }
@@ -211,6 +219,10 @@ public final class RaftStore implements ClusterStore, AutoCloseable {
         String source = furthestAhead(ledger);
         if (source == null && !votes(ledger)) {
             source = expectedLeader();
+            source =
+                    source != null && node.liveness().detour(source) instanceof String relay
+                            ? relay
+                            : source;
         }
         if (source == null || source.equals(node.name())) {
             Thread.sleep(RETRY);
@@ -244,22 +256,38 @@ public final class RaftStore implements ClusterStore, AutoCloseable {
         return node.liveness().report(name) instanceof RaftReport report ? report.position() : 0;
     }
 
-    /** Saves a change of the members at once, and others at most once a second. */
+    /** Saves a change of the members or voters at once, and others at most once a second. */
     private boolean save() throws IOException, InterruptedException {
         Ledger saved = replica.ledger();
         node.file().save(saved);
-        replica.await(next -> !next.state().roster().equals(saved.state().roster()), SECOND);
+        node.addresses().prune(saved.state());
+        replica.await(
+                next ->
+                        !next.state().members().equals(saved.state().members())
+                                || !next.state()
+                                        .roster()
+                                        .seats()
+                                        .equals(saved.state().roster().seats()),
+                SECOND);
         return true;
     }
 
-    private boolean recordVersion() throws InterruptedException {
+    private boolean recordSelf() throws InterruptedException {
         int supported = replica.format().supported();
-        if (current().roster().version(node.name()) == supported) {
-            Thread.sleep(SECOND.multipliedBy(10));
-            return true;
+        ClusterState state = current();
+        Change change = new MemberChange.SetVersion(node.name(), supported);
+        if (state.roster().version(node.name()) == supported) {
+            change = new MemberChange.SetAddress(node.name(), node.address());
+            if (!(state.members().get(node.name()) instanceof Member self)
+                    || self.address().equals(node.address())
+                    || !state.supports(change.version())) {
+                await(state.index(), SECOND.multipliedBy(10));
+                Thread.sleep(RETRY);
+                return true;
+            }
         }
         try {
-            commit(new MemberChange.SetVersion(node.name(), supported));
+            commit(change);
         } catch (CommandException e) {
             Thread.sleep(SECOND);
             if (e.code() != ErrorCode.UNAVAILABLE) {
@@ -291,11 +319,7 @@ public final class RaftStore implements ClusterStore, AutoCloseable {
                 && logged.position() > newest.position()) {
             newest = logged;
         }
-        Ledger recovered =
-                newest.recovered(
-                        node.name(), ChronoUnit.MICROS.between(Instant.EPOCH, Instant.now()));
-        node.file().save(recovered);
-        replica.offer(recovered, null);
+        duty.found(newest);
     }
 
     /** Stops the threads and the Raft server, and saves the state. */

@@ -16,6 +16,10 @@ public interface Replication {
     /** Returns all that was committed before the call, or null unless this is the leader. */
     @Nullable Update read(long position) throws InterruptedException;
 
+    /** Passes a {@link #commit}, or without an entry a {@link #read}, on to another member. */
+    @Nullable Update relay(String voter, @Nullable Entry entry, long position)
+            throws InterruptedException;
+
     /** Returns Raft's current term, or 0 unless this member's Raft server runs for a seat. */
     long term(long seat);
 

@@ -1,5 +1,6 @@
 package io.queztl.cluster.raft;
 
+import io.queztl.api.rpc.RpcClient;
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
 import io.queztl.cluster.replica.Entry;
@@ -11,11 +12,13 @@ import org.jspecify.annotations.Nullable;
 
 /** Serves this member's ledger, and on the leader its Raft server. */
 final class ReplicationService implements Replication {
+    private final RaftNode node;
     private final Replica replica;
     private final VoterDuty duty;
 
-    ReplicationService(Replica replica, VoterDuty duty) {
-        this.replica = replica;
+    ReplicationService(RaftNode node, VoterDuty duty) {
+        this.node = node;
+        replica = node.replica();
         this.duty = duty;
     }
 
@@ -48,16 +51,35 @@ final class ReplicationService implements Replication {
         if (voter == null || voter.leaderTerm() == 0) {
             return null;
         }
+        long committed = Math.max(position, duty.newestPosition());
         try {
             voter.confirm();
         } catch (IOException e) {
             return null;
         }
-        // A leader from before a recovery is behind its caller, or behind its own replica.
+        // It is from before a recovery, or was elected with a log that has gone back in time.
         boolean outdated =
-                position > replica.ledger().position()
-                        || voter.seat() < replica.ledger().generation();
+                committed > voter.position() || voter.seat() < replica.ledger().generation();
         return outdated ? null : voter;
+    }
+
+    @Override
+    public @Nullable Update relay(String voter, @Nullable Entry entry, long position)
+            throws InterruptedException {
+        if (node.liveness().report(voter) == null) {
+            return null;
+        }
+        Replication other =
+                node.peers()
+                        .service(voter, Replication.class, node.scaled(RaftStore.SILENCE_MILLIS));
+        try {
+            return entry == null ? other.read(position) : other.commit(entry, position);
+        } catch (CommandException e) {
+            if (RpcClient.wasNotSent(e)) {
+                return null;
+            }
+            throw e;
+        }
     }
 
     @Override

@@ -12,10 +12,12 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
 import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
@@ -49,6 +51,10 @@ final class Voter implements AutoCloseable {
     private final RaftServer server;
     private final RaftServer.Division division;
     private final RaftGroupId group;
+
+    /** Where Ratis looks for each voter, by its id; it never changes that while it runs. */
+    private final Map<RaftPeerId, String> addresses = new ConcurrentHashMap<>();
+
     private final ClientId client = ClientId.randomId();
     private final AtomicLong calls = new AtomicLong();
 
@@ -92,8 +98,13 @@ final class Voter implements AutoCloseable {
                                             .properties(folder, node.address(), alone))
                             .setParameters(RatisSettings.parameters(node.tls()))
                             .build();
+            // Ratis keeps the first address that it learns, and its log may have an earlier one.
+            List<RaftPeer> peers = peers(node, ledger.state());
+            server.getServerRpc().addRaftPeers(peers);
             server.start();
-            return new Voter(node, seat.number(), machine, server, group);
+            Voter started = new Voter(node, seat.number(), machine, server, group);
+            peers.forEach(peer -> started.addresses.put(peer.getId(), peer.getAddress()));
+            return started;
         } catch (IOException | RuntimeException e) {
             if (server != null) {
                 server.close();
@@ -119,9 +130,31 @@ final class Voter implements AutoCloseable {
                 .build();
     }
 
-    private static RaftPeer peer(ClusterState state, String name) {
+    private static RaftPeer peer(RaftNode node, ClusterState state, String name) {
         Seat seat = Objects.requireNonNull(state.roster().seats().get(name));
-        return peer(name, seat.number(), state.member(name).address());
+        return peer(name, seat.number(), node.addresses().locate(state.member(name)).address());
+    }
+
+    private static List<RaftPeer> peers(RaftNode node, ClusterState state) {
+        return state.roster().seats().keySet().stream()
+                .map(name -> peer(node, state, name))
+                .toList();
+    }
+
+    /**
+     * Returns whether a voter has moved since this server learned of it, so that it must restart.
+     */
+    boolean hasOldAddress(ClusterState state) {
+        return peers(node, state).stream()
+                .anyMatch(peer ->
+                        !addresses
+                                .computeIfAbsent(peer.getId(), _ -> peer.getAddress())
+                                .equals(peer.getAddress()));
+    }
+
+    /** Returns the position up to which the log has been applied. */
+    long position() {
+        return machine.ledger() instanceof Ledger ledger ? ledger.position() : 0;
     }
 
     private static String name(RaftPeerId id) {
@@ -215,7 +248,7 @@ final class Voter implements AutoCloseable {
     /** Adds a member that has a seat to Raft's voters, after it has received the state. */
     void add(ClusterState state, String name) throws IOException, InterruptedException {
         List<RaftPeer> peers = new ArrayList<>(division.getRaftConf().getCurrentPeers());
-        peers.add(peer(state, name));
+        peers.add(peer(node, state, name));
         configure(peers);
     }
 
@@ -245,7 +278,7 @@ final class Voter implements AutoCloseable {
                                 server.getId(),
                                 group,
                                 calls.incrementAndGet(),
-                                peer(state, name).getId(),
+                                peer(node, state, name).getId(),
                                 limit.toMillis())),
                 limit.multipliedBy(2));
     }

@@ -10,7 +10,10 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.time.Instant;
+import java.time.temporal.ChronoUnit;
 import java.util.HashSet;
+import java.util.List;
 import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
@@ -30,10 +33,25 @@ final class VoterDuty {
     /** How long after a failed start this member declines a seat. */
     private static final long BROKEN_NANOS = TimeUnit.SECONDS.toNanos(10);
 
+    /** How long a starting voter waits for what the others know of its log. */
+    private static final int WITNESS_MILLIS = 2000;
+
+    private static final long MARK_NANOS = TimeUnit.SECONDS.toNanos(1);
+
     private final RaftNode node;
     private final Path seats;
+    private final LogWitness mark;
+    private final long created = System.nanoTime();
     private volatile @Nullable Voter voter;
     private volatile long brokenUntil = System.nanoTime();
+
+    /**
+     * The seat whose log may lack what this member has acknowledged; 0 for none, -1 before the
+     * first look.
+     */
+    private long doubted = -1;
+
+    private long marked = System.nanoTime();
     private long clearedFor = -1;
     private boolean leading;
     private String failure = "";
@@ -41,6 +59,7 @@ final class VoterDuty {
     VoterDuty(RaftNode node) {
         this.node = node;
         seats = node.folder().resolve("raft");
+        mark = new LogWitness(seats);
     }
 
     /** Returns this member's server, if one runs. */
@@ -52,21 +71,35 @@ final class VoterDuty {
         long position = node.replica().ledger().position();
         boolean broken = brokenUntil - System.nanoTime() > 0;
         return voter instanceof Voter running && running.isAlive()
-                ? new RaftReport(position, running.seat(), running.leaderTerm(), broken)
-                : new RaftReport(position, 0, 0, broken);
+                ? new RaftReport(
+                        position, running.seat(), running.leaderTerm(), broken, mark.position())
+                : new RaftReport(position, 0, 0, broken, mark.position());
     }
 
     /** Does what is due, and waits for more. */
     boolean step() throws IOException, InterruptedException {
         Ledger ledger = node.replica().ledger();
+        if (doubted < 0 && !awaitWitnesses(ledger)) {
+            return true;
+        }
         followSeat(ledger);
         Voter running = voter;
+        if (running != null
+                && running.position() > mark.position()
+                && System.nanoTime() - marked >= MARK_NANOS) {
+            marked = System.nanoTime();
+            try {
+                mark.write(running.position());
+            } catch (IOException e) {
+                DebugLog.ended(VoterDuty.class, "marking the log, which is tried again", e);
+            }
+        }
         boolean leads = running != null && running.leaderTerm() > 0;
         if (leads && !leading) {
             node.log().accept("this node is now the cluster's leader.");
         }
         leading = leads;
-        if (running != null && leads && lead(running)) {
+        if (running != null && leads && !hasLostEntries(running) && lead(running)) {
             return true;
         }
         ClusterState state = ledger.state();
@@ -81,9 +114,137 @@ final class VoterDuty {
         return true;
     }
 
+    /** Returns true once each member has answered or failed to, or the time is over. */
+    private boolean awaitWitnesses(Ledger ledger) throws InterruptedException {
+        boolean asked =
+                ledger.state().members().keySet().stream()
+                        .allMatch(name ->
+                                node.liveness().report(name) != null
+                                        || !node.liveness().silence(name).isZero());
+        if (!asked && System.nanoTime() - created < node.scaled(WITNESS_MILLIS).toNanos()) {
+            Thread.sleep(BUSY);
+            return false;
+        }
+        doubted =
+                mark.wasCopied()
+                                && ledger.state().roster().seats().get(node.name())
+                                        instanceof Seat seat
+                        ? seat.number()
+                        : 0;
+        return true;
+    }
+
+    /**
+     * Returns whether this member's log is in doubt, and the cluster may do without it. The leader
+     * then takes its seat away, and grants a new one. If the others are too few, it votes once all
+     * members answer: the newest state is then known, see {@link #hasLostEntries}.
+     */
+    private boolean abstains(ClusterState state, Seat seat) throws IOException {
+        long witnessed = node.liveness().witnessed();
+        if (seat.phase() == Seat.Phase.JOINING
+                || !Files.exists(seats.resolve(Long.toString(seat.number())))) {
+            return false;
+        }
+        if (witnessed > mark.position() && (voter == null || witnessed > voter.position())) {
+            doubted = seat.number();
+        }
+        if (doubted != seat.number()) {
+            return false;
+        }
+        List<String> voters = state.roster().seated(Seat.Phase.VOTING);
+        long sound =
+                voters.stream()
+                        .filter(name ->
+                                !name.equals(node.name())
+                                        && node.liveness().report(name) instanceof RaftReport report
+                                        && !report.broken())
+                        .count();
+        if (sound > voters.size() / 2 || !allAnswer(state)) {
+            return true;
+        }
+        mark.write(witnessed);
+        doubted = 0;
+        return false;
+    }
+
+    private boolean allAnswer(ClusterState state) {
+        return state.members().keySet().stream()
+                .allMatch(name -> node.liveness().report(name) != null);
+    }
+
+    /** Returns the highest position that this member or one that answers has; it is committed. */
+    long newestPosition() {
+        Ledger ledger = node.replica().ledger();
+        long newest = ledger.position();
+        for (String name : ledger.state().members().keySet()) {
+            if (node.liveness().report(name) instanceof RaftReport report) {
+                newest = Math.max(newest, report.position());
+            }
+        }
+        return newest;
+    }
+
+    /**
+     * Returns whether this leader may lack committed entries, as one that was elected with a
+     * restored log can. It then commits nothing, and founds a new group once it has the newest
+     * state of all members.
+     */
+    private boolean hasLostEntries(Voter leader) throws IOException, InterruptedException {
+        long newest = newestPosition();
+        if (leader.position() >= newest) {
+            return false;
+        }
+        try {
+            leader.confirm();
+        } catch (IOException e) {
+            return true;
+        }
+        Ledger ledger = node.replica().ledger();
+        if (leader.position() >= newest || leader.seat() < ledger.generation()) {
+            return false;
+        }
+        if (allAnswer(ledger.state()) && ledger.position() >= newestPosition()) {
+            node.log()
+                    .accept(
+                            "the voters' logs have gone back in time; the cluster continues from the newest state of its members.");
+            found(ledger);
+        } else {
+            complain(
+                    "the voters' logs have gone back in time; the cluster waits until all members answer, or for 'queztl cluster recover'.");
+        }
+        return true;
+    }
+
+    /** Makes this member the only voter of a new group that begins with a ledger. */
+    void found(Ledger ledger) throws IOException {
+        Ledger recovered =
+                ledger.recovered(
+                        node.name(), ChronoUnit.MICROS.between(Instant.EPOCH, Instant.now()));
+        node.file().save(recovered);
+        node.replica().offer(recovered, null);
+    }
+
+    private void complain(String message) {
+        if (!message.equals(failure)) {
+            node.log().accept(message);
+        }
+        failure = message;
+    }
+
     private void followSeat(Ledger ledger) throws IOException, InterruptedException {
         Seat seat = ledger.state().roster().seats().get(node.name());
         long number = seat == null ? 0 : seat.number();
+        if (seat != null && abstains(ledger.state(), seat)) {
+            stop();
+            brokenUntil = System.nanoTime() + BROKEN_NANOS;
+            complain(
+                    "this node's log may be from a backup, so it does not vote until the other members have brought it up to date.");
+            pause(seat);
+            return;
+        }
+        if (voter instanceof Voter running && running.hasOldAddress(ledger.state())) {
+            stop();
+        }
         if (voter instanceof Voter running && (running.seat() != number || !running.isAlive())) {
             stop();
             if (running.seat() == number) {
@@ -105,13 +266,9 @@ final class VoterDuty {
                 failure = "";
             } catch (IOException e) {
                 brokenUntil = System.nanoTime() + BROKEN_NANOS;
-                String message =
+                complain(
                         "cannot start Raft on port %d with the log in %s: %s; this node does not vote."
-                                .formatted(node.address().raft().getPort(), seats, e.getMessage());
-                if (!message.equals(failure)) {
-                    node.log().accept(message);
-                }
-                failure = message;
+                                .formatted(node.address().raft().getPort(), seats, e.getMessage()));
                 pause(seat);
             }
         }

@@ -28,7 +28,7 @@ public record ClusterState(
         Groups groups,
         Volumes volumes) {
     /** The highest {@link Change#version} that this Queztl supports. */
-    public static final int VERSION = 2;
+    public static final int VERSION = 3;
 
     /** The state before the first change. */
     public static final ClusterState EMPTY =

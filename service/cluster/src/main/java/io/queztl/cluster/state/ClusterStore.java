@@ -32,6 +32,11 @@ public interface ClusterStore {
      */
     ClusterState await(long index, Duration timeout) throws InterruptedException;
 
+    /** Returns at once the member that is probably the leader; null if none is known. */
+    default @Nullable String expectedLeader() {
+        return null;
+    }
+
     /** Returns at once since when this member is the leader; null if it is not. */
     default @Nullable Leadership leadership() {
         return null;

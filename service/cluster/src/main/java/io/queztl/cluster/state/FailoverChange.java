@@ -85,10 +85,12 @@ public sealed interface FailoverChange extends Change {
             VmRecord record = at(state, vm, epoch);
             state.failovers().requireNotPending(record);
             VmRecord.Migration moving = record.migration();
-            boolean wanted = state.failovers().entry(vm).wanted();
+            boolean due =
+                    state.failovers().entry(vm).wanted()
+                            || state.failovers().damage(record) != null;
             if (!record.placement().failsOver()
                     || !Objects.equals(migration, moving == null ? null : moving.id())
-                    || moving == null && !wanted) {
+                    || moving == null && !due) {
                 throw changed(record);
             }
             // A target that has run the guest has the newer disk.
@@ -100,7 +102,98 @@ public sealed interface FailoverChange extends Change {
             return advance(
                     state,
                     record.placed(record.node(), next, null),
-                    new Failovers.Pending(next, holders, holders, false, List.of()),
+                    new Failovers.Pending(next, holders, holders, false, List.of(), false),
+                    null);
+        }
+    }
+
+    /**
+     * Records what is wrong with a VM's folder. One that fails over is then restored from a
+     * checkpoint, also if it is stopped.
+     *
+     * @param damage null if the folder is intact again
+     */
+    record ReportDamage(String vm, long epoch, @Nullable Damage damage) implements FailoverChange {
+        @Override
+        public int version() {
+            return 3;
+        }
+
+        @Override
+        public ClusterState apply(ClusterState state) {
+            state.failovers().requireNotPending(at(state, vm, epoch));
+            return Failovers.set(
+                    state,
+                    vm,
+                    state.failovers()
+                            .entry(vm)
+                            .withReport(
+                                    damage == null ? null : new Failovers.Report(damage, epoch)));
+        }
+    }
+
+    /**
+     * Sets {@link Failovers.Entry#loss}.
+     *
+     * @param reports that of the entry, so that what held for a stopped VM cannot follow its start
+     */
+    record PromiseLoss(String vm, long epoch, long reports, @Nullable Long seconds)
+            implements FailoverChange {
+        @Override
+        public int version() {
+            return 3;
+        }
+
+        @Override
+        public ClusterState apply(ClusterState state) {
+            Failovers.Entry entry = state.failovers().entry(vm);
+            return state.vms().get(vm) instanceof VmRecord record
+                            && record.epoch() == epoch
+                            && entry.reports() == reports
+                    ? Failovers.set(state, vm, entry.withLoss(seconds))
+                    : state;
+        }
+    }
+
+    /**
+     * Begins a failover at a user's request, or marks the one that is under way as requested.
+     *
+     * @param away whether the VM must not be given back to its node's own folder
+     */
+    record OrderFailover(String vm, long epoch, boolean away) implements FailoverChange {
+        @Override
+        public int version() {
+            return 3;
+        }
+
+        @Override
+        public ClusterState apply(ClusterState state) {
+            VmRecord record = at(state, vm, epoch);
+            if (state.failovers().entry(vm).pending() instanceof Failovers.Pending now) {
+                return advance(
+                        state,
+                        record,
+                        new Failovers.Pending(
+                                now.revoked(),
+                                now.holders(),
+                                now.keepers(),
+                                now.assigned(),
+                                now.declined(),
+                                true),
+                        null);
+            }
+            if (record.migration() != null) {
+                throw new CommandException(
+                        ErrorCode.CONFLICT,
+                        "VM '%1$s' is migrating; wait for it, or run 'queztl migrate --cancel %1$s'."
+                                .formatted(record.name()));
+            }
+            List<String> own = List.of(record.node());
+            return advance(
+                    state,
+                    record.placed(record.node(), epoch + 1, null),
+                    new Failovers.Pending(
+                            epoch + 1, own, away ? List.of() : own, false, List.of(), true),
                     null);
         }
     }
@@ -127,7 +220,8 @@ public sealed interface FailoverChange extends Change {
                             pending.holders(),
                             pending.keepers(),
                             true,
-                            pending.declined().contains(node) ? List.of() : pending.declined()),
+                            pending.declined().contains(node) ? List.of() : pending.declined(),
+                            pending.ordered()),
                     null);
         }
     }
@@ -155,7 +249,12 @@ public sealed interface FailoverChange extends Change {
                     state,
                     record.placed(record.node(), epoch + 1, null),
                     new Failovers.Pending(
-                            pending.revoked(), pending.holders(), keepers, false, declined),
+                            pending.revoked(),
+                            pending.holders(),
+                            keepers,
+                            false,
+                            declined,
+                            pending.ordered()),
                     obstacle);
         }
     }

@@ -30,24 +30,41 @@ public record Failovers(Map<String, Entry> vms, Map<String, Long> graces) {
      * @param reports how often {@code wanted} has been set
      * @param pending null unless a failover is under way
      * @param obstacle why it has not been started elsewhere yet
+     * @param report the damage that its node has last reported
+     * @param loss its node's promise that no checkpoint is older, in seconds: 0 if a failover loses
+     *     nothing, and null if there is no promise
      */
     public record Entry(
             long since,
             boolean wanted,
             long reports,
             @Nullable Pending pending,
-            @Nullable String obstacle) {
-        static final Entry FIRST = new Entry(0, false, 0, null, null);
+            @Nullable String obstacle,
+            @Nullable Report report,
+            @Nullable Long loss) {
+        static final Entry FIRST = new Entry(0, false, 0, null, null, null, null);
 
         Entry wanted(boolean other) {
-            return new Entry(since, other, reports + 1, null, null);
+            return new Entry(since, other, reports + 1, null, null, report, other ? null : loss);
         }
 
         Entry with(
                 long otherSince, @Nullable Pending otherPending, @Nullable String otherObstacle) {
-            return new Entry(otherSince, wanted, reports, otherPending, otherObstacle);
+            return new Entry(
+                    otherSince, wanted, reports, otherPending, otherObstacle, report, loss);
+        }
+
+        Entry withReport(@Nullable Report other) {
+            return new Entry(since, wanted, reports, pending, null, other, loss);
+        }
+
+        Entry withLoss(@Nullable Long other) {
+            return new Entry(since, wanted, reports, pending, obstacle, report, other);
         }
     }
+
+    /** The damage of a VM's folder. It holds only while the VM has that epoch. */
+    public record Report(Damage damage, long epoch) {}
 
     /**
      * A failover that is under way. No node gets a lease for the VM meanwhile.
@@ -57,13 +74,15 @@ public record Failovers(Map<String, Entry> vms, Map<String, Long> graces) {
      * @param keepers those of them that may still have its own folder, the best one first
      * @param assigned whether the node in the VM's record is preparing the folder
      * @param declined the nodes that have failed to do so
+     * @param ordered whether a user has asked for it, so that it waits for no late node
      */
     public record Pending(
             long revoked,
             List<String> holders,
             List<String> keepers,
             boolean assigned,
-            List<String> declined) {
+            List<String> declined,
+            boolean ordered) {
         /** Copies the lists. */
         public Pending {
             holders = List.copyOf(holders);
@@ -88,6 +107,13 @@ public record Failovers(Map<String, Entry> vms, Map<String, Long> graces) {
         return entry(vm).since();
     }
 
+    /** Returns what is wrong with a VM's folder, as its node has reported; null if nothing is. */
+    public @Nullable Damage damage(VmRecord vm) {
+        return entry(vm.id()).report() instanceof Report report && report.epoch() == vm.epoch()
+                ? report.damage()
+                : null;
+    }
+
     /** Returns whether a VM is between two nodes because of a failover. */
     public boolean isPending(String vm) {
         return entry(vm).pending() != null;
@@ -104,6 +130,16 @@ public record Failovers(Map<String, Entry> vms, Map<String, Long> graces) {
         Pending pending = entry.pending();
         if (pending != null && pending.assigned()) {
             return "failing over to node '%s'".formatted(vm.node());
+        }
+        if (damage(vm) instanceof Damage damage) {
+            String cause = damage.on(vm.node());
+            if (!vm.placement().failsOver()) {
+                return "unavailable, because %s; bring the folder back, or remove the VM"
+                        .formatted(cause);
+            }
+            return entry.obstacle() == null
+                    ? "about to fail over, because " + cause
+                    : "waiting to fail over, because %s: %s".formatted(cause, entry.obstacle());
         }
         if (entry.obstacle() != null) {
             return "waiting to fail over: " + entry.obstacle();

@@ -211,6 +211,21 @@ public sealed interface MemberChange extends Change {
         }
     }
 
+    /** Records the address on which a member listens now. */
+    record SetAddress(String node, NodeAddress address) implements MemberChange {
+        @Override
+        public int version() {
+            return 3;
+        }
+
+        @Override
+        public ClusterState apply(ClusterState state) {
+            Member old = state.member(node);
+            return state.withMember(
+                    node, new Member(node, address, old.fingerprint(), old.drained()));
+        }
+    }
+
     /** Records the highest state version that a member supports, after its Queztl was replaced. */
     record SetVersion(String node, int supported) implements MemberChange {
         @Override

@@ -13,6 +13,16 @@ public enum Setting {
             "15",
             "the seconds between two disk checkpoints of an --ha VM",
             text -> number(text, 1, 86_400)),
+    FAILOVER_MAX_LOSS(
+            "failover-max-loss",
+            Setting.UNLIMITED,
+            "the most seconds of writes that a failover may lose without an order",
+            Setting::secondsOrUnlimited),
+    COLD_START_WAIT(
+            "cold-start-wait",
+            "300",
+            "the seconds that --ha VMs wait for a late node after all daemons were down",
+            text -> number(text, 0, 86_400)),
     STORAGE(
             "storage",
             Setting.LOCAL,
@@ -55,7 +65,7 @@ public enum Setting {
             "the seconds between two rounds of rebalancing",
             text -> number(text, 1, 86_400));
 
-    /** The value of a ratio that sets no limit. */
+    /** The value that sets no limit. */
     public static final String UNLIMITED = "unlimited";
 
     /** The value of {@link #STORAGE} for files on each node. */
@@ -103,6 +113,11 @@ public enum Setting {
         return key;
     }
 
+    /** Returns the state version that introduced it. */
+    public int version() {
+        return this == FAILOVER_MAX_LOSS || this == COLD_START_WAIT ? 3 : 2;
+    }
+
     /** Returns the value that applies until one is set. */
     public String defaultValue() {
         return defaultValue;
@@ -134,6 +149,14 @@ public enum Setting {
             return text;
         }
         throw new IllegalArgumentException("a ratio from 0.1 to 999, such as 1.5, or 'unlimited'");
+    }
+
+    private static String secondsOrUnlimited(String text) {
+        try {
+            return text.equals(UNLIMITED) ? text : number(text, 0, 31_536_000);
+        } catch (IllegalArgumentException e) {
+            throw new IllegalArgumentException(e.getMessage() + ", or 'unlimited'", e);
+        }
     }
 
     private static String storage(String text) {

@@ -24,6 +24,11 @@ public sealed interface SettingChange extends Change {
      */
     record Configure(String key, @Nullable String value) implements SettingChange {
         @Override
+        public int version() {
+            return Setting.of(key).version();
+        }
+
+        @Override
         public ClusterState apply(ClusterState state) {
             Setting setting = Setting.of(key);
             return state.withSettings(

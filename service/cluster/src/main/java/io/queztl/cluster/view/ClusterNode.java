@@ -115,10 +115,7 @@ public final class ClusterNode extends RoutingNode {
         try {
             super.remove(vm, force);
         } catch (CommandException e) {
-            if (!force) {
-                throw e;
-            }
-            new FailoverRequests(cluster).abandon(vm, e);
+            new FailoverRequests(cluster).abandon(vm, force, e);
         }
     }
 
@@ -145,7 +142,7 @@ public final class ClusterNode extends RoutingNode {
             return super.resolve(vm);
         } catch (CommandException e) {
             VmRecord record = recordIfSilent(vm, e);
-            if (!record.placement().failsOver()) {
+            if (!FailoverRequests.isManagedWithoutItsNode(cluster.store().current(), record)) {
                 throw e;
             }
             return new VmRef(record.id(), record.name());

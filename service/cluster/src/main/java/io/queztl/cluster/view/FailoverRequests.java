@@ -1,23 +1,31 @@
 package io.queztl.cluster.view;
 
 import io.queztl.api.VmDefinition;
+import io.queztl.api.cluster.FailoverService;
 import io.queztl.api.spec.PlacementSpec;
+import io.queztl.api.spec.SharedRoot;
+import io.queztl.api.spec.VmSpec;
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
 import io.queztl.cluster.member.Cluster;
 import io.queztl.cluster.state.ClusterState;
 import io.queztl.cluster.state.FailoverChange;
 import io.queztl.cluster.state.VmRecord;
+import io.queztl.images.disk.ImageFormat;
 import io.queztl.store.vm.StoredDefinition;
 import io.queztl.store.vm.StoredVm;
 import io.queztl.store.vm.VmLock;
+import io.queztl.vmm.config.DiskConfig;
+import io.queztl.vmm.config.ShareConfig;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.Objects;
+import java.util.function.BiPredicate;
 import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
 
 /** What users can ask of failover: to turn it on or off, and to move or drop a lost node's VM. */
-final class FailoverRequests {
+final class FailoverRequests implements FailoverService {
     /** A grace, and the failover after it. */
     private static final Duration START_LIMIT = Duration.ofSeconds(90);
 
@@ -61,20 +69,83 @@ final class FailoverRequests {
         }
     }
 
-    /** Returns the record of a VM that fails over and has lost its node; else rethrows. */
+    @Override
+    public String order(String vm, boolean force, Consumer<String> progress)
+            throws InterruptedException {
+        ClusterState state = cluster.store().latest();
+        VmRecord record = VmLocator.record(state, vm);
+        if (record == null) {
+            throw new CommandException(
+                    ErrorCode.NOT_FOUND,
+                    "the cluster has no record of a VM '%s'; 'queztl ps -a' lists the VMs."
+                            .formatted(vm));
+        }
+        boolean away = isAway(state, record);
+        if (obstacle(state, record, away || force) instanceof String obstacle) {
+            throw new CommandException(
+                    ErrorCode.CONFLICT,
+                    "cannot fail VM '%s' over: %s.".formatted(record.name(), obstacle));
+        }
+        state =
+                cluster.store()
+                        .commit(
+                                new FailoverChange.OrderFailover(
+                                        record.id(), record.epoch(), !away));
+        progress.accept("waiting until the VM's lease has run out and another node has it ...");
+        state = await(state, record.id(), (now, _) -> now.failovers().isPending(record.id()));
+        return state.vms().getOrDefault(record.id(), record).node();
+    }
+
+    private @Nullable String obstacle(ClusterState state, VmRecord vm, boolean needed) {
+        if (!needed) {
+            return "its node '%s' answers; 'queztl migrate %s' loses nothing, and --force fails it over anyway"
+                    .formatted(vm.node(), vm.name());
+        }
+        if (vm.placement().failsOver()) {
+            return state.checkpoints().holders(vm.id()).stream()
+                            .anyMatch(node -> cluster.health().apply(node) != null)
+                    ? null
+                    : "no node that answers has a checkpoint of it";
+        }
+        return VmRecords.definition(vm, cluster.home()) instanceof VmDefinition definition
+                        && isAllInCeph(definition.spec())
+                ? null
+                : "it has no --ha, and not all of its data is in Ceph";
+    }
+
+    private static boolean isAllInCeph(VmSpec spec) {
+        return SharedRoot.of(spec) != null
+                && spec.devices(ShareConfig.class).isEmpty()
+                && spec.devices(DiskConfig.class).stream()
+                        .allMatch(disk -> disk.format() == ImageFormat.RBD);
+    }
+
+    /**
+     * Returns the record of a VM that has lost its folder, or fails over and has lost its node;
+     * else rethrows.
+     */
     private VmRecord lost(String vm, CommandException failure) {
         ClusterState state = cluster.store().current();
         if (failure.code() == ErrorCode.UNAVAILABLE
                 && VmLocator.record(state, vm) instanceof VmRecord record
-                && record.placement().failsOver()
+                && isManagedWithoutItsNode(state, record)
                 && isAway(state, record)) {
             return record;
         }
         throw failure;
     }
 
+    /** Returns whether commands for a VM make sense although no node has it. */
+    static boolean isManagedWithoutItsNode(ClusterState state, VmRecord vm) {
+        return vm.placement().failsOver()
+                || state.failovers().isPending(vm.id())
+                || state.failovers().damage(vm) != null;
+    }
+
     private boolean isAway(ClusterState state, VmRecord vm) {
-        return state.failovers().isPending(vm.id()) || cluster.health().apply(vm.node()) == null;
+        return state.failovers().isPending(vm.id())
+                || state.failovers().damage(vm) != null
+                || cluster.health().apply(vm.node()) == null;
     }
 
     /**
@@ -85,6 +156,9 @@ final class FailoverRequests {
     String awaitNode(String vm, CommandException failure, Consumer<String> progress)
             throws InterruptedException {
         VmRecord record = lost(vm, failure);
+        if (!record.placement().failsOver()) {
+            throw failure;
+        }
         ClusterState state = cluster.store().latest();
         if (!state.failovers().isPending(record.id())) {
             state =
@@ -97,8 +171,16 @@ final class FailoverRequests {
                                             true));
         }
         progress.accept("queztl: its node does not answer; waiting for the VM to fail over ...");
+        await(state, record.id(), this::isAway);
+        return record.id();
+    }
+
+    private ClusterState await(
+            ClusterState first, String id, BiPredicate<ClusterState, VmRecord> waiting)
+            throws InterruptedException {
+        ClusterState state = first;
         long end = System.nanoTime() + cluster.scaled(START_LIMIT).toNanos();
-        while (state.vms().get(record.id()) instanceof VmRecord now && isAway(state, now)) {
+        while (state.vms().get(id) instanceof VmRecord now && waiting.test(state, now)) {
             if (state.failovers().entry(now.id()).obstacle() != null
                     || System.nanoTime() - end > 0) {
                 throw new CommandException(
@@ -112,14 +194,18 @@ final class FailoverRequests {
             }
             state = cluster.store().await(state.index(), Duration.ofSeconds(1));
         }
-        return record.id();
+        return state;
     }
 
     /**
-     * Drops a VM whose removal has failed for lack of its node. That node sets its folder aside.
+     * Drops a VM whose removal has failed for lack of its node or its folder. A folder that turns
+     * up later is not deleted.
      */
-    void abandon(String vm, CommandException failure) throws InterruptedException {
+    void abandon(String vm, boolean force, CommandException failure) throws InterruptedException {
         VmRecord record = lost(vm, failure);
+        if (!force && record.placement().failsOver()) {
+            throw failure;
+        }
         cluster.store().commit(new FailoverChange.AbandonVm(record.id(), record.epoch()));
     }
 }

@@ -1,6 +1,7 @@
 package io.queztl.cluster.view;
 
 import io.queztl.cluster.member.Cluster;
+import io.queztl.cluster.member.NodeHealth;
 import io.queztl.cluster.scheduler.NodeLoad;
 import io.queztl.cluster.scheduler.Scheduler;
 import io.queztl.cluster.state.ClusterState;
@@ -35,7 +36,14 @@ public final class NodeLoads {
         Survey.ask(cluster, nodes, node -> cluster.peers().service(node, VmOwner.class).report())
                 .forEach((node, report) -> {
                     Member member = state.members().get(node);
-                    NodeLoad load = report.load().withDrained(member == null || member.drained());
+                    NodeLoad load =
+                            report.load()
+                                    .withDrained(
+                                            member == null
+                                                    || member.drained()
+                                                    || cluster.health().apply(node)
+                                                                    instanceof NodeHealth health
+                                                            && health.problem() != null);
                     reports.add(
                             node.equals(cluster.self()) ? 0 : reports.size(),
                             new VmOwner.Report(load, report.starting(), report.running()));

@@ -3,15 +3,21 @@ package io.queztl.cluster.view;
 import io.queztl.api.VmDefinition;
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
+import io.queztl.base.files.CacheFolder;
 import io.queztl.cluster.member.Cluster;
+import io.queztl.cluster.member.Creations;
+import io.queztl.cluster.network.VmNetworking;
 import io.queztl.cluster.state.VmChange;
 import io.queztl.cluster.state.VmRecord;
+import io.queztl.cluster.state.Volumes;
 import io.queztl.store.vm.Place;
+import io.queztl.store.vm.Removals;
 import io.queztl.store.vm.StoredDefinition;
 import io.queztl.store.vm.StoredVm;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.time.Instant;
+import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
@@ -22,11 +28,14 @@ import java.util.function.Predicate;
 
 /**
  * Makes the records of this node's VMs follow their files. Commands remove and update VMs without
- * the daemon, and a daemon may die between a commit and the change of a file. No file is changed
- * here.
+ * the daemon, and a daemon may die between a commit and the change of a file. A record is dropped
+ * only for a mark of {@link Removals} or {@link Creations}: a folder that is merely absent is
+ * damage.
  */
 final class RecordKeeper {
     private final Cluster cluster;
+    private final Removals removals;
+    private final Creations creations;
     private final Instant joined;
     private final Predicate<String> isBeingCreated;
 
@@ -51,6 +60,8 @@ final class RecordKeeper {
      */
     RecordKeeper(Cluster cluster, Instant joined, Predicate<String> isBeingCreated) {
         this.cluster = cluster;
+        removals = cluster.local().store().removals();
+        creations = new Creations(cluster.home());
         this.joined = joined;
         this.isBeingCreated = isBeingCreated;
     }
@@ -78,6 +89,8 @@ final class RecordKeeper {
                 }
             }
             registerEarlierVms(records, stored);
+            registerNewcomers(records, stored);
+            forgetMarks();
         } catch (CommandException e) {
             if (e.code() != ErrorCode.UNAVAILABLE) {
                 throw e;
@@ -115,13 +128,82 @@ final class RecordKeeper {
     }
 
     /**
-     * Drops a record unless the VM has a folder. The caller has seen that the VM is not being
-     * created; a migration that began since makes the change fail.
+     * Drops the record of a VM that was removed, or never came to be. The caller has seen that the
+     * VM is not being created; a migration that began since makes the change fail.
      */
-    void dropIfDeleted(VmRecord record) throws InterruptedException {
-        if (cluster.local().store().folder(record.id()) == null) {
-            cluster.store()
-                    .commit(new VmChange.RemoveVm(record.id(), cluster.self(), record.epoch()));
+    private void dropIfDeleted(VmRecord record) throws InterruptedException {
+        String id = record.id();
+        if (cluster.local().store().folder(id) == null
+                && (removals.contains(id) || creations.contains(id) || isReplaceable(record))) {
+            cluster.store().commit(new VmChange.RemoveVm(id, cluster.self(), record.epoch()));
+        }
+    }
+
+    /** A group replaces a lost member, whose record stands for no data. */
+    private boolean isReplaceable(VmRecord vm) {
+        return vm.placement().group() != null
+                && !vm.placement().failsOver()
+                && cluster.store().current().volumes().ready(Volumes.Use.ROOT, vm.id()) == null;
+    }
+
+    /** Deletes the marks that have done their work. */
+    private void forgetMarks() throws InterruptedException {
+        List<String> removed = removals.list().stream().filter(id -> !isRecordedHere(id)).toList();
+        List<String> created = new ArrayList<>();
+        for (String id : creations.list()) {
+            if (isBeingCreated.test(id)) {
+                continue;
+            }
+            if (cluster.local().store().folder(id) != null) {
+                creations.end(id);
+            } else if (!isRecordedHere(id)) {
+                created.add(id);
+            }
+        }
+        if (!removed.isEmpty() || !created.isEmpty()) {
+            cluster.store().latest();
+            removed.stream().filter(id -> !isRecordedHere(id)).forEach(removals::forget);
+            created.stream()
+                    .filter(id -> !isRecordedHere(id) && !isBeingCreated.test(id))
+                    .forEach(creations::end);
+        }
+    }
+
+    private boolean isRecordedHere(String id) {
+        return cluster.store().current().vms().get(id) instanceof VmRecord vm
+                && vm.isAt(cluster.self());
+    }
+
+    private void registerNewcomers(Map<String, VmRecord> records, Map<String, StoredVm> stored)
+            throws InterruptedException {
+        for (StoredVm vm : stored.values()) {
+            if (vm.name() != null
+                    && vm.isNewcomer()
+                    && (!records.containsKey(vm.id()) || isRecordedHere(vm.id()))) {
+                attempt(vm.title(), () -> welcome(vm));
+            }
+        }
+    }
+
+    private void welcome(StoredVm vm) throws InterruptedException {
+        if (VmChange.named(cluster.store().current(), vm.title()) instanceof VmRecord other
+                && !other.id().equals(vm.id())) {
+            throw VmChange.taken(vm.title(), other.node()); // spares the log an entry each second
+        }
+        register(vm);
+        try {
+            // If a port or an address is taken, the VM keeps its record, and its start says so.
+            attempt(
+                    vm.title(),
+                    () ->
+                            new VmNetworking(cluster)
+                                    .reserve(
+                                            vm.id(),
+                                            StoredDefinition.read(vm, cluster.home()).spec(),
+                                            cluster.self()));
+            vm.newcomer(false);
+        } catch (IOException e) {
+            throw new CommandException(ErrorCode.HOST_FAILURE, CacheFolder.reason(e) + ".", e);
         }
     }
 
@@ -174,7 +256,7 @@ final class RecordKeeper {
         earlierVmsRegistered = true;
     }
 
-    /** Such a VM is from an earlier membership, and may have run elsewhere since. */
+    /** Such a VM is a newcomer, or else its record was dropped while this node was away. */
     private void registerUnlessFailsOver(StoredVm vm) throws InterruptedException {
         if (!StoredDefinition.placement(vm).failsOver()) {
             register(vm);

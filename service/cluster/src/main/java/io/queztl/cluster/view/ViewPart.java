@@ -1,6 +1,7 @@
 package io.queztl.cluster.view;
 
 import io.queztl.api.Node;
+import io.queztl.api.cluster.FailoverService;
 import io.queztl.cluster.member.Cluster;
 import io.queztl.cluster.member.ClusterPart;
 import io.queztl.cluster.state.ClusterState;
@@ -47,6 +48,11 @@ public final class ViewPart implements ClusterPart {
     /** Returns the parts that follow the disks on RBD which this one creates. */
     public List<ClusterPart> storage() {
         return storage;
+    }
+
+    /** Returns what users can order of failover. */
+    public FailoverService failovers() {
+        return new FailoverRequests(cluster);
     }
 
     /** Returns the node that reaches all VMs of the cluster. */

@@ -5,6 +5,7 @@ import io.queztl.base.CommandException;
 import io.queztl.base.DebugLog;
 import io.queztl.base.ErrorCode;
 import io.queztl.cluster.member.Cluster;
+import io.queztl.cluster.member.Creations;
 import io.queztl.cluster.network.VmNetworking;
 import io.queztl.cluster.scheduler.Demand;
 import io.queztl.cluster.state.VmChange;
@@ -21,8 +22,8 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Creates VMs on this node: name, record, addresses and ports, and then the folder. The daemon that
- * makes the folder also commits the record, so it alone can tell a record whose VM is still to come
- * from one whose VM is gone; after a crash, all are of the second kind.
+ * makes the folder also commits the record, so it alone can tell a record whose VM is still to
+ * come. After a crash, the marks of {@link Creations} show which never came.
  */
 final class VmAdmission {
     private final Cluster cluster;
@@ -109,17 +110,23 @@ final class VmAdmission {
             names.requireFree(requested);
         }
         VmRecord record = null;
+        Creations creations = new Creations(cluster.home());
         try {
+            creations.begin(request.id());
             record = register(request.id(), vm, names);
             new VmNetworking(cluster).reserve(request.id(), vm.spec(), request.origin());
             return creation.create(request.id(), vm.named(record.name()));
         } finally {
             if (cluster.local().store().folder(request.id()) == null) {
                 rollBack(record, displaced, names);
-            } else if (displaced != null) {
-                progress.accept(
-                        "queztl: the stopped VM '%s' has been renamed to '%s'; 'queztl rm %s' deletes it."
-                                .formatted(requested, displaced.newName(), displaced.newName()));
+            } else {
+                creations.end(request.id());
+                if (displaced != null) {
+                    progress.accept(
+                            "queztl: the stopped VM '%s' has been renamed to '%s'; 'queztl rm %s' deletes it."
+                                    .formatted(
+                                            requested, displaced.newName(), displaced.newName()));
+                }
             }
         }
     }

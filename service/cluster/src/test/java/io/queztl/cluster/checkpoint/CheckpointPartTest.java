@@ -29,6 +29,9 @@ import io.queztl.images.disk.ImageOptions;
 import io.queztl.images.disk.Images;
 import io.queztl.images.disk.UnlockedImage;
 import io.queztl.store.checkpoint.Checkpoint;
+import io.queztl.store.checkpoint.Lineage;
+import io.queztl.store.vm.AsideRestore;
+import io.queztl.store.vm.AsideStore;
 import io.queztl.store.vm.Place;
 import io.queztl.store.vm.StoredDefinition;
 import io.queztl.store.vm.StoredVm;
@@ -43,12 +46,16 @@ import java.io.RandomAccessFile;
 import java.lang.foreign.MemorySegment;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Random;
 import java.util.UUID;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
@@ -402,6 +409,97 @@ class CheckpointPartTest extends HoldersFixture {
         assertThat(b.local.volumes().find("db")).isNull();
     }
 
+    /** Copies the files that a run of the VM on node "a" changes, from there or back. */
+    private void backUp(boolean back) throws Exception {
+        a.stop();
+        awaitNoFeeds();
+        Path vm = a.local.store().path(ID);
+        for (Path file :
+                List.of(
+                        vm.resolve("root.qcow2"),
+                        vm.resolve(Lineage.FILE),
+                        folder.resolve("data.raw"),
+                        folder.resolve("over.qcow2"),
+                        VolumePaths.disk(a.home, "db"))) {
+            Path copy = folder.resolve("backup-" + file.getFileName());
+            Files.copy(back ? copy : file, back ? file : copy, StandardCopyOption.REPLACE_EXISTING);
+        }
+        a.start();
+    }
+
+    @Test
+    void folderFromABackup_isOutdated_andOverwritesNoCheckpoint() throws Exception {
+        awaitProtection(a, "b", "c");
+        backUp(false);
+        writeAll(a);
+        awaitProtection(a, "b", "c");
+        List<String> today = contents(a);
+
+        backUp(true);
+
+        await(
+                "a report",
+                () -> String.valueOf(info(a).problem()).contains("older than a checkpoint"));
+        assertThat(a.recovery().age(a.local.store().get(ID)))
+                .isEqualTo(CheckpointRecovery.Age.OUTDATED);
+        restore(daemon("b"), assign(daemon("b")));
+        assertThat(contents(daemon("b"))).isEqualTo(today);
+    }
+
+    @Test
+    void newerCheckpointOfAHolderThatWasAway_isSetAside_andBecomesAVm() throws Exception {
+        awaitProtection(a, "b", "c");
+        Daemon b = daemon("b");
+        Daemon c = daemon("c");
+        b.stop();
+        backUp(false);
+        writeAll(a);
+        awaitProtection(a, "c");
+        List<String> today = contents(a);
+        c.stop();
+        backUp(true);
+        b.start();
+        writeAll(a);
+        awaitProtection(a, "b");
+
+        c.start();
+        awaitProtection(a, "b", "c");
+
+        assertThat(AsideStore.of(b.home).list()).isEmpty();
+        AsideStore.Copy copy = AsideStore.of(c.home).get("shop");
+        StoredVm vm = new AsideRestore(c.home, copy).run("shop", Map.of("db", "shop-db"));
+        assertThat(vm.id()).isNotEqualTo(ID);
+        assertThat(contents(c)).isEqualTo(today);
+        assertThat(c.local.volumes().get("shop-db").labels()).containsEntry("owner", "test");
+        assertThat(AsideStore.of(c.home).list()).isEmpty();
+    }
+
+    @Test
+    void folderWithoutItsRootDisk_isOutdated() throws Exception {
+        awaitProtection(a, "b", "c");
+        StoredVm vm = a.local.store().get(ID);
+        a.stop();
+        awaitNoFeeds();
+        Files.delete(vm.folder().resolve("root.qcow2"));
+        a.start();
+
+        a.recovery().verify(vm);
+
+        assertThat(a.recovery().age(vm)).isEqualTo(CheckpointRecovery.Age.OUTDATED);
+    }
+
+    @Test
+    void boundOnTheLoss_makesTheNodePromiseOne() throws Exception {
+        awaitProtection(a, "b", "c");
+        Supplier<@Nullable Long> loss = () -> store.current().failovers().entry(ID).loss();
+        assertThat(loss.get()).isNull();
+
+        store.commit(new SettingChange.Configure("failover-max-loss", "60"));
+        await("no loss for a stopped VM", () -> Objects.equals(loss.get(), 0L));
+        store.commit(new FailoverChange.SetWanted(ID, epoch(), 0, true));
+        await("a promise", () -> loss.get() instanceof Long seconds && seconds >= 6);
+    }
+
     @Test
     void checkpointWithAFileOutsideItsVm_isRefused() throws Exception {
         awaitProtection(a, "b", "c");
@@ -434,7 +532,8 @@ class CheckpointPartTest extends HoldersFixture {
                             good.spec(),
                             false,
                             good.contents(),
-                            List.of(new Checkpoint.Part(target, 0, "")));
+                            List.of(new Checkpoint.Part(target, 0, "")),
+                            null);
             assertThatThrownBy(() -> b.receive(ID, "a", epoch(), bad, null))
                     .hasMessageContaining("invalid name or format");
         }

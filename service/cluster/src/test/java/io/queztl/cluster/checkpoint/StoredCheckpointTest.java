@@ -40,7 +40,9 @@ class StoredCheckpointTest extends HoldersFixture {
         assertThat(tar.waitFor()).isZero();
         store.commit(new VmChange.AddVm(TestRecords.vm(ID, "shop", "b")));
 
-        b.recovery().restore(ID, new Fenced(List.of("b"), List.of(), Instant.EPOCH, true), "b", 1);
+        b.recovery()
+                .restore(
+                        ID, new Fenced(List.of("b"), List.of(), Instant.EPOCH, true, null), "b", 1);
 
         StoredVm vm = b.local.store().get("shop");
         assertThat(StoredDefinition.read(vm, b.home).placement().failsOver()).isTrue();

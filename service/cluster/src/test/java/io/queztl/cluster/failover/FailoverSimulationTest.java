@@ -11,9 +11,10 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 
 /**
- * Random histories of crashes, freezes, partitions, migrations and users' commands. In none may a
- * VM have two processes that may write, lose the only folder with some writes, start after a stop,
- * or fail to recover once the trouble is over.
+ * Random histories of crashes, freezes, partitions, migrations, users' commands, cold starts, and
+ * disks that are missing, read-only or restored from a backup. In none may a VM have two processes
+ * that may write, lose its record, have newer data replaced without a copy set aside, lose the only
+ * folder with some writes, start after a stop, or fail to recover once the trouble is over.
  */
 final class FailoverSimulationTest {
     private static final long FIRST_SEED = Long.getLong("queztl.test.seed", 1);
@@ -25,6 +26,7 @@ final class FailoverSimulationTest {
             try {
                 world.run();
             } catch (AssertionError | RuntimeException e) {
+
                 throw new AssertionError(
                         "seed %d, at %d ms".formatted(seed, world.now / SimWorld.MILLI), e);
             }
@@ -48,6 +50,12 @@ final class FailoverSimulationTest {
                         "fenced itself",
                         "write refused",
                         "set aside",
+                        "checkpoint set aside",
+                        "MISSING",
+                        "OUTDATED",
+                        "DISK",
+                        "waited for a late node",
+                        "cut one way",
                         "stopped");
     }
 
@@ -68,8 +76,22 @@ final class FailoverSimulationTest {
     }
 
     @Test
-    void graceWithoutARecord_isFound() {
-        plantedFault_isFound(Fault.UNRECORDED_GRACE);
+    void oneBrokenLinkToTheLeader_causesNoFailover() throws Exception {
+        int cuts = 0;
+        for (long seed = FIRST_SEED; seed < FIRST_SEED + 20; seed++) {
+            SimWorld world = new SimWorld(seed, Fault.NONE);
+            world.runWithABrokenLink();
+            assertThat(world.counts).as("seed " + seed).doesNotContainKey("RevokeLeases");
+            cuts += world.counts.getOrDefault("cut", 0);
+        }
+        assertThat(cuts).isPositive();
+    }
+
+    @ParameterizedTest
+    @EnumSource(
+            names = {"UNRECORDED_GRACE", "ABSENCE_IS_REMOVAL", "NO_LINEAGE", "FILES_ARE_BELIEVED"})
+    void plantedFaultThatShowsSoon_isFound(Fault fault) {
+        plantedFault_isFound(fault);
     }
 
     @ParameterizedTest
@@ -82,8 +104,6 @@ final class FailoverSimulationTest {
             found = catchThrowable(new SimWorld(++seed, fault)::run);
         }
         System.out.printf("%s: seed %d: %s%n", fault, seed, found);
-        assertThat(found)
-                .isInstanceOf(AssertionError.class)
-                .hasMessageStartingWith("two processes");
+        assertThat(found).isInstanceOf(AssertionError.class).hasMessageStartingWith(fault.symptom);
     }
 }

@@ -16,5 +16,22 @@ enum Fault {
     /** The source of a migration resumes although its silent target may have run the guest. */
     FORCED_ABORT,
     /** The shared disk does not refuse an old writer, as with {@code --ha=unfenced}. */
-    UNFENCED_STORAGE
+    UNFENCED_STORAGE,
+    /** A folder that is missing counts as removed. */
+    ABSENCE_IS_REMOVAL("a last copy"),
+    /** Neither a VM's node nor its holders look at lineages. */
+    NO_LINEAGE("newer data"),
+    /** Restart policies go by a node's own files. */
+    FILES_ARE_BELIEVED;
+
+    /** How the message of the promise that it breaks begins. */
+    final String symptom;
+
+    Fault() {
+        this("two processes");
+    }
+
+    Fault(String symptom) {
+        this.symptom = symptom;
+    }
 }

@@ -1,11 +1,15 @@
 package io.queztl.cluster.failover;
 
+import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.queztl.cluster.migration.TestReconciler;
+import io.queztl.cluster.state.ClusterState;
+import io.queztl.store.checkpoint.Lineage;
 import io.queztl.store.cluster.Lease;
 import io.queztl.store.cluster.LeaseCheck;
 import io.queztl.store.vm.Place;
+import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
@@ -23,6 +27,12 @@ final class SimHost implements TestReconciler.Copies {
         boolean wanted;
         SimVm.@Nullable Runner runner;
 
+        SimData data;
+        Lineage lineage = Lineage.NONE;
+
+        /** Whether it is from a backup, or could not store its lineage. */
+        boolean suspect;
+
         /** Whether it has writes that no other folder has. */
         boolean unique;
 
@@ -35,13 +45,29 @@ final class SimHost implements TestReconciler.Copies {
         Folder(SimVm vm, Place place) {
             this.vm = vm;
             this.place = place;
+            data = vm.empty;
+        }
+
+        /** Returns what a backup has of it. */
+        Folder backup() {
+            Folder copy = new Folder(vm, place);
+            copy.wanted = wanted;
+            copy.verdict = verdict;
+            copy.data = data;
+            copy.lineage = lineage;
+            copy.suspect = true;
+            return copy;
         }
 
         /** Starts a process, which does not run the guest yet. */
         SimVm.Runner launch() {
             SimVm.Runner started =
                     new SimVm.Runner(
-                            new LeaseCheck(vm.id, place.epoch(), SimHost.this::clock, () -> lease));
+                            new LeaseCheck(
+                                    vm.id,
+                                    place.epoch(),
+                                    SimHost.this::clock,
+                                    () -> vm.failsOver ? lease : vm.endlessLease));
             runner = started;
             vm.runners.add(started);
             return started;
@@ -72,7 +98,29 @@ final class SimHost implements TestReconciler.Copies {
         }
     }
 
+    /** A node's files at some time. */
+    private record Backup(
+            List<Folder> folders,
+            Map<String, SimCheckpoints.Copy> copies,
+            Map<String, Long> fences,
+            ClusterState state) {}
+
     @Nullable Lease lease;
+
+    /** The checkpoints that it holds, and the lowest epochs that it accepts, by VM. */
+    final Map<String, SimCheckpoints.Copy> copies = new TreeMap<>();
+
+    final Map<String, Long> fences = new TreeMap<>();
+
+    /** Whether a leader has confirmed its state since it booted. */
+    boolean confirmed;
+
+    boolean readOnly;
+
+    private @Nullable Backup backup;
+
+    /** The folders on a disk that is not mounted. */
+    private final List<Folder> unmounted = new ArrayList<>();
 
     private final SimWorld world;
     private final Map<String, Folder> folders = new TreeMap<>();
@@ -107,7 +155,54 @@ final class SimHost implements TestReconciler.Copies {
     void setAside(Folder folder) {
         folder.end();
         folders.remove(folder.vm.id);
+        folder.vm.aside.add(folder.data);
         world.count("set aside");
+    }
+
+    void backUp(ClusterState state) {
+        backup =
+                new Backup(
+                        folders.values().stream().map(Folder::backup).toList(),
+                        Map.copyOf(copies),
+                        Map.copyOf(fences),
+                        state);
+    }
+
+    /** Replaces the files of a host that is off by its backup, and returns the state in that. */
+    ClusterState restore() {
+        Backup old = requireNonNull(backup);
+        folders.clear();
+        unmounted.clear();
+        old.folders().forEach(folder -> folders.put(folder.vm.id, folder.backup()));
+        old.folders().forEach(folder -> folder.vm.forgetStop());
+        copies.putAll(old.copies());
+        fences.clear();
+        fences.putAll(old.fences());
+        world.count("restored");
+        return old.state();
+    }
+
+    /** Takes the disk with the folders from a host that is off. */
+    void unmount() {
+        unmounted.addAll(folders.values());
+        folders.clear();
+        world.count("unmounted");
+    }
+
+    /** Mounts it again, unless the empty folder beneath it has come into use. */
+    void mount() {
+        if (folders.isEmpty()) {
+
+            unmounted.forEach(folder -> folders.put(folder.vm.id, folder.backup()));
+        }
+        unmounted.clear();
+    }
+
+    /** Makes the disk read-only, which ends the guests. */
+    void failDisk() {
+        readOnly = true;
+        folders.values().forEach(Folder::end);
+        world.count("read-only");
     }
 
     /** Returns whether the lease file says that a VM is wanted, or that it is not. */
@@ -129,12 +224,16 @@ final class SimHost implements TestReconciler.Copies {
         folders.values().forEach(Folder::end);
         lease = null;
         closed.clear();
+        confirmed = false;
         booted = world.now;
     }
 
     /** Starts a VM's process, which boots only with a lease. */
     void start(Folder folder) {
-        if (folder.runner == null && folder.wanted && folder.place.state() == Place.State.HERE) {
+        if (!readOnly
+                && folder.runner == null
+                && folder.wanted
+                && folder.place.state() == Place.State.HERE) {
             SimVm.Runner runner = folder.launch();
             if (!runner.check.holds() || !folder.vm.boot(runner)) {
                 folder.end();
@@ -162,6 +261,7 @@ final class SimHost implements TestReconciler.Copies {
 
     void finishWrite(Folder folder, SimVm.Runner runner) {
         folder.unique = true;
+        folder.data = folder.data.written();
         if (!folder.vm.write(runner)) {
             folder.end();
         }

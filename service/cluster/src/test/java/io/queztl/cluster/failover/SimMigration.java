@@ -37,6 +37,7 @@ final class SimMigration {
                 || !from.isIdle()
                 || from.runner == null
                 || !source.isAwake()
+                || target.host.readOnly
                 || !world.answers(source, target)
                 || target.host.folder(vm.id) != null) {
             return;
@@ -60,7 +61,10 @@ final class SimMigration {
                                             migration.epoch(),
                                             Place.State.ARRIVING,
                                             migration.id());
-                            target.host.create(from.vm, place).launch();
+                            SimHost.Folder to = target.host.create(from.vm, place);
+                            to.lineage = from.lineage;
+                            to.suspect = from.suspect;
+                            to.launch();
                         });
         source.coordinate(migration.vm(), this::send);
     }
@@ -114,6 +118,7 @@ final class SimMigration {
         }
         to.runner.writes = runner.writes;
         to.wanted = from.wanted;
+        to.data = from.data;
         from.vm.release(runner);
         later(target, this::go);
     }

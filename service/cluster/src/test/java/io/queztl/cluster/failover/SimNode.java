@@ -2,6 +2,7 @@ package io.queztl.cluster.failover;
 
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
+import io.queztl.cluster.checkpoint.CheckpointRecovery;
 import io.queztl.cluster.migration.Migration;
 import io.queztl.cluster.migration.TestReconciler;
 import io.queztl.cluster.scheduler.NodeLoad;
@@ -9,9 +10,11 @@ import io.queztl.cluster.scheduler.Workload;
 import io.queztl.cluster.state.Change;
 import io.queztl.cluster.state.ClusterState;
 import io.queztl.cluster.state.ClusterStore;
+import io.queztl.cluster.state.Damage;
 import io.queztl.cluster.state.FailoverChange;
 import io.queztl.cluster.state.Failovers;
 import io.queztl.cluster.state.MigrationChange;
+import io.queztl.cluster.state.VmChange;
 import io.queztl.cluster.state.VmRecord;
 import io.queztl.store.cluster.Lease;
 import io.queztl.store.vm.Place;
@@ -34,13 +37,22 @@ final class SimNode implements ClusterStore {
     private final class Memory {
         final LeaseHolder holder = new LeaseHolder(name);
         final LeaseTable table = new LeaseTable(SimWorld.TIMES);
-        final LeaderPlan plan = new LeaderPlan(table, Workload::of);
+        final LeaderPlan plan = new LeaderPlan(table, SimWorld.TIMES, Workload::of);
+        final SimCheckpoints checkpoints = new SimCheckpoints(world, SimNode.this);
+        final Set<String> unheard = new HashSet<>(world.nodes.keySet());
         final TestReconciler reconciler =
                 new TestReconciler(name, SimNode.this, host, SimNode.this::reach);
         final Set<String> busy = new HashSet<>();
         final Set<String> coordinated = new HashSet<>();
         int ticks;
     }
+
+    private static final Set<FolderPlan.Action> WRITING =
+            Set.of(
+                    FolderPlan.Action.SET_ASIDE,
+                    FolderPlan.Action.RESTORE,
+                    FolderPlan.Action.ADOPT,
+                    FolderPlan.Action.COMPLETE);
 
     final String name;
     final SimHost host;
@@ -103,6 +115,7 @@ final class SimNode implements ClusterStore {
     void heal() {
         frozenUntil = 0;
         host.freeze(0);
+        host.readOnly = false;
         world.after(4 * SimWorld.SECOND, this::startDaemon);
     }
 
@@ -151,13 +164,41 @@ final class SimNode implements ClusterStore {
             lead(memory, term);
         }
         for (SimVm vm : world.vms) {
-            if (!memory.busy.contains(vm.id) && plan(vm, current()) != FolderPlan.Action.NONE) {
+            if (!memory.busy.contains(vm.id)
+                    && plan(memory, vm, current()) != FolderPlan.Action.NONE) {
                 soon(memory, memory.busy, vm.id, () -> follow(memory, vm));
             }
         }
         if (memory.ticks++ % 5 == 0) {
+            for (SimNode other : world.nodes.values()) {
+                if (memory.unheard.contains(other.name) && world.answers(this, other)) {
+                    later(memory, 12 * SimWorld.SECOND, () -> memory.unheard.remove(other.name));
+                }
+            }
+            world.vms.forEach(vm -> protectOrRestart(memory, vm));
             memory.reconciler.pass(current(), memory.coordinated::contains);
+            if (!host.confirmed) {
+                latest();
+                host.confirmed = true;
+            }
         }
+    }
+
+    private void protectOrRestart(Memory memory, SimVm vm) {
+        if (!(host.folder(vm.id) instanceof SimHost.Folder folder)) {
+            return;
+        }
+        if (vm.failsOver) {
+            memory.checkpoints.send(folder, world.anyNode());
+        } else if (world.fault == Fault.FILES_ARE_BELIEVED
+                || host.confirmed && !FolderPlan.hasMoved(name, current(), vm.id, folder.place)) {
+            host.start(folder);
+        }
+    }
+
+    /** Returns whether a user's command may start a VM from a folder. */
+    boolean isSound(SimHost.Folder folder) {
+        return daemon != null && daemon.checkpoints.age(folder) == CheckpointRecovery.Age.CURRENT;
     }
 
     // ---- leases
@@ -171,7 +212,9 @@ final class SimNode implements ClusterStore {
     private void ask(Memory memory, LeaseHolder.Request request) {
         for (SimNode voter : world.voters()) {
             if (voter.leaderTerm != 0
-                    && world.linked(this, voter)
+                    && (world.linked(this, voter)
+                            || memory.holder.needsRelay(host.clock())
+                                    && world.relay(this, voter) != null)
                     && voter.daemon instanceof Memory other) {
                 Consumer<LeaseService.Granted> reply =
                         answer ->
@@ -199,7 +242,7 @@ final class SimNode implements ClusterStore {
                 world.latency(),
                 () -> {
                     if ((world.confirms(this, term) || world.fault == Fault.UNCONFIRMED_GRANT)
-                            && world.linked(this, node)) {
+                            && (world.linked(node, this) || world.relay(node, this) != null)) {
                         reply.accept(seen.grant(node.name, request.stopping(), SimWorld.TIMES));
                         if (world.mishap(1)) {
                             world.strike(node);
@@ -266,7 +309,7 @@ final class SimNode implements ClusterStore {
                 .map(node ->
                         new NodeLoad(
                                 node.name,
-                                false,
+                                node.host.readOnly,
                                 false,
                                 4,
                                 size,
@@ -285,7 +328,13 @@ final class SimNode implements ClusterStore {
         if (observe(memory) != term) {
             return;
         }
-        for (LeaderPlan.Step step : memory.plan.steps(state, due, loads, host.clock())) {
+        Set<String> unheard = new HashSet<>(world.nodes.keySet());
+        for (SimNode node : world.nodes.values()) {
+            if (world.answers(this, node) && node.daemon instanceof Memory other) {
+                unheard.retainAll(other.unheard);
+            }
+        }
+        for (LeaderPlan.Step step : memory.plan.steps(state, due, loads, unheard, host.clock())) {
             later(memory, world.latency(), () -> take(step));
         }
     }
@@ -323,17 +372,34 @@ final class SimNode implements ClusterStore {
 
     // ---- folders
 
-    private FolderPlan.Action plan(SimVm vm, ClusterState state) {
+    private FolderPlan.Action plan(Memory memory, SimVm vm, ClusterState state) {
         FolderPlan.Folder folder =
                 host.folder(vm.id) instanceof SimHost.Folder own
-                        ? new FolderPlan.Folder(own.place, own.runner != null, own.wanted)
+                        ? new FolderPlan.Folder(
+                                own.place,
+                                own.runner != null,
+                                own.wanted,
+                                vm.failsOver,
+                                !vm.failsOver
+                                        || memory.checkpoints.age(own)
+                                                != CheckpointRecovery.Age.UNKNOWN)
                         : null;
-        return FolderPlan.next(name, state, vm.id, folder);
+        return FolderPlan.next(name, state, vm.id, folder, damage(memory, vm));
+    }
+
+    private @Nullable Damage damage(Memory memory, SimVm vm) {
+        if (!(host.folder(vm.id) instanceof SimHost.Folder folder)) {
+            return Damage.MISSING;
+        }
+        if (vm.failsOver && memory.checkpoints.age(folder) == CheckpointRecovery.Age.OUTDATED) {
+            return Damage.OUTDATED;
+        }
+        return vm.failsOver && host.readOnly ? Damage.DISK : null;
     }
 
     private void follow(Memory memory, SimVm vm) {
         ClusterState state = latest();
-        FolderPlan.Action action = plan(vm, state);
+        FolderPlan.Action action = plan(memory, vm, state);
         SimHost.Folder folder = host.folder(vm.id);
         boolean wanted = folder != null && folder.wanted;
         SimVm.Runner holder = vm.lockHolder();
@@ -343,12 +409,13 @@ final class SimNode implements ClusterStore {
                 vm.id,
                 () -> {
                     if (host.folder(vm.id) == folder) {
-                        act(action, state, vm, wanted, holder);
+                        act(memory, action, state, vm, wanted, holder);
                     }
                 });
     }
 
     private void act(
+            Memory memory,
             FolderPlan.Action action,
             ClusterState state,
             SimVm vm,
@@ -365,8 +432,23 @@ final class SimNode implements ClusterStore {
             commit(new FailoverChange.DeclineFailover(vm.id, epoch, "Ceph is down"));
             return;
         }
+        if (host.readOnly && WRITING.contains(action)) {
+            if (entry.pending() != null) {
+                commit(new FailoverChange.DeclineFailover(vm.id, epoch, "the disk is read-only"));
+            }
+            return;
+        }
         switch (action) {
             case NONE -> {}
+            case VERIFY -> memory.checkpoints.verify(folder(vm));
+            case REPORT_DAMAGE -> {
+                Damage damage = damage(memory, vm);
+                world.count(String.valueOf(damage));
+                commit(
+                        damage == Damage.MISSING && world.fault == Fault.ABSENCE_IS_REMOVAL
+                                ? new VmChange.RemoveVm(vm.id, name, epoch)
+                                : new FailoverChange.ReportDamage(vm.id, epoch, damage));
+            }
             case REPORT ->
                     commit(new FailoverChange.SetWanted(vm.id, epoch, entry.reports(), wanted));
             case START -> host.start(folder(vm));
@@ -374,7 +456,12 @@ final class SimNode implements ClusterStore {
             case SET_ASIDE -> host.setAside(folder(vm));
             case DISCARD -> throw new AssertionError("a simulated restore is atomic");
             case DECLINE -> commit(new FailoverChange.DeclineFailover(vm.id, epoch, null));
-            case RESTORE -> host.create(vm, place);
+            case RESTORE -> {
+                SimCheckpoints.Copy copy = memory.checkpoints.fence(vm, epoch);
+                SimHost.Folder restored = host.create(vm, place);
+                restored.data = copy.data();
+                restored.lineage = copy.lineage();
+            }
             case ADOPT -> {
                 folder(vm).end();
                 folder(vm).place = place;

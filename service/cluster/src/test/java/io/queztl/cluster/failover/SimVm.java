@@ -1,10 +1,13 @@
 package io.queztl.cluster.failover;
 
+import io.queztl.cluster.state.Damage;
 import io.queztl.cluster.state.Failovers;
 import io.queztl.cluster.state.VmRecord;
+import io.queztl.store.cluster.Lease;
 import io.queztl.store.cluster.LeaseCheck;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.Objects;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
@@ -35,6 +38,15 @@ final class SimVm {
     final String id;
     final List<Runner> runners = new ArrayList<>();
 
+    /** Without --ha it has a restart policy, and its processes need no lease. */
+    final boolean failsOver;
+
+    final Lease endlessLease;
+    final SimData empty = new SimData();
+
+    /** What any node has set aside. */
+    final List<SimData> aside = new ArrayList<>();
+
     private final SimWorld world;
     private final boolean shared;
     private @Nullable Runner lock;
@@ -49,7 +61,9 @@ final class SimVm {
     /**
      * @param shared whether its disk is on Ceph
      */
-    SimVm(SimWorld world, String id, boolean shared) {
+    SimVm(SimWorld world, String id, boolean shared, boolean failsOver) {
+        this.failsOver = failsOver;
+        endlessLease = new Lease(0, Long.MAX_VALUE, Map.of(id, new Lease.Grant(0, true)));
         this.world = world;
         this.id = id;
         this.shared = shared;
@@ -131,7 +145,13 @@ final class SimVm {
     void startOrStop() {
         SimHost host = owner().host;
         SimHost.Folder folder = host.folder(id);
-        if (commanded || folder == null || !folder.isIdle() || !host.shows(id, folder.wanted)) {
+        if (commanded
+                || !failsOver
+                || host.readOnly
+                || folder == null
+                || !owner().isSound(folder)
+                || !folder.isIdle()
+                || !host.shows(id, folder.wanted)) {
             return;
         }
         commanded = true;
@@ -141,6 +161,13 @@ final class SimVm {
             folder.end();
         }
         awaitRecord(host, folder.wanted, world.now + 15 * SimWorld.SECOND);
+    }
+
+    /**
+     * A folder from before a stop may undo it, if no holder that answers has a later checkpoint.
+     */
+    void forgetStop() {
+        stopped = false;
     }
 
     private void awaitRecord(SimHost host, boolean wanted, long end) {
@@ -157,8 +184,18 @@ final class SimVm {
     boolean isAtRest() {
         Failovers.Entry entry = world.state.failovers().entry(id);
         SimHost.Folder own = owner().host.folder(id);
+        if (!failsOver) {
+            // Nothing can replace a lost folder, but the record must stay and say so.
+            return record().migration() == null
+                    && world.state.failovers().damage(record())
+                            == (own == null ? Damage.MISSING : null)
+                    && world.nodes.values().stream()
+                            .allMatch(node -> node == owner() || node.host.folder(id) == null)
+                    && runners.size() == (own == null || !own.wanted ? 0 : 1);
+        }
         return entry.pending() == null
                 && entry.obstacle() == null
+                && world.state.failovers().damage(record()) == null
                 && record().migration() == null
                 && own != null
                 && own.isIdle()

@@ -1,5 +1,6 @@
 package io.queztl.cluster.failover;
 
+import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.queztl.api.cluster.NodeAddress;
@@ -12,8 +13,11 @@ import io.queztl.cluster.state.CheckpointHolders;
 import io.queztl.cluster.state.ClusterState;
 import io.queztl.cluster.state.FailoverChange;
 import io.queztl.cluster.state.Member;
+import io.queztl.cluster.state.MemberChange;
+import io.queztl.cluster.state.SettingChange;
 import io.queztl.cluster.state.VmChange;
 import io.queztl.cluster.state.VmRecord;
+import io.queztl.store.checkpoint.Lineage;
 import io.queztl.store.vm.Place;
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -73,6 +77,10 @@ final class SimWorld {
     private final List<SimNode> voters = new ArrayList<>();
     private final Set<List<SimNode>> cuts = new HashSet<>();
     private final int slowPercent;
+
+    /** Whether disks fail, and all nodes lose power, in this history. */
+    private final boolean disasters;
+
     private long order;
     private long term;
     private @Nullable SimNode leader;
@@ -81,16 +89,21 @@ final class SimWorld {
         random = new Random(new SplittableRandom(seed).nextLong());
         this.fault = fault;
         slowPercent = List.of(0, 1, 5, 20).get(random.nextInt(4));
+        disasters = random.nextInt(3) > 0;
         int size = random.nextInt(3, 6);
         for (int i = 0; i < size; i++) {
             String name = "n" + i;
             state = state.withMember(name, new Member(name, new NodeAddress(name, 1), name, false));
+            state = new MemberChange.SetVersion(name, ClusterState.VERSION).apply(state);
             nodes.put(name, new SimNode(this, name));
         }
         voters.addAll(List.copyOf(nodes.values()).subList(0, RaftStore.votersAmong(size)));
         for (int i = random.nextInt(1, 4); i > 0; i--) {
-            add(new SimVm(this, "vm" + i, random.nextBoolean()), anyNode());
+            add(new SimVm(this, "vm" + i, random.nextBoolean(), true), anyNode());
         }
+        add(new SimVm(this, "plain", random.nextBoolean(), false), anyNode());
+        state = new SettingChange.Configure("cold-start-wait", "20").apply(state);
+        nodes.values().forEach(node -> node.host.backUp(state));
     }
 
     private void add(SimVm vm, SimNode node) {
@@ -98,11 +111,21 @@ final class SimWorld {
         apply(
                 new VmChange.AddVm(
                         new VmRecord(vm.id, vm.id, node.name, 0, 1, 1 << 30, "", null)
-                                .withPlacement(PlacementSpec.DEFAULT.withHa(PlacementSpec.Ha.ON))));
+                                .withPlacement(
+                                        PlacementSpec.DEFAULT.withHa(
+                                                vm.failsOver
+                                                        ? PlacementSpec.Ha.ON
+                                                        : PlacementSpec.Ha.OFF))));
         CheckpointHolders.Holders all =
                 new CheckpointHolders.Holders(List.copyOf(nodes.keySet()), List.of());
         apply(new CheckpointChange.SetHolders(vm.id, node.name, 0, all));
         node.host.create(vm, Place.FIRST).wanted = true;
+        if (vm.failsOver) {
+            nodes.values()
+                    .forEach(each ->
+                            each.host.copies.put(
+                                    vm.id, new SimCheckpoints.Copy(vm.empty, Lineage.NONE, 0)));
+        }
     }
 
     /** Runs the history; an {@link AssertionError} says which promise it has broken. */
@@ -188,6 +211,7 @@ final class SimWorld {
 
     // ---- the network and Raft
 
+    /** Returns whether one node can connect to another, which says nothing of the other way. */
     boolean linked(SimNode one, SimNode other) {
         return cuts.isEmpty() || !cuts.contains(List.of(one, other));
     }
@@ -195,6 +219,14 @@ final class SimWorld {
     /** Returns whether one daemon would get an answer from another now. */
     boolean answers(SimNode from, SimNode to) {
         return to.isAwake() && linked(from, to);
+    }
+
+    /** Returns a node through which one reaches another; null if there is none. */
+    @Nullable SimNode relay(SimNode from, SimNode to) {
+        return nodes.values().stream()
+                .filter(via -> via != from && via != to && answers(from, via) && linked(via, to))
+                .findFirst()
+                .orElse(null);
     }
 
     List<SimNode> voters() {
@@ -238,13 +270,22 @@ final class SimWorld {
     boolean reachesLeader(SimNode node) {
         return leader != null
                 && leader.leaderTerm == term
-                && linked(node, leader)
+                && (linked(node, leader) || relay(node, leader) != null)
                 && hasMajority(leader);
     }
 
     ClusterState apply(Change change) {
         state = change.apply(state).at(state.index() + 1);
         count(change.getClass().getSimpleName());
+        if (state.vms().size() < vms.size()) {
+            throw new AssertionError(
+                    "a last copy may be deleted, since a record was dropped without a user's command: "
+                            + change);
+        }
+        if (change instanceof FailoverChange.ExplainFailover explain
+                && String.valueOf(explain.obstacle()).contains("may still be booting")) {
+            count("waited for a late node");
+        }
         // Trouble is most telling right after a step of a failover.
         if (change instanceof FailoverChange.RevokeLeases revoke && mishap(40)) {
             SimNode holder = node(Objects.requireNonNull(state.vms().get(revoke.vm())).node());
@@ -263,8 +304,10 @@ final class SimWorld {
         }
         after(between(200 * MILLI, 9 * SECOND), this::disturb);
         SimVm vm = vms.get(random.nextInt(vms.size()));
-        int choice = random.nextInt(10);
-        if (choice < 3) {
+        int choice = random.nextInt(disasters ? 15 : 10);
+        if (choice >= 10) {
+            disaster(random.nextBoolean() ? vm.owner() : anyNode());
+        } else if (choice < 3) {
             SimNode target = anyNode();
             if (random.nextBoolean()) {
                 SimNode victim = random.nextBoolean() ? target : vm.owner();
@@ -276,6 +319,42 @@ final class SimWorld {
         } else {
             strike(choice < 7 ? vm.owner() : choice == 7 && leader != null ? leader : anyNode());
         }
+    }
+
+    /** A disk that fails in the middle of a migration is not simulated. */
+    private void disaster(SimNode node) {
+        long duration = between(SECOND, 25 * SECOND);
+        boolean migrating =
+                vms.stream()
+                        .map(SimVm::record)
+                        .anyMatch(vm -> vm.migration() != null && vm.isAt(node.name));
+        int choice = random.nextInt(7);
+        if (choice < 2) {
+            node.host.backUp(node.current());
+        } else if (choice == 2 || migrating) {
+            nodes.values().forEach(each -> each.crash(between(SECOND, 15 * SECOND)));
+            count("cold start");
+        } else if (choice < 5) {
+            node.crash(duration / 3);
+            node.learn(node.host.restore());
+        } else if (choice == 5) {
+            node.crash(duration / 3);
+            node.host.unmount();
+            after(duration, node.host::mount);
+        } else {
+            node.host.failDisk();
+            after(duration, () -> node.host.readOnly = false);
+        }
+    }
+
+    /** Lets one link fail for long, in a cluster without other trouble. */
+    void runWithABrokenLink() throws Exception {
+        healed = true;
+        nodes.values().forEach(SimNode::startDaemon);
+        every(TICK, this::tick);
+        runUntil(20 * SECOND);
+        cut(vms.getFirst().owner(), requireNonNull(leader), 60 * SECOND);
+        runUntil(90 * SECOND);
     }
 
     /** Many outages end just when the leader loses patience. */
@@ -301,7 +380,10 @@ final class SimWorld {
 
     private void cut(SimNode one, SimNode other, long duration) {
         if (one != other) {
-            List<List<SimNode>> ways = List.of(List.of(one, other), List.of(other, one));
+            List<List<SimNode>> both = List.of(List.of(one, other), List.of(other, one));
+            List<List<SimNode>> ways =
+                    random.nextInt(3) > 0 ? both : List.of(both.get(random.nextInt(2)));
+            count(ways.size() == 1 ? "cut one way" : "cut");
             cuts.addAll(ways);
             after(duration, () -> ways.forEach(cuts::remove));
         }

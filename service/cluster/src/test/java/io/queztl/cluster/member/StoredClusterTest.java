@@ -51,6 +51,11 @@ class StoredClusterTest extends NodesFixture {
                                 PlacementSpec.class));
     }
 
+    @Test
+    void folderOfVersion3_hasItsBoundOnTheLoss() throws Exception {
+        assertThat(open(node(), 3).settings().get(Setting.FAILOVER_MAX_LOSS)).isEqualTo("90");
+    }
+
     /** Starts a node on a stored folder, checks what all versions have, and returns the state. */
     private ClusterState open(TestNode a, int version) throws Exception {
         Path data = DataFolder.createPrivate(DataFolder.of(a.home));

@@ -5,11 +5,18 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.queztl.api.VmDefinition;
 import io.queztl.api.VmUpdate;
+import io.queztl.api.spec.PlacementSpec;
+import io.queztl.base.ErrorCode;
+import io.queztl.base.files.CacheFolder;
+import io.queztl.cluster.member.Creations;
+import io.queztl.cluster.state.Damage;
+import io.queztl.cluster.state.FailoverChange;
 import io.queztl.cluster.state.MigrationChange;
 import io.queztl.cluster.state.TestRecords;
 import io.queztl.cluster.state.VmChange;
 import io.queztl.cluster.state.VmRecord;
 import io.queztl.store.vm.StoredDefinition;
+import io.queztl.store.vm.StoredVm;
 import io.queztl.store.vm.VmStore;
 import java.nio.file.Files;
 import java.util.concurrent.Future;
@@ -68,7 +75,9 @@ class RecordKeeperTest extends ViewFixture {
     @Test
     void recordsThatAKilledDaemonLeft_freeTheirNames() throws Exception {
         String unnamed = VmStore.newId();
-        store.commit(new VmChange.AddVm(TestRecords.vm(VmStore.newId(), "early", "a")));
+        String unborn = VmStore.newId();
+        new Creations(a.local.home()).begin(unborn);
+        store.commit(new VmChange.AddVm(TestRecords.vm(unborn, "early", "a")));
         store.commit(new VmChange.AddVm(TestRecords.vm(unnamed, "late", "a")));
         StoredDefinition.create(a.local.home(), unnamed, vm(null), _ -> {});
 
@@ -77,6 +86,46 @@ class RecordKeeperTest extends ViewFixture {
 
         assertThat(records())
                 .containsExactlyInAnyOrder("early@b", "late@b", unnamed.substring(0, 12) + "@a");
+    }
+
+    @Test
+    void missingFolder_keepsItsRecord_untilAUserRemovesTheVm() throws Exception {
+        String lost = a.command().create(vm("lost").withNode("a")).key();
+        a.command().create(vm("removed").withNode("a"));
+        CacheFolder.delete(a.local.store().path(lost));
+        a.local.remove("removed", false);
+
+        a.reconcile();
+
+        assertThat(records()).containsExactly("lost@a");
+        assertThat(a.local.store().removals().list()).isEmpty();
+        assertThat(new Creations(a.local.home()).list()).isEmpty();
+
+        store.commit(new FailoverChange.ReportDamage(lost, 0, Damage.MISSING));
+        assertThat(b.command().list(true).getFirst().reason()).contains("on node 'a' is missing");
+        assertFails(ErrorCode.UNAVAILABLE, "is missing", () -> b.command().start("lost", _ -> {}));
+        b.command().remove(b.command().resolve("lost").key(), false);
+        assertThat(records()).isEmpty();
+    }
+
+    @Test
+    void newcomerWithHa_getsARecord() throws Exception {
+        VmDefinition ha = vm(null).withPlacement(PlacementSpec.DEFAULT.withHa(PlacementSpec.Ha.ON));
+        StoredVm vm =
+                a.local
+                        .store()
+                        .name(
+                                StoredDefinition.create(
+                                        a.local.home(), VmStore.newId(), ha, _ -> {}),
+                                "db");
+        a.reconcile();
+        assertThat(records()).isEmpty();
+
+        vm.newcomer(true);
+        a.reconcile();
+
+        assertThat(records()).containsExactly("db@a");
+        assertThat(vm.isNewcomer()).isFalse();
     }
 
     @Test

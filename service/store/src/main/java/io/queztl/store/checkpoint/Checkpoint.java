@@ -7,6 +7,8 @@ import io.queztl.images.disk.UnlockedImage;
 import io.queztl.store.transfer.Content;
 import io.queztl.store.vm.VmMetadata;
 import java.time.Instant;
+import java.util.Collection;
+import java.util.Collections;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
@@ -17,11 +19,12 @@ import org.jspecify.annotations.Nullable;
  *
  * @param name the VM's
  * @param epoch of the VM, when the checkpoint was taken
- * @param sequence orders the checkpoints of an epoch
+ * @param sequence identifies it, and orders the checkpoints that have the same lineage, or none
  * @param taken it has all that the guest had written by then
  * @param spec the VM's description; paths in the VM's folder are relative
  * @param needsImage whether its boot needs the image of the image store
  * @param contents the unchanging files, by their paths in the folder
+ * @param lineage null if it has passed through a Queztl that does not know lineages
  */
 public record Checkpoint(
         String name,
@@ -32,10 +35,8 @@ public record Checkpoint(
         String spec,
         boolean needsImage,
         Map<String, Content> contents,
-        List<Part> parts) {
-    /** Puts older checkpoints first. */
-    public static final Comparator<Checkpoint> ORDER =
-            Comparator.comparingLong(Checkpoint::epoch).thenComparingLong(Checkpoint::sequence);
+        List<Part> parts,
+        @Nullable Lineage lineage) {
 
     /** What a part is restored as. */
     public enum Kind {
@@ -94,15 +95,46 @@ public record Checkpoint(
         }
     }
 
+    /** Returns the newest of one or more checkpoints of a VM. */
+    public static Checkpoint newest(Collection<Checkpoint> all) {
+        boolean counted = all.stream().allMatch(each -> each.lineage != null);
+        return Collections.max(
+                all,
+                Comparator.comparingLong(Checkpoint::epoch)
+                        .thenComparingLong(
+                                each -> counted && each.lineage != null ? each.lineage.number() : 0)
+                        .thenComparingLong(Checkpoint::sequence));
+    }
+
     /** Returns the part for a target; null if there is none, or it has another backing file. */
     public @Nullable Part part(Target target) {
         return parts.stream().filter(part -> part.target().equals(target)).findAny().orElse(null);
     }
 
+    /** Returns false if the VM has no local disk. */
+    public boolean hasDiskData() {
+        return parts.stream().anyMatch(part -> part.target().kind() != Kind.FILE);
+    }
+
     /** Returns a copy with the description that another node needs. */
     public Checkpoint withSpec(String other) {
         return new Checkpoint(
-                name, epoch, sequence, taken, metadata, other, needsImage, contents, parts);
+                name,
+                epoch,
+                sequence,
+                taken,
+                metadata,
+                other,
+                needsImage,
+                contents,
+                parts,
+                lineage);
+    }
+
+    /** Returns a copy with another lineage. */
+    public Checkpoint withLineage(@Nullable Lineage other) {
+        return new Checkpoint(
+                name, epoch, sequence, taken, metadata, spec, needsImage, contents, parts, other);
     }
 
     /** Returns whether another checkpoint restores the same VM, whenever it was taken. */

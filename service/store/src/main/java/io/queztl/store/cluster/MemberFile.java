@@ -39,6 +39,11 @@ public record MemberFile(
         return Files.exists(folder(home).resolve(FILE));
     }
 
+    /** Returns the path of a node's file. */
+    public static Path path(Home home) {
+        return folder(home).resolve(FILE);
+    }
+
     /**
      * Returns a node's membership, or null if it has none.
      *

@@ -7,6 +7,7 @@ import io.queztl.api.spec.VolumePaths;
 import io.queztl.base.CommandException;
 import io.queztl.base.DebugLog;
 import io.queztl.base.ErrorCode;
+import io.queztl.base.files.CacheFolder;
 import io.queztl.base.files.DataFolder;
 import io.queztl.base.files.Home;
 import io.queztl.base.files.WorkFolder;
@@ -31,8 +32,8 @@ import org.jspecify.annotations.Nullable;
  */
 public final class AsideStore {
     private static final String RECORD = "aside.json";
-    private static final String VM = "vm";
-    private static final String VOLUMES = "volumes";
+    static final String VM = "vm";
+    static final String VOLUMES = "volumes";
     private static final Pattern ID = Pattern.compile("[0-9a-f]{12}-[0-9]{1,9}");
 
     private final Home home;
@@ -61,6 +62,11 @@ public final class AsideStore {
                             origin == null ? "it is outdated" : origin.reason());
         }
 
+        /** Returns the folders of its volumes. */
+        List<Path> volumes() throws IOException {
+            return children(folder.resolve(VOLUMES)).stream().filter(Files::isDirectory).toList();
+        }
+
         /** Returns its disk images, and the folders of its other volumes. */
         public List<Path> disks() throws IOException {
             List<Path> disks = new ArrayList<>();
@@ -71,7 +77,7 @@ public final class AsideStore {
                         .forEach(disks::add);
             }
             disks.addAll(children(vm.resolve("attached")));
-            for (Path volume : children(folder.resolve(VOLUMES))) {
+            for (Path volume : volumes()) {
                 Path data = volume.resolve(VolumePaths.DATA);
                 disks.add(
                         Files.exists(data.resolve(VolumePaths.DISK))
@@ -101,7 +107,7 @@ public final class AsideStore {
      */
     public Copy put(StoredVm vm, String reason, List<String> volumes) throws IOException {
         try (VmLock _ = VmLock.takeAnywhere(vm)) {
-            Path folder = freeFolder(vm);
+            Path folder = freeFolder(vm.id());
             Origin origin =
                     new Origin(vm.id(), vm.title(), vm.place().epoch(), Instant.now(), reason);
             VmFile.write(folder.resolve(RECORD), origin);
@@ -115,10 +121,47 @@ public final class AsideStore {
         }
     }
 
-    private Path freeFolder(StoredVm vm) throws IOException {
+    /** Adds the files of a copy that is being created. */
+    @FunctionalInterface
+    public interface Filling {
+        /** Adds them; {@code volumes} is a store for the copy's own volumes. */
+        void fill(StoredVm draft, VolumeStore volumes) throws IOException;
+    }
+
+    /** Creates a copy from something other than a folder, in one step. */
+    public Copy create(Origin origin, VmMetadata metadata, String description, Filling filling)
+            throws IOException {
+        Path work = WorkFolder.make(DataFolder.createPrivate(root), ".new-");
+        try {
+            Path part = Files.createDirectory(work.resolve("copy"));
+            StoredVm draft =
+                    new StoredVm(
+                            origin.vm(), origin.name(), Files.createDirectory(part.resolve(VM)));
+            VmFile.write(part.resolve(RECORD), origin);
+            VmFile.write(draft.folder().resolve(StoredVm.METADATA), metadata);
+            DurableFiles.write(draft.description(), description + "\n");
+            filling.fill(draft, VolumeStore.at(part.resolve(VOLUMES)));
+            for (int i = 1; ; i++) {
+                Path folder = root.resolve(origin.vm().substring(0, 12) + "-" + i);
+                if (!Files.exists(folder)) {
+                    DurableFiles.publish(part, folder);
+                    VmStore.of(home)
+                            .journal()
+                            .note(
+                                    "set-aside",
+                                    new StoredVm(origin.vm(), origin.name(), folder.resolve(VM)));
+                    return read(folder);
+                }
+            }
+        } finally {
+            CacheFolder.delete(work);
+        }
+    }
+
+    private Path freeFolder(String vm) throws IOException {
         DataFolder.createPrivate(root);
         for (int i = 1; ; i++) {
-            Path folder = root.resolve(vm.id().substring(0, 12) + "-" + i);
+            Path folder = root.resolve(vm.substring(0, 12) + "-" + i);
             if (!Files.exists(folder.resolve(VM))) {
                 return DurableFiles.createFolders(folder);
             }

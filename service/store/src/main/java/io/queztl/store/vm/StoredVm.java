@@ -3,6 +3,7 @@ package io.queztl.store.vm;
 import io.queztl.api.spec.Restart;
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
+import io.queztl.linux.DurableFiles;
 import java.io.IOException;
 import java.nio.file.FileSystemException;
 import java.nio.file.Files;
@@ -29,6 +30,8 @@ public record StoredVm(String id, @Nullable String name, Path folder) {
     static final String RUN = "run.json";
     static final String HEALTH = "health.json";
     static final String PLACE = "place.json";
+
+    private static final String NEWCOMER = ".newcomer";
 
     /** How many digits of the id are shown. */
     private static final int SHORT = 12;
@@ -183,6 +186,22 @@ public record StoredVm(String id, @Nullable String name, Path folder) {
     public CommandException migrated() {
         return new CommandException(
                 ErrorCode.NOT_FOUND, "VM '%s' has migrated to another node.".formatted(title()));
+    }
+
+    /**
+     * Returns whether it has come from outside the node's cluster, and waits for a record there.
+     */
+    public boolean isNewcomer() {
+        return has(NEWCOMER);
+    }
+
+    /** Durably sets what {@link #isNewcomer} returns. */
+    public void newcomer(boolean waiting) throws IOException {
+        if (waiting) {
+            DurableFiles.write(folder.resolve(NEWCOMER), "");
+        } else {
+            DurableFiles.delete(folder.resolve(NEWCOMER));
+        }
     }
 
     /** Returns whether a process holds its {@link VmLock}. */

@@ -75,6 +75,11 @@ public final class VmStore {
         return new VmJournal(root);
     }
 
+    /** Returns the marks that {@link #remove} leaves on a member of a cluster. */
+    public Removals removals() {
+        return new Removals(root);
+    }
+
     /** Returns a folder for logs that belong to no stored VM. */
     public Path logs() {
         try {
@@ -136,6 +141,7 @@ public final class VmStore {
                 DurableFiles.write(part.resolve(StoredVm.DESCRIPTION), description + "\n");
                 VmFile.write(part.resolve(StoredVm.METADATA), metadata);
                 filling.fill(new StoredVm(id, null, part));
+                removals().forget(id);
                 DurableFiles.publish(part, target);
             } finally {
                 CacheFolder.delete(folder);
@@ -496,7 +502,12 @@ public final class VmStore {
 
         try (VmLock _ = VmLock.take(vm)) {
             Map<String, Object> attributes = VmJournal.attributes(vm);
-            delete(vm);
+            if (removals().areNeeded()) {
+                removals().replace(vm);
+                deleteNames(vm);
+            } else {
+                delete(vm);
+            }
             journal().note("remove", vm, null, attributes);
         } catch (IOException e) {
             throw failed("cannot delete VM '%s'".formatted(vm.title()), e);

@@ -53,6 +53,11 @@ public final class VolumeStore {
         return new VolumeStore(VolumePaths.root(home));
     }
 
+    /** A store in another folder, whose volumes no VM can use. */
+    public static VolumeStore at(Path root) {
+        return new VolumeStore(root);
+    }
+
     /**
      * Whether a folder belongs to a volume. A new volume is filled with the guest's files at its
      * mount point.

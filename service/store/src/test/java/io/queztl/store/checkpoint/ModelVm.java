@@ -113,7 +113,16 @@ final class ModelVm {
         VmMetadata metadata =
                 new VmMetadata(Instant.EPOCH, Path.of("/"), Restart.NO, true, Map.of());
         return new Checkpoint(
-                "vm", epoch, ++sequence, Instant.EPOCH, metadata, "{}", false, Map.of(), parts);
+                "vm",
+                epoch,
+                ++sequence,
+                Instant.EPOCH,
+                metadata,
+                "{}",
+                false,
+                Map.of(),
+                parts,
+                null);
     }
 
     /** Sends a checkpoint as a daemon does. */

@@ -3,6 +3,8 @@ package io.queztl.e2e.cluster;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.queztl.base.ErrorCode;
+import io.queztl.base.files.CacheFolder;
+import io.queztl.base.files.DataFolder;
 import io.queztl.e2e.daemon.Api;
 import io.queztl.e2e.support.Journey;
 import io.queztl.e2e.support.OwnFolders;
@@ -107,6 +109,100 @@ class FailoverTest {
         awaitEcho(port);
         assertThat(cluster.on(3).done("cluster", "aside", "ls"))
                 .containsPattern("db .*failed over to node 'node" + node);
+    }
+
+    @Test
+    void folderFromABackup_givesWayToTheCheckpoint_andBecomesAVmOfItsOwn(@TempDir Path backup)
+            throws Exception {
+        cluster.run("shop", 3);
+        cluster.shell(3, "shop", "echo yesterday >/mark; busybox sync");
+        cluster.awaitCheckpoint(3, "shop");
+        Path folder = Objects.requireNonNull(cluster.stored(3, "shop")).folder();
+        Tool.run("cp", "-a", folder + "/root.qcow2", folder + "/lineage.json", backup.toString());
+        cluster.shell(3, "shop", "echo today >/mark; busybox sync");
+        cluster.awaitCheckpoint(3, "shop");
+        cluster.on(1).refused(CONFLICT, "loses nothing", "cluster", "failover", "shop");
+
+        cluster.kill(3);
+        Tool.run("cp", "-a", backup + "/.", folder.toString());
+        cluster.on(3).done("cluster", "status");
+
+        int node = cluster.awaitRunning("shop", 1, 2);
+        assertThat(cluster.shell(node, "shop", "busybox cat /mark")).isEqualTo("today\n");
+        cluster.awaitAside(3, "shop");
+        cluster.on(3).refused(CONFLICT, "--name", "cluster", "aside", "restore", "shop");
+        cluster.on(3).done("cluster", "aside", "restore", "shop", "--name", "old");
+        cluster.on(3).done("start", "old");
+        assertThat(cluster.shell(3, "old", "busybox cat /mark")).isEqualTo("yesterday\n");
+    }
+
+    @Test
+    @LongTest
+    void missingFolder_isRestored_andALossAboveTheBoundWaitsForAnOrder() throws Exception {
+        cluster.run("safe", 3);
+        cluster.shell(3, "safe", "echo kept >/mark; busybox sync");
+        cluster.on(3).done("stop", "--force", "safe");
+        cluster.awaitCheckpoint(3, "safe");
+        CacheFolder.delete(Objects.requireNonNull(cluster.stored(3, "safe")).folder());
+        awaitScheduling("safe", "failed over from node3");
+        cluster.on(1).done("start", "safe");
+        int node = cluster.awaitRunning("safe", 1, 2);
+        assertThat(cluster.shell(node, "safe", "busybox cat /mark")).isEqualTo("kept\n");
+
+        cluster.on(1).done("migrate", "safe", "node3");
+        cluster.on(1).done("cluster", "config", "failover-max-loss", "0");
+        try {
+            cluster.awaitCheckpoint(3, "safe");
+            cluster.kill(3);
+            awaitScheduling("safe", "accepts the loss");
+            cluster.on(1).done("cluster", "failover", "safe");
+            node = cluster.awaitRunning("safe", 1, 2);
+            assertThat(cluster.shell(node, "safe", "busybox cat /mark")).isEqualTo("kept\n");
+        } finally {
+            cluster.on(1).done("cluster", "config", "failover-max-loss", "unlimited");
+        }
+        cluster.heal();
+        cluster.awaitAside(3, "safe");
+    }
+
+    @Test
+    @LongTest
+    void restoredNode_doesNotRestartAVmThatHasMigrated(@TempDir Path backup) throws Exception {
+        String image = CountingVm.storeImage(cluster.nodes.home(3));
+        cluster.on(3)
+                .done(
+                        "run",
+                        "-d",
+                        "--restart=always",
+                        "--node=node3",
+                        "--name=once",
+                        "-m",
+                        "128M",
+                        image,
+                        "busybox",
+                        "sleep",
+                        "9999");
+        StoredVm vm = Objects.requireNonNull(cluster.stored(3, "once"));
+        long runs = Objects.requireNonNull(vm.run()).number();
+        Path data = DataFolder.of(cluster.nodes.home(3));
+        cluster.freeze(3);
+        Tool.run("cp", "-a", data + "/vms", data + "/cluster", backup.toString());
+        cluster.thaw(3);
+        cluster.on(3).done("migrate", "once", "node1");
+
+        cluster.kill(3);
+        List.of("vms", "cluster").forEach(name -> CacheFolder.delete(data.resolve(name)));
+        Tool.run("cp", "-a", backup + "/vms", backup + "/cluster", data.toString());
+        cluster.heal();
+
+        cluster.awaitAside(3, "once");
+        Path folder = AsideStore.of(cluster.nodes.home(3)).get("once").folder().resolve("vm");
+        assertThat(Objects.requireNonNull(new StoredVm(vm.id(), null, folder).run()).number())
+                .isEqualTo(runs);
+        assertThat(cluster.info(3, "once").node()).isEqualTo("node1");
+        cluster.nodes.await(
+                "three voters",
+                () -> !cluster.on(1).done("cluster", "status").contains("listener"));
     }
 
     @Test

@@ -2,11 +2,13 @@ package io.queztl.e2e.cluster;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.queztl.base.files.CacheFolder;
 import io.queztl.e2e.support.Tool;
 import io.queztl.images.disk.Images;
 import io.queztl.testkit.LongTest;
 import io.queztl.testkit.TestCeph;
 import java.nio.file.Path;
+import java.util.Objects;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -37,6 +39,54 @@ class SharedDiskFailoverTest {
             cluster.on(last).done("cluster", "recover");
             cluster.awaitRunning("db", last);
             assertThat(read(cluster, last)).isEqualTo("first\nsecond\nfirst\nsecond\n");
+        }
+    }
+
+    @Test
+    void missingFolder_keepsItsRootDisk_fromWhichAnOrderRebuildsTheVm(@TempDir Path folder)
+            throws Exception {
+        try (TestCeph ceph = TestCeph.start(folder.resolve("ceph"));
+                FailingCluster cluster = new FailingCluster(ceph.environment())) {
+            cluster.on(1).done("cluster", "config", "storage", "rbd:" + TestCeph.POOL);
+            String image = CountingVm.storeImage(cluster.nodes.home(3));
+            cluster.on(3)
+                    .done(
+                            "run",
+                            "-d",
+                            "--node=node3",
+                            "--name=db",
+                            "-m",
+                            "128M",
+                            image,
+                            "busybox",
+                            "sleep",
+                            "9999");
+            cluster.shell(3, "db", "echo first >/log; busybox sync");
+            Path vm = Objects.requireNonNull(cluster.stored(3, "db")).folder();
+
+            cluster.kill(3);
+            CacheFolder.delete(vm);
+            cluster.heal();
+
+            cluster.nodes.await(
+                    "the report", () -> cluster.on(1).done("inspect", "db").contains("is missing"));
+            cluster.on(1).done("cluster", "failover", "db");
+            cluster.on(1).done("start", "db");
+            int second = cluster.awaitRunning("db", 1, 2, 3);
+            cluster.shell(second, "db", "echo second >>/log; busybox sync");
+
+            // A node that only hangs still has the lock of the disk.
+            cluster.freeze(second);
+            int other = second % 3 + 1;
+            cluster.nodes.await(
+                    "the silence",
+                    () -> cluster.on(other).done("cluster", "status").contains("unreachable"));
+            cluster.on(other).done("cluster", "failover", "db");
+            cluster.on(other).done("start", "db");
+            cluster.thaw(second);
+            cluster.awaitAside(second, "db");
+            assertThat(cluster.shell(second, "db", "busybox cat /log"))
+                    .isEqualTo("first\nsecond\n");
         }
     }
 

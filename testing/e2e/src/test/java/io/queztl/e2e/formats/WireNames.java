@@ -3,6 +3,7 @@ package io.queztl.e2e.formats;
 import io.queztl.api.LaunchJson;
 import io.queztl.api.Node;
 import io.queztl.api.VmDefinition;
+import io.queztl.api.cluster.FailoverService;
 import io.queztl.api.cluster.GpuLending;
 import io.queztl.api.cluster.Invitations;
 import io.queztl.api.cluster.NodeLending;
@@ -28,6 +29,7 @@ import io.queztl.docker.cluster.Engine;
 import io.queztl.node.serve.PeerService;
 import io.queztl.runner.migration.RunSetup;
 import io.queztl.store.checkpoint.CheckpointStatus;
+import io.queztl.store.checkpoint.Lineage;
 import io.queztl.store.network.NetworkPlan;
 import io.queztl.store.snapshot.RestoredState;
 import io.queztl.store.vm.AsideStore;
@@ -67,6 +69,7 @@ final class WireNames {
                     CheckpointPeer.class,
                     ContentPeer.class,
                     Engine.class,
+                    FailoverService.class,
                     GpuLending.class,
                     GroupPeer.class,
                     Heartbeat.HeartbeatService.class,
@@ -92,15 +95,26 @@ final class WireNames {
     /** The records that are stored as small JSON files, by their files' names. */
     static final Map<String, Class<? extends Record>> FILES =
             Map.of(
-                    "aside.json", AsideStore.Origin.class,
-                    "belongings.json", Belongings.class,
-                    "checkpoint.json", CheckpointStatus.class,
-                    "cluster.state", NetworkPlan.class,
-                    "migration.json", MigrationStatus.class,
-                    "place.json", Place.class,
-                    "placement.json", PlacementSpec.class,
-                    "restarts.json", Restarts.class,
-                    "resume.json", RestoredState.Resume.class);
+                    "aside.json",
+                    AsideStore.Origin.class,
+                    "belongings.json",
+                    Belongings.class,
+                    "checkpoint.json",
+                    CheckpointStatus.class,
+                    "cluster.state",
+                    NetworkPlan.class,
+                    "lineage.json",
+                    Lineage.class,
+                    "migration.json",
+                    MigrationStatus.class,
+                    "place.json",
+                    Place.class,
+                    "placement.json",
+                    PlacementSpec.class,
+                    "restarts.json",
+                    Restarts.class,
+                    "resume.json",
+                    RestoredState.Resume.class);
 
     private final SortedSet<String> lines = new TreeSet<>();
     private final Set<Class<?>> visited = new HashSet<>();
