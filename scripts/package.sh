@@ -68,20 +68,7 @@ cp -R "$root/usr/lib/queztl/share/." "$root/usr/share/"
 rm -rf "$root/usr/lib/queztl/share"
 find "$root/usr/share/man" -type f -exec gzip -9n {} +
 ln -s ../lib/queztl/queztl "$root/usr/bin/queztl"
-cat >"$root/usr/lib/systemd/user/queztld.service" <<'UNIT'
-[Unit]
-Description=Queztl's API, web console and restarts
-
-[Service]
-ExecStart=/usr/bin/queztl daemon
-KillMode=process
-OOMPolicy=continue
-SuccessExitStatus=143
-Restart=on-failure
-
-[Install]
-WantedBy=default.target
-UNIT
+cp deploy/systemd/*.service "$root/usr/lib/systemd/user/"
 cat >"$root/DEBIAN/control" <<CONTROL
 Package: queztl
 Version: $(echo "$version" | tr - '~')

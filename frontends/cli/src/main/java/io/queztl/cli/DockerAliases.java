@@ -58,7 +58,7 @@ final class DockerAliases {
                     "push", List.of("image", "push"),
                     "tag", List.of("image", "tag"),
                     "rmi", List.of("image", "rm"),
-                    "kill", List.of("stop", "--force"),
+                    "kill", List.of("stop", "--kill"),
                     "unpause", List.of("resume"));
 
     /** Commands that only Docker's client has. */

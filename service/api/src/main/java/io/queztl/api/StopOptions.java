@@ -1,7 +1,9 @@
 package io.queztl.api;
 
 /**
- * How a VM is stopped: a request to the guest, a grace period, and then a force stop or an error.
+ * How a VM is stopped: a request to the guest, a grace period, and then a force stop or an error. A
+ * paused guest is resumed for the request. After the grace period, SIGKILL to the guest's command
+ * precedes the force stop, so that the guest can still flush its disks.
  *
  * @param request how the guest is asked to end
  * @param signal the number of the signal, for {@link Request#SIGNAL}
@@ -16,16 +18,16 @@ public record StopOptions(Request request, int signal, int graceSeconds, boolean
     /** Force stops the VM at once; data that the guest has not written to its disk is lost. */
     public static final StopOptions FORCE = within(0);
 
+    /** Kills the guest's command, as {@code docker kill} does; force stops a VM without one. */
+    public static final StopOptions KILL = signal(9, 0);
+
     /** How the guest is asked to end. */
     public enum Request {
         /** The ACPI power button. Queztl's init sends its command the stop signal. */
         POWER_BUTTON,
         /** The guest's agent shuts the guest down. */
         SHUTDOWN,
-        /**
-         * A signal to the guest's command. SIGKILL precedes the force stop, so that the guest can
-         * still flush its disks.
-         */
+        /** A signal to the guest's command. */
         SIGNAL
     }
 

@@ -274,7 +274,7 @@ public final class LocalNode implements Node {
         if (!stored.running()) {
             gate.await(stored, leased, progress);
         }
-        startIf(stored, current -> true, progress);
+        startInTurn(stored, current -> true, progress);
         if (leased) {
             WantedRecord.awaitStart(home, stored, progress);
         }
@@ -290,15 +290,17 @@ public final class LocalNode implements Node {
     }
 
     /**
-     * Starts a VM in its turn.
+     * Starts a VM in its turn, without a user's command; not while the host shuts down.
      *
      * @param due tested right before the launch, when a stop can no longer go unnoticed
      */
     public void startIf(StoredVm stored, Predicate<StoredVm> due, Consumer<String> progress)
             throws IOException, InterruptedException {
-        if (stored.running()) {
-            return;
-        }
+startInTurn(stored, current -> !HostPower.isStopping(home) && due.test(current), progress);
+}
+
+private void startInTurn(StoredVm stored, Predicate<StoredVm> due, Consumer<String> progress)
+throws IOException, InterruptedException { if (stored.running()) { return; }
         queue.start(
                 stored.id(),
                 progress,

@@ -59,7 +59,7 @@ final class VmStopper implements AutoCloseable {
 
     private enum Answer {
         ACCEPTED,
-        /** The guest cannot receive the request, for example because it is paused. */
+        /** The guest cannot receive the request, for example because GDB has paused it. */
         REFUSED,
         NONE
     }
@@ -109,7 +109,9 @@ final class VmStopper implements AutoCloseable {
         if (answer == Answer.ACCEPTED && awaitEnd(grace)) {
             return;
         }
-        if (answer != Answer.NONE && how.request() == StopOptions.Request.SIGNAL) {
+        // A guest whose command is killed still flushes its disks.
+        if (answer == Answer.ACCEPTED
+                || answer == Answer.REFUSED && how.request() == StopOptions.Request.SIGNAL) {
             answer = ask(new Operation.Signal(SIGKILL), FORCE_SECONDS);
             if (answer == Answer.ACCEPTED && awaitEnd(KILLED_SECONDS)) {
                 return;
@@ -118,10 +120,26 @@ final class VmStopper implements AutoCloseable {
         forceStop(answer == Answer.NONE ? SILENT_SECONDS : FORCE_SECONDS);
     }
 
+    /**
+     * Shuts the guest down as {@link Operation.HostShutdown} says, or else forces it off.
+     *
+     * @return false if it took an ordinary stop, which the runner records as the user's
+     */
+    boolean stopWithHost() throws InterruptedException {
+        int grace = Operation.HostShutdown.GRACE_SECONDS;
+        Answer answer = ask(new Operation.HostShutdown(), FORCE_SECONDS);
+        if (answer == Answer.REFUSED) {
+            stop(StopOptions.within(grace)); // its runner may be of an earlier version
+        } else if (answer == Answer.NONE || !awaitEnd(grace)) {
+            forceStop(answer == Answer.NONE ? SILENT_SECONDS : FORCE_SECONDS);
+        }
+        return answer != Answer.REFUSED;
+    }
+
     private void forceStop(int seconds) throws InterruptedException {
         long begun = System.nanoTime();
         if (unreachable() instanceof ProcessHandle unreachable) {
-            unreachable.destroy(); // a runner force stops its VM on SIGTERM
+            unreachable.destroy(); // without its socket, a runner force stops on SIGTERM
             resumeRunner();
         } else if (ask(new Operation.Stop(true), seconds) == Answer.REFUSED
                 && unreachable() == null) {
@@ -255,6 +273,9 @@ final class VmStopper implements AutoCloseable {
             ControlClient client = null;
             try {
                 client = catalog.connect(stored == null ? name : stored.id());
+                if (!(request instanceof Operation.Stop stop && stop.force())) {
+                    resume(client);
+                }
                 Operations.ask(client, request);
                 return;
             } catch (CommandException e) {
@@ -272,6 +293,18 @@ final class VmStopper implements AutoCloseable {
                 }
             }
             TimeUnit.MILLISECONDS.sleep(POLL_MILLIS);
+        }
+    }
+
+    /** A paused guest would neither see the request nor flush its disks. */
+    private static void resume(ControlClient client) {
+        try {
+            Operations.ask(client, new Operation.Resume());
+        } catch (CommandException e) {
+            if (client.silent()) {
+                throw e;
+            }
+            DebugLog.ended(VmStopper.class, "the resumption before a stop", e);
         }
     }
 

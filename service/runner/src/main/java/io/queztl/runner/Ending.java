@@ -12,10 +12,12 @@ import java.util.OptionalInt;
  * @param outOfMemory whether the guest's kernel killed the command for lack of memory
  * @param differs whether {@code --check} ended the VM because translated code and the interpreter
  *     disagreed
+ * @param withHost whether the VM was asked to end because its host shuts down
  */
 public record Ending(
         Outcome outcome,
         boolean commanded,
         OptionalInt status,
         boolean outOfMemory,
-        boolean differs) {}
+        boolean differs,
+        boolean withHost) {}

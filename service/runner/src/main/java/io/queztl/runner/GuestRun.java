@@ -88,6 +88,9 @@ final class GuestRun {
     /** Null unless the VM can migrate. */
     private @Nullable MigrationControl migrations;
 
+    /** Null until the control socket is served. */
+    private @Nullable RunningVm running;
+
     GuestRun(
             StartContext context,
             BuiltVm built,
@@ -246,7 +249,19 @@ final class GuestRun {
         }
     }
 
+    /** Runs when a signal ends this process. A guest in the background first shuts down. */
     private void shutDown() {
+        boolean orderly =
+                listener.isDetached()
+                        && listener.parent() == null
+                        && (incoming == null ? announced : incoming.arrived()).isDone();
+        try {
+            if (orderly && socket.name() instanceof String name) {
+                Termination.shutDownGuest(context.home(), name, vm, listener);
+            }
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+        }
         streams.close();
         vm.stop();
         if (screen != null) {
@@ -284,6 +299,7 @@ final class GuestRun {
                         lastingAgent,
                         init,
                         handedOff);
+        this.running = running;
         ResourceControl resources = new ResourceControl(running, built.config(), spec);
         if (incoming == null) {
             init.startClockSync();
@@ -413,7 +429,8 @@ final class GuestRun {
                 spec.guest().commanded(),
                 pipedStatus.isPresent() ? pipedStatus : port.status(),
                 port.isOutOfMemory(),
-                difference != null);
+                difference != null,
+                running instanceof RunningVm served && served.stopsWithHost());
     }
 
     private void warn(String message) {

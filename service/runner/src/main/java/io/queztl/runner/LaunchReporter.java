@@ -15,6 +15,9 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
+import java.time.Duration;
+import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -26,6 +29,7 @@ final class LaunchReporter implements RunListener {
     private final LaunchRequest request;
     private final LogWriter writer;
     private final EventChannel channel;
+    private final CountDownLatch over = new CountDownLatch(1);
 
     // All guarded by this.
     private Path log;
@@ -136,11 +140,18 @@ final class LaunchReporter implements RunListener {
     /** The run has ended, and has released the VM and its name. */
     synchronized void exited(int status) {
         send(commandFailure == null ? new LaunchEvent.Exited(status, false) : commandFailure);
+        over.countDown();
     }
 
     /** The run has failed, and has released the VM and its name. */
     void failed(CommandException e) {
         send(new LaunchEvent.Failed(e.code(), String.valueOf(e.getMessage())));
+        over.countDown();
+    }
+
+    @Override
+    public boolean awaitExit(Duration limit) throws InterruptedException {
+        return over.await(limit.toNanos(), TimeUnit.NANOSECONDS);
     }
 
     private synchronized void send(LaunchEvent event) {

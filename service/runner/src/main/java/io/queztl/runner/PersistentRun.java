@@ -60,10 +60,16 @@ final class PersistentRun {
             lock.migrated();
             return status;
         }
-        lock.ended(
-                status,
-                ending.outOfMemory() ? VmRun.OUT_OF_MEMORY : describe(ending.outcome()),
-                ending.commanded() && ending.status().isPresent());
+        if (ending.withHost() && !(ending.outcome() instanceof Outcome.NoRoom)) {
+            // Not the command's status: every restart policy applies, also after an exit with 0.
+            status = ExitStatus.TERMINATED;
+            lock.ended(status, VmRun.HOST_SHUTDOWN, false);
+        } else {
+            lock.ended(
+                    status,
+                    ending.outOfMemory() ? VmRun.OUT_OF_MEMORY : describe(ending.outcome()),
+                    ending.commanded() && ending.status().isPresent());
+        }
         if (booted && ending.status().isPresent()) {
             // The guest has unpacked the pending files before its command.
             try {

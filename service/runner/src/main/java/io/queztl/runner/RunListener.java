@@ -2,6 +2,7 @@ package io.queztl.runner;
 
 import io.queztl.runner.anchor.AnchorProcess;
 import java.io.IOException;
+import java.time.Duration;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
@@ -69,4 +70,9 @@ public interface RunListener {
      * @param anchor needs this process after the run has released the VM
      */
     default void migrated(AnchorProcess anchor) {}
+
+    /** Waits until the run has ended and released its VM; returns false after the limit. */
+    default boolean awaitExit(Duration limit) throws InterruptedException {
+        return true;
+    }
 }

@@ -51,7 +51,7 @@ class CommandWatchTest {
     }
 
     private Ending ending(Outcome outcome) {
-        return new Ending(outcome, true, port.status(), false, false);
+        return new Ending(outcome, true, port.status(), false, false, false);
     }
 
     @Test

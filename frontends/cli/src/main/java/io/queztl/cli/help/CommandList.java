@@ -58,6 +58,7 @@ public final class CommandList {
               web       print the address of the web console
               docker    print the address of the Docker engine for Docker clients
               daemon    serve the HTTP API and the web console
+              host      shut all guests down before their host
               doctor    check that this host can run VMs
               completion print the completion script for bash, zsh or fish
             """;

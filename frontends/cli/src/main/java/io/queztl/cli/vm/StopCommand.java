@@ -27,6 +27,12 @@ final class StopCommand extends VmCommand {
     private boolean force;
 
     @Option(
+            names = "--kill",
+            description =
+                    "send the command SIGKILL, and let the guest flush its disks; --force for a VM without a command")
+    private boolean kill;
+
+    @Option(
             names = "--wait",
             paramLabel = "SECONDS",
             description =
@@ -56,6 +62,8 @@ final class StopCommand extends VmCommand {
         StopOptions how;
         if (force) {
             how = StopOptions.FORCE;
+        } else if (kill) {
+            how = StopOptions.KILL;
         } else if (timeout != null) {
             how = StopOptions.within(timeout);
         } else {

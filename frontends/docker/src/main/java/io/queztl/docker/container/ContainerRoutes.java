@@ -116,7 +116,7 @@ public final class ContainerRoutes {
             throws DockerException, IOException, InterruptedException {
         Container container = containers.get(exchange);
         StopOptions how = stopOptions(container, exchange);
-        resumeIfPaused(container);
+
         boolean stopped = node.stop(container.id(), how);
         if (stopped) {
             containers.report(container, "stop", Map.of());
@@ -128,22 +128,10 @@ public final class ContainerRoutes {
             throws DockerException, IOException, InterruptedException {
         Container container = containers.get(exchange);
         StopOptions how = stopOptions(container, exchange);
-        resumeIfPaused(container);
+
         containers.restart(container, how);
         containers.report(container, "restart", Map.of());
         exchange.empty(204);
-    }
-
-    /** A paused guest would neither deliver a signal nor flush its disks. */
-    private void resumeIfPaused(Container container) {
-        try {
-            if (Views.state(node.find(container.id())).equals("paused")) {
-                node.call(container.id(), new Operation.Resume());
-            }
-        } catch (CommandException e) {
-            // The stop forces the VM off instead.
-            DebugLog.ended(ContainerRoutes.class, "the resumption before a stop", e);
-        }
     }
 
     /** The container's stop signal and grace period, unless the request overrides them. */
@@ -177,8 +165,8 @@ public final class ContainerRoutes {
         }
         containers.report(container, "kill", Map.of("signal", String.valueOf(number)));
         if (number == Signals.KILL || !container.vm().running()) {
-            resumeIfPaused(container);
-            node.stop(container.id(), StopOptions.signal(Signals.KILL, 0));
+
+            node.stop(container.id(), StopOptions.KILL);
         } else {
             try {
                 node.call(container.id(), new Operation.Signal(number));

@@ -187,6 +187,15 @@ public sealed interface Operation<R extends Record> {
     /** Renames the VM and its control socket. */
     record Rename(String name) implements Plain {}
 
+    /**
+     * Presses the power button because the host shuts down. Unlike {@link Stop}, it leaves the VM
+     * to its restart policy and to failover.
+     */
+    record HostShutdown() implements Plain {
+        /** How long the guest gets; systemd kills a process 90 s after SIGTERM. */
+        public static final int GRACE_SECONDS = 60;
+    }
+
     /** Shuts the guest down through its agent. */
     record Shutdown() implements Plain {
         @Override

@@ -25,6 +25,7 @@ public final class Operations {
         all.put("resume", Operation.Resume.class);
         all.put("exec", Operation.Exec.class);
         all.put("shutdown", Operation.Shutdown.class);
+        all.put("host shutdown", Operation.HostShutdown.class);
         all.put("rename", Operation.Rename.class);
         all.put("disk resize", Operation.DiskResize.class);
         all.put("disk copy", Operation.DiskCopy.class);

@@ -26,6 +26,7 @@ import io.queztl.store.pool.Pool;
 import io.queztl.store.snapshot.SnapshotManifest;
 import io.queztl.store.snapshot.SnapshotStore;
 import io.queztl.store.vm.StoredVm;
+import io.queztl.store.vm.VmRun;
 import java.io.IOException;
 import java.nio.channels.FileChannel;
 import java.nio.channels.OverlappingFileLockException;
@@ -132,6 +133,12 @@ public final class Inventory {
     private static @Nullable String kept(VmInfo vm) {
         if (vm.active() || vm.ended() == null) {
             return vm.state().equals(VmInfo.ENDED) ? "its process was killed" : vm.state();
+        }
+        if (vm.checkpoint() != null) {
+            return "has --ha";
+        }
+        if (VmRun.HOST_SHUTDOWN.equals(vm.outcome())) {
+            return "stopped with its host";
         }
         return Restart.NO.toString().equals(vm.restart()) ? null : "has a restart policy";
     }

@@ -116,6 +116,7 @@ public final class ControlService implements ControlServer.Handler {
             case Operation.HostPorts ports -> networks.hostPorts(ports.ports());
             case Operation.Stop stop -> vm.stop(stop.force());
             case Operation.Shutdown _ -> vm.shutdown();
+            case Operation.HostShutdown _ -> vm.stopWithHost();
             case Operation.Pause _ -> vm.pause();
             case Operation.Resume _ -> vm.resume();
             case Operation.Rename rename -> {

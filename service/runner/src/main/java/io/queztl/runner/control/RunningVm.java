@@ -55,6 +55,7 @@ public final class RunningVm {
     private volatile String name;
     private volatile long startedNanos = System.nanoTime();
     private volatile boolean pausedByMigration;
+    private volatile boolean stopsWithHost;
 
     /**
      * Wraps a machine that is about to start.
@@ -251,6 +252,17 @@ public final class RunningVm {
         }
     }
 
+    /** Presses the power button, and leaves the restart policy in force. */
+    void stopWithHost() throws ControlException {
+        stopsWithHost = true;
+        pressPowerButton();
+    }
+
+    /** Whether the VM was asked to end because its host shuts down. */
+    public boolean stopsWithHost() {
+        return stopsWithHost;
+    }
+
     private synchronized void pressPowerButton() throws ControlException {
         NoRoomException full = diskFull();
         if (full != null) {
@@ -279,7 +291,7 @@ public final class RunningVm {
 
     /** Records that the user requested the stop, so that no restart policy undoes it. */
     private void suppressRestart() {
-        if (lock != null) {
+        if (lock != null && !stopsWithHost) {
             lock.suppressRestart();
         }
     }

@@ -109,7 +109,8 @@ public final class MigrationControl implements ControlServer.Handler {
                         .serve(request, connection);
             }
             case Operation.Stop stop -> stop(operation, stop.force(), connection);
-            case Operation.Shutdown _ -> stop(operation, false, connection);
+            case Operation.Shutdown _, Operation.HostShutdown _ ->
+                    stop(operation, false, connection);
             case Operation.Pause _,
                     Operation.Resume _,
                     Operation.Signal _,

@@ -29,7 +29,9 @@ public record Restarts(long run, int count) {
         }
     }
 
-    /** Whether a VM has ended although neither its guest nor a user has ended it. */
+    /**
+     * Whether a VM has ended although its guest has not powered off, and no user has stopped it.
+     */
     public static boolean wasInterrupted(StoredVm vm) {
         return vm.run() instanceof VmRun last && last.wasInterrupted() && vm.metadata().wanted();
     }

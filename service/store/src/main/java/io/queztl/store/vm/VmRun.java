@@ -28,16 +28,25 @@ public record VmRun(
     /** The outcome if the guest's kernel killed the command for lack of memory. */
     public static final String OUT_OF_MEMORY = "out of memory";
 
+    /** The outcome if the VM has ended because its host shut down, or by SIGTERM. */
+    public static final String HOST_SHUTDOWN = "host shut down";
+
     /** The status that Docker and shells report for a killed process. */
     private static final int KILLED = 137;
 
     private static final String KILLED_OUTCOME = "its process was killed";
 
-    /** Returns whether it has ended for a reason outside the guest. */
+    /** Returns whether it has ended although the guest has not powered off. */
     boolean wasInterrupted() {
         return outcome != null
                 && List.of(
                                 KILLED_OUTCOME,
+                                HOST_SHUTDOWN,
+                                "reset itself",
+                                "kernel panicked",
+                                "watchdog expired",
+                                "crashed",
+                                "error in Queztl",
                                 "stopped",
                                 "post-copy failed",
                                 "lost a disk",
@@ -68,7 +77,7 @@ public record VmRun(
     VmRun ended(int with, String how, boolean byCommand) {
         return new VmRun(
                 number,
-                with == 0 ? 0 : failures + 1,
+                with == 0 || how.equals(HOST_SHUTDOWN) ? 0 : failures + 1,
                 pid,
                 started,
                 Instant.now(),

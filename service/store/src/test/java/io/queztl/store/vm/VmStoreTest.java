@@ -22,6 +22,8 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 class VmStoreTest {
     private static final String SPEC = "{\"version\":1}";
@@ -53,6 +55,26 @@ class VmStoreTest {
         assertThat(vm.run()).isNull();
         assertThat(Files.readString(vm.description())).isEqualTo(SPEC + "\n");
         assertThat(vm.metadata().restart()).isEqualTo(Restart.NO);
+    }
+
+    @ParameterizedTest
+    @CsvSource({
+        "reset itself,true",
+        "kernel panicked,true",
+        "watchdog expired,true",
+        "host shut down,true",
+        "powered off,false"
+    })
+    void vmThatFailsOver_isWantedUntilItsGuestPowersOff(String outcome, boolean wanted)
+            throws IOException {
+        StoredVm vm = create("db");
+        try (VmLock lock = VmLock.take(vm)) {
+            lock.started("db", told::add);
+            lock.ended(6, outcome, false);
+        }
+        assertThat(Restarts.isWanted(vm)).isEqualTo(wanted);
+        store().change(vm, metadata -> metadata.wanted(false));
+        assertThat(Restarts.isWanted(vm)).as("after a user's stop").isFalse();
     }
 
     @Test

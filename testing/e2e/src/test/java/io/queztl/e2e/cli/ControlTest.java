@@ -39,14 +39,16 @@ class ControlTest extends OwnFoldersFixture {
             assertThat(own.run("ps").out()).contains("paused").hasLineCount(2);
             long paused = executed();
             assertThat(executed()).isEqualTo(paused);
-            own.refused(12, "VM 'loop' is paused", "stop", "loop");
+
             assertThat(own.run("resume", "loop").status()).isZero();
             assertThat(executed()).isGreaterThan(paused);
 
             String kernel = "--kernel=" + TinyKernel.LOOP.write(folder);
             own.refused(2, "already running", "run", "--name=loop", kernel);
 
+            own.done("pause", "loop");
             assertThat(own.run("stop", "--wait", "1", "loop").status()).isEqualTo(12);
+            assertThat(own.done("ps")).as("a stop resumes the guest").doesNotContain("paused");
             assertThat(own.run("stop", "--force", "loop")).isEqualTo(new Queztl.Result(0, "", ""));
             assertThat(vm.waitFor(600, TimeUnit.SECONDS)).isTrue();
             assertThat(vm.exitValue()).isZero();
