@@ -14,6 +14,7 @@ module io.queztl.api {
     exports io.queztl.api.cluster;
     exports io.queztl.api.control;
     exports io.queztl.api.migration;
+    exports io.queztl.api.needs;
     exports io.queztl.api.request;
     exports io.queztl.api.resource;
     exports io.queztl.api.rpc;

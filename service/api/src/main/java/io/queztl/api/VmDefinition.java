@@ -1,5 +1,6 @@
 package io.queztl.api;
 
+import io.queztl.api.needs.VmNeeds;
 import io.queztl.api.spec.Guest;
 import io.queztl.api.spec.HealthCheckSpec;
 import io.queztl.api.spec.PlacementSpec;
@@ -158,6 +159,7 @@ public record VmDefinition(
      */
     public void validate() {
         placement.validate();
+        VmNeeds.requireRunnable(spec);
         if (placement.failsOver() && spec.members() > 1) {
             throw CommandException.usage(
                     "--ha cannot be used with --nodes; use --restart instead.");

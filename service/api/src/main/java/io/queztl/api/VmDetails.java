@@ -4,6 +4,7 @@ import io.queztl.api.spec.VmSpecJson;
 import io.queztl.base.files.Home;
 import io.queztl.base.json.RecordJson;
 import java.util.Map;
+import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -12,20 +13,22 @@ import org.jspecify.annotations.Nullable;
  * @param definition null for a transient or damaged VM
  * @param log the path of its log on its node; null if {@code definition} is
  * @param scheduling why it is on its node, or why it waits; null without a record in a cluster
+ * @param cannot why each action that the VM does not allow is refused; null if unknown
  */
 public record VmDetails(
         VmInfo info,
         @Nullable VmDefinition definition,
         @Nullable String log,
-        @Nullable String scheduling) {
+        @Nullable String scheduling,
+        @Nullable Map<String, String> cannot) {
     /** Creates the details of a VM without a record in a cluster. */
     public VmDetails(VmInfo info, @Nullable VmDefinition definition, @Nullable String log) {
-        this(info, definition, log, null);
+        this(info, definition, log, null, null);
     }
 
     /** Returns a copy with another {@link #scheduling}. */
     public VmDetails explained(@Nullable String other) {
-        return new VmDetails(info, definition, log, other);
+        return new VmDetails(info, definition, log, other, cannot);
     }
 
     /** Returns the JSON object of {@code queztl inspect} and {@code GET /v1/vms/NAME}. */
@@ -42,6 +45,9 @@ public record VmDetails(
             if (!definition.placement().isDefault()) {
                 members.put("placement", PlacementJson.members(definition.placement()));
             }
+        }
+        if (cannot != null && !cannot.isEmpty()) {
+            members.put("cannot", new TreeMap<>(cannot));
         }
         if (scheduling != null) {
             members.put("scheduling", scheduling);

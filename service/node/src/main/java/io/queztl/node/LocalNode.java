@@ -296,11 +296,14 @@ public final class LocalNode implements Node {
      */
     public void startIf(StoredVm stored, Predicate<StoredVm> due, Consumer<String> progress)
             throws IOException, InterruptedException {
-startInTurn(stored, current -> !HostPower.isStopping(home) && due.test(current), progress);
-}
+        startInTurn(stored, current -> !HostPower.isStopping(home) && due.test(current), progress);
+    }
 
-private void startInTurn(StoredVm stored, Predicate<StoredVm> due, Consumer<String> progress)
-throws IOException, InterruptedException { if (stored.running()) { return; }
+    private void startInTurn(StoredVm stored, Predicate<StoredVm> due, Consumer<String> progress)
+            throws IOException, InterruptedException {
+        if (stored.running()) {
+            return;
+        }
         queue.start(
                 stored.id(),
                 progress,
@@ -444,7 +447,13 @@ throws IOException, InterruptedException { if (stored.running()) { return; }
             return new VmDetails(info, null, null);
         }
         StoredVm stored = store().get(info.id());
-        return new VmDetails(info, StoredDefinition.read(stored, home), stored.log().toString());
+        VmDefinition definition = StoredDefinition.read(stored, home);
+        return new VmDetails(
+                info,
+                definition,
+                stored.log().toString(),
+                null,
+                NodeFacts.cannot(home, definition, stored));
     }
 
     @Override

@@ -111,7 +111,8 @@ public abstract class RoutingNode implements Node {
                             route.named(found.info()),
                             found.definition(),
                             found.log(),
-                            found.scheduling());
+                            found.scheduling(),
+                            found.cannot());
                 });
     }
 

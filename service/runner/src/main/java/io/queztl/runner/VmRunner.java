@@ -1,5 +1,6 @@
 package io.queztl.runner;
 
+import io.queztl.api.needs.VmNeeds;
 import io.queztl.api.spec.Guest;
 import io.queztl.api.spec.HealthCheck;
 import io.queztl.api.spec.HealthCheckSpec;
@@ -131,6 +132,7 @@ public final class VmRunner {
 
     private int run(VmSpec spec, ToIntFunction<Ending> exitStatus)
             throws IOException, InterruptedException {
+        VmNeeds.requireRunnable(spec);
         StdioMode stdio = StdioMode.of(spec, streams, listener.isDetached());
         HostIo io = stdio.io();
         StoredVm stored = lock == null ? null : lock.vm();

@@ -75,7 +75,8 @@ public final class DrainCommand implements Callable<Integer> {
         } else {
             result.migrated().forEach(each -> io.lines().println(ProgressView.summary(each)));
         }
-        new TreeMap<>(result.failed())
+        result.migrated().forEach(each -> ProgressView.warn(io, each));
+new TreeMap<>(result.failed())
                 .forEach((vm, reason) ->
                         io.err().printf("queztl: %s stays on %s: %s%n", vm, node, reason));
         if (result.anchoredConnections() > 0) {

@@ -121,6 +121,7 @@ public final class MigrateCommand implements Callable<Integer> {
         } else {
             io.lines().println(ProgressView.summary(result));
         }
+        ProgressView.warn(io, result);
         if (result.anchoredConnections() > 0
                 && result.source() != null
                 && !result.source().equals(result.target())) {

@@ -109,4 +109,11 @@ final class ProgressView implements Consumer<MigrationProgress>, AutoCloseable {
             drawn = false;
         }
     }
+
+    /** Prints what a migration changes for its VM. */
+    static void warn(HostIo io, MigrationResult result) {
+        for (String change : result.warnings()) {
+            io.err().printf("queztl: warning: VM '%s': %s.%n", result.vm(), change);
+        }
+    }
 }

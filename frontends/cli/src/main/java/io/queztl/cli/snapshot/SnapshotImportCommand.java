@@ -1,11 +1,16 @@
 package io.queztl.cli.snapshot;
 
+import io.queztl.api.needs.Action;
+import io.queztl.api.needs.HostFacts;
+import io.queztl.api.needs.Need;
+import io.queztl.api.needs.Policy;
+import io.queztl.api.needs.VmNeeds;
+import io.queztl.api.spec.VmSpec;
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
 import io.queztl.base.files.Home;
 import io.queztl.base.process.HostIo;
 import io.queztl.runner.ExitStatus;
-import io.queztl.store.snapshot.HostAccess;
 import io.queztl.store.snapshot.SnapshotArchive;
 import io.queztl.store.snapshot.SnapshotManifest;
 import io.queztl.store.snapshot.SnapshotStore;
@@ -100,11 +105,12 @@ final class SnapshotImportCommand implements Callable<Integer> {
         if (!faults.isEmpty()) {
             throw new CommandException(ErrorCode.BAD_IMAGE, faults.getFirst());
         }
-        String access = HostAccess.first(SnapshotManifest.read(folder, home).spec());
-        if (access != null && !hostAccess) {
+        VmSpec spec = SnapshotManifest.read(folder, home).spec();
+        if (!hostAccess
+                && VmNeeds.of(spec, HostFacts.NONE).against(Action.IMPORT) instanceof Need need) {
             throw refused(
-                    "its VM would get %s on this host; use --host-access to allow that"
-                            .formatted(access));
+                    "its VM would get %s on this host; %s"
+                            .formatted(need.what(), Policy.remedy(need.kind(), Action.IMPORT)));
         }
     }
 

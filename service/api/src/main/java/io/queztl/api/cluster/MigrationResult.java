@@ -1,5 +1,6 @@
 package io.queztl.api.cluster;
 
+import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -11,6 +12,7 @@ import org.jspecify.annotations.Nullable;
  * @param live whether the VM was running
  * @param downtimeMicros how long the guest was paused
  * @param anchoredConnections connections to the outside that the source still relays
+ * @param warnings what the migration changes for the VM, in clauses without a full stop
  */
 public record MigrationResult(
         String vm,
@@ -21,7 +23,32 @@ public record MigrationResult(
         long downtimeMicros,
         long sentBytes,
         int rounds,
-        int anchoredConnections) {
+        int anchoredConnections,
+        List<String> warnings) {
+    /** Creates a result without warnings. */
+    public MigrationResult(
+            String vm,
+            @Nullable String source,
+            @Nullable String target,
+            boolean live,
+            long totalMillis,
+            long downtimeMicros,
+            long sentBytes,
+            int rounds,
+            int anchoredConnections) {
+        this(
+                vm,
+                source,
+                target,
+                live,
+                totalMillis,
+                downtimeMicros,
+                sentBytes,
+                rounds,
+                anchoredConnections,
+                List.of());
+    }
+
     /** Returns the result of a migration within one node, with that node's name. */
     public MigrationResult within(String node) {
         return new MigrationResult(

@@ -62,20 +62,10 @@ public final class DiskVolumes {
 
     /** Returns the name of the volume whose file on this node has a location, or null. */
     public static @Nullable String localName(String location, Home home) {
-        if (!location.endsWith("/" + VolumePaths.DISK)) {
-            return null;
-        }
-        try {
-            String name = VolumePaths.nameAround(Path.of(location));
-            return name != null && VolumePaths.disk(home, name).toString().equals(location)
-                    ? name
-                    : null;
-        } catch (InvalidPathException e) {
-            return null; // opening the disk reports it
-        }
-    }
+return nameAround(location) instanceof String name && VolumePaths.disk(home, name).toString().equals(location) ? name : null;
+}
 
-    /** Returns the names of a VM's disk volumes that are files of this node. */
+/** Returns the names of a VM's disk volumes that are files of this node. */
     public static List<String> localNames(VmSpec spec, Home home) {
         return spec.devices(DiskConfig.class).stream()
                 .flatMap(disk -> Stream.ofNullable(localName(disk, home)))
@@ -102,4 +92,16 @@ public final class DiskVolumes {
     public static String imageName(String volume, String unique) {
         return IMAGE + volume + "-" + unique;
     }
+
+/** Returns the name of the volume whose file, in any data folder, has a location; or null. */
+public static @Nullable String nameAround(String location) {
+    if (!location.endsWith("/" + VolumePaths.DISK)) {
+        return null;
+    }
+    try {
+        return VolumePaths.nameAround(Path.of(location));
+    } catch (InvalidPathException e) {
+        return null; // opening the disk reports it
+    }
+}
 }

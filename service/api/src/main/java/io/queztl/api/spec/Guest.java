@@ -23,6 +23,16 @@ public sealed interface Guest {
         return true;
     }
 
+    /** The name of the disk of {@code --persist} that it boots from; null if it has none. */
+    default @Nullable String persistentDisk() {
+        return switch (this) {
+            case Image image -> image.persist();
+            case Debian debian -> debian.persist();
+            case Distro distro -> distro.persist();
+            case Stock _, Kernel _, Disk _, Firmware _, Saved _ -> null;
+        };
+    }
+
     /**
      * How a Linux kernel is started.
      *

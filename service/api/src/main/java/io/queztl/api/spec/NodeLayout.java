@@ -3,15 +3,8 @@ package io.queztl.api.spec;
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
 import io.queztl.machine.cpu.Topology;
-import io.queztl.vmm.config.BalloonConfig;
-import io.queztl.vmm.config.DeviceConfig;
-import io.queztl.vmm.config.DisplayConfig;
-import io.queztl.vmm.config.GpuConfig;
-import io.queztl.vmm.config.Limits;
-import io.queztl.vmm.config.VfioConfig;
 import io.queztl.vmm.config.VmConfig;
 import io.queztl.vmm.config.VmException;
-import java.util.List;
 import java.util.Locale;
 import org.jspecify.annotations.Nullable;
 
@@ -86,29 +79,6 @@ public record NodeLayout(int count, @Nullable Transport transport) {
                         instanceof Guest.Firmware,
                 "--firmware");
         refuse(!maximum.isNone(), "--max-cpus or --max-memory");
-    }
-
-    /** Refuses what only a distributed VM cannot have. */
-    void checkDistributed(
-            List<DeviceConfig> devices,
-            String cpuModel,
-            boolean restarts,
-            DebugOptions debug,
-            Limits limits) {
-        if (transport == null) {
-            return;
-        }
-        for (DeviceConfig device : devices) {
-            refuse(device instanceof BalloonConfig, "--balloon");
-            refuse(device instanceof VfioConfig, "--vfio");
-            refuse(
-                    device instanceof GpuConfig || device instanceof DisplayConfig,
-                    "--gpu or --display");
-        }
-        refuse(cpuModel.contains("+svm"), "'+svm'");
-        refuse(restarts, "--on-reboot restart");
-        refuse(!debug.equals(debug.ofMachine()), "--gdb, --trace, --check, --stats or --profile");
-        refuse(limits.limitsCpu(), "a CPU limit or --cpu-shares");
     }
 
     private void refuse(boolean given, String what) {

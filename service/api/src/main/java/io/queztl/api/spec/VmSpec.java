@@ -150,13 +150,8 @@ public record VmSpec(
                     "--time-scale takes 1 to %d, not %d."
                             .formatted(VmConfig.MAX_TIME_SCALE, timeScale));
         }
-        if (accelerator == AcceleratorChoice.KVM && (nodes != null || timeScale != null)) {
-            throw usage(
-                    "--nodes, --numa and --time-scale need the software CPU, because KVM can neither wait for a remote page nor slow the clock; omit '--accel kvm'.");
-        }
         if (nodes != null) {
             nodes.check(guest, cpus, memoryBytes, maximum);
-            nodes.checkDistributed(devices, cpuModel, restarts, inspection, limits);
         }
     }
 

@@ -2,6 +2,11 @@ package io.queztl.cluster.group;
 
 import io.queztl.api.VmDefinition;
 import io.queztl.api.VmDefinitionJson;
+import io.queztl.api.needs.Action;
+import io.queztl.api.needs.HostFacts;
+import io.queztl.api.needs.Need;
+import io.queztl.api.needs.Policy;
+import io.queztl.api.needs.VmNeeds;
 import io.queztl.api.spec.Guest;
 import io.queztl.api.spec.HealthCheckSpec;
 import io.queztl.api.spec.Restart;
@@ -11,11 +16,9 @@ import io.queztl.base.DebugLog;
 import io.queztl.base.ErrorCode;
 import io.queztl.base.files.Home;
 import io.queztl.base.json.Json;
-import io.queztl.cluster.scheduler.HostTies;
 import io.queztl.cluster.state.Group;
 import io.queztl.cluster.state.GroupMember;
 import io.queztl.vmm.config.DeviceConfig;
-import io.queztl.vmm.config.DiskConfig;
 import io.queztl.vmm.config.Membership;
 import io.queztl.vmm.config.NetConfig;
 import java.time.Duration;
@@ -88,21 +91,17 @@ final class MemberDefinitions {
         refuse(vm.placement().failsOver(), "failover", "the group replaces those of a lost node");
         refuse(vm.placement().group() != null, "another group", "leave it out");
         refuse(
-                !spec.devices(DiskConfig.class).isEmpty(),
-                "further disks",
-                "keep data in a service outside the group");
-        refuse(
-                spec.devices(NetConfig.class).stream()
-                        .anyMatch(net ->
-                                !(net.link() instanceof NetConfig.UserLink) || net.mac() != null),
-                "an interface that is not in user mode, or a fixed MAC address",
+                spec.devices(NetConfig.class).stream().anyMatch(net -> net.mac() != null),
+                "a fixed MAC address",
                 "use a network of the cluster");
         refuse(
                 spec.networks().stream().anyMatch(network -> !network.aliases().isEmpty()),
                 "network aliases",
                 "other VMs reach them by the group's name");
-        String tie = HostTies.first(shared(vm).spec());
-        refuse(tie != null, tie + " of one host", "they run on any node");
+        if (VmNeeds.of(shared(vm).spec(), HostFacts.NONE).against(Action.GROUP)
+                instanceof Need need) {
+            refuse(true, need.what(), Policy.remedy(need.kind(), Action.GROUP));
+        }
         shared(vm).validate();
     }
 

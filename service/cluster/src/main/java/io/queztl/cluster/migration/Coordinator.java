@@ -74,6 +74,7 @@ final class Coordinator {
     private final long started = System.nanoTime();
     private @Nullable RunnerDescription runner;
     private @Nullable MigrationStatus status;
+private List<String> warnings = List.of();
     private volatile boolean cancelled;
 
     /** Set once a runner or the target, not this thread, decides the outcome. Guarded by this. */
@@ -123,6 +124,7 @@ final class Coordinator {
         try {
             report("checking", 0, 0);
             plan = check();
+warnings = plan.warnings();
             destination = peer.check(plan.offer(sender.identify(plan.contents()).values()));
             if (options.check()) {
                 return result();
@@ -385,10 +387,9 @@ final class Coordinator {
                 status == null ? 0 : status.downtimeMicros(),
                 meter.sentBytes() + (status == null ? 0 : status.sentBytes()),
                 status == null ? 0 : status.round(),
-                options.check() ? 0 : Departures.anchoredConnections(cluster.home(), vm.id()));
-    }
+                options.check() ? 0 : Departures.anchoredConnections(cluster.home(), vm.id()), warnings); }
 
-    private CommandException failure(Exception cause) {
+private CommandException failure(Exception cause) {
         return cancelled
                 ? MigrationErrors.cancelled(vm.title())
                 : MigrationErrors.failed(vm.title(), target, cause);

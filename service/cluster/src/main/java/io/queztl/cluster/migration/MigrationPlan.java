@@ -1,4 +1,8 @@
 package io.queztl.cluster.migration;
+import io.queztl.api.needs.Need;
+import io.queztl.api.needs.VmNeeds;
+import io.queztl.node.NodeFacts;
+import io.queztl.api.needs.Action;
 
 import io.queztl.api.cluster.MigrationOptions;
 import io.queztl.api.migration.RunnerDescription;
@@ -61,9 +65,6 @@ import org.jspecify.annotations.Nullable;
  * VM's folder at the target, and its spec there names the copies. The originals stay.
  */
 final class MigrationPlan {
-    /** Where a qcow2 header has {@code backing_file_offset}. */
-    private static final int BACKING_OFFSET = 8;
-
     private final LocalNode node;
     private final StoredVm vm;
     private final @Nullable RunnerDescription runner;
@@ -71,6 +72,7 @@ final class MigrationPlan {
     private final VmMetadata metadata;
     private final VmSpec spec;
     private final SharedFolders shares;
+private final List<String> warnings;
 
     // By their paths in the target's folder.
     private final Map<String, Path> contents = new TreeMap<>();
@@ -135,8 +137,18 @@ final class MigrationPlan {
                         ? stored.toBuilder().accelerator(other).build()
                         : stored;
         shares = new SharedFolders(options.shared());
-        addFolder();
-        addGuest();
+        VmNeeds needs = NodeFacts.needs(node.home(), StoredDefinition.read(vm, node.home()), vm, options.shared());
+Action action = surveyed == null ? Action.MIGRATE : Action.FAIL_OVER;
+if (surveyed != null) {
+// Disks are worth a checkpoint even if a later change has tied their VM to this node.
+needs = needs.without(Need.Kind.LOCAL_NETWORK, Need.Kind.HOST_BRIDGE, Need.Kind.FOLDER, Need.Kind.FOLDER_VOLUME);
+}
+// SharedFolders checks the folders that need the user's consent.
+if (needs.consented(action).refusal(action, runner != null) instanceof String why) {
+    throw new CommandException(ErrorCode.CONFLICT, why + ".");
+}
+warnings = needs.warnings(action);
+addFolder(); addGuest();
         for (DeviceConfig device : spec.devices()) {
             addDevice(device);
         }
@@ -197,9 +209,6 @@ final class MigrationPlan {
     }
 
     private void addGuest() throws IOException {
-        if (RelaySettings.of(spec.guest()) instanceof RelaySettings relay) {
-            throw tied(relay.tie());
-        }
         switch (spec.guest()) {
             case Guest.Kernel given when RestoredState.of(vm.folder()).isTrusted() -> {
                 attachIfPresent(given.kernel(), "kernel");
@@ -218,25 +227,13 @@ final class MigrationPlan {
             default -> {}
         }
         // A restored VM has its own root disk instead.
-        if (persistentDisk(spec) instanceof String name
+        if (spec.guest().persistentDisk() instanceof String name
                 && !RestoredState.of(vm.folder()).exists()) {
             addPersistentDisk(name);
         }
     }
 
-    private static @Nullable String persistentDisk(VmSpec spec) {
-        return switch (spec.guest()) {
-            case Guest.Image image -> image.persist();
-            case Guest.Debian debian -> debian.persist();
-            case Guest.Distro distro -> distro.persist();
-            default -> null;
-        };
-    }
-
     private void addPersistentDisk(String name) throws IOException {
-        if (surveyed != null) {
-            throw tied("the persistent disk '%s'".formatted(name));
-        }
         Path file = RootDisk.persistentFile(name, node.home());
         if (!Files.exists(file)) {
             return;
@@ -245,7 +242,7 @@ final class MigrationPlan {
             if (!other.id().equals(vm.id())
                     && VmDamage.of(other, node.home()) == null
                     && name.equals(
-                            persistentDisk(VmSpecJson.read(other.description(), node.home())))) {
+                            VmSpecJson.read(other.description(), node.home()).guest().persistentDisk())) {
                 throw new CommandException(
                         ErrorCode.CONFLICT,
                         "its persistent disk '%s' is also that of VM '%s'; delete one of the VMs."
@@ -282,26 +279,12 @@ final class MigrationPlan {
                     when DiskVolumes.localName(disk, node.home()) instanceof String name ->
                     shares.addDisk(node, vm, name);
             case DiskConfig disk -> addDisk(disk);
-            case PortConfig port -> throw tied("the socket " + port.socket());
-            case VfioConfig assigned -> throw tied(assigned.describe());
-            case VsockConfig vsock -> throw tied("the socket " + vsock.socket());
-            case NetConfig net when net.capture() != null ->
-                    throw tied("the capture file " + net.capture());
-            default -> {}
-        }
-    }
+            default -> {} // it has no files
+}
+}
 
-    private static CommandException tied(String what) {
-        return new CommandException(
-                ErrorCode.CONFLICT,
-                "it uses %s of its host, which cannot migrate.".formatted(what));
-    }
-
-    private void addDisk(DiskConfig disk) throws IOException {
-        if (disk.location().startsWith("nbd+unix:")) {
-            throw tied("the socket of " + disk.location());
-        }
-        if (!isUsersFile(disk)) {
+private void addDisk(DiskConfig disk) throws IOException {
+if (!isUsersFile(disk)) {
             return;
         }
         Path file = absolute(Path.of(disk.location()));
@@ -312,14 +295,6 @@ final class MigrationPlan {
         if (written && StoredDefinition.sharesDisk(vm, file)) {
             shares.require(file);
             return;
-        }
-        if ((runner == null && surveyed == null || !written)
-                && disk.format() == ImageFormat.QCOW2
-                && hasBacking(file)) {
-            throw new CommandException(
-                    ErrorCode.CONFLICT,
-                    "its disk %s has a backing file; merge the two with 'queztl image convert'."
-                            .formatted(file));
         }
         if (attach(file, "disk%d.%s".formatted(attached.size(), disk.format()))
                 instanceof String name) {
@@ -337,13 +312,6 @@ final class MigrationPlan {
                 && !(RestoredState.of(vm.folder()).exists()
                         && (disk.location().startsWith("restored/")
                                 || RestoredState.isReplaced(disk)));
-    }
-
-    private static boolean hasBacking(Path qcow2) throws IOException {
-        try (InputStream in = Files.newInputStream(qcow2)) {
-            byte[] header = Arrays.copyOf(in.readNBytes(2 * Long.BYTES), 2 * Long.BYTES);
-            return ByteBuffer.wrap(header).getLong(BACKING_OFFSET) != 0;
-        }
     }
 
     /** Adds what the machine has open but the spec does not name, as after a rollback. */
@@ -399,7 +367,12 @@ final class MigrationPlan {
         return files;
     }
 
-    SharedFolders shares() {
+    /** Returns what the migration changes for the VM, in clauses without a full stop. */
+List<String> warnings() {
+return warnings;
+}
+
+SharedFolders shares() {
         return shares;
     }
 
@@ -422,7 +395,7 @@ final class MigrationPlan {
 
     /** Returns whether the next boot needs the image of the image store. */
     boolean needsImage() {
-        return persistentDisk(spec) != null
+        return spec.guest().persistentDisk() != null
                 || !RootDisk.hasDisk(vm.folder()) && SharedRoot.of(spec) == null;
     }
 

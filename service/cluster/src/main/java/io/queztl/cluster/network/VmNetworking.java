@@ -45,22 +45,6 @@ public final class VmNetworking {
         nodes = new NodeCalls(cluster);
     }
 
-    /** Names the network or interface that keeps a VM on this node; null if there is none. */
-    public @Nullable String tie(VmSpec spec) {
-        for (Membership each : spec.networks()) {
-            NetworkInfo network = networks.find(each.network());
-            if (network != null && !network.spansCluster()) {
-                return "the local network '%s'".formatted(network.name());
-            }
-        }
-        for (NetConfig card : spec.devices(NetConfig.class)) {
-            if (card.link() instanceof NetConfig.TapLink tap && bridged(tap) == null) {
-                return "a TAP interface that is not on a bridge of the cluster";
-            }
-        }
-        return null;
-    }
-
     private @Nullable NetworkInfo bridged(NetConfig.TapLink tap) {
         return cluster.store().current().networks().named().values().stream()
                 .filter(network ->
@@ -99,22 +83,14 @@ public final class VmNetworking {
     }
 
     /**
-     * Checks on the source that a registered VM can leave this node, and reserves the addresses and
-     * ports that it uses.
+     * Reserves the addresses and ports of a registered VM that leaves this node.
      *
      * @param checkOnly changes nothing; the VM need not be registered
-     * @throws CommandException if it cannot
+     * @throws CommandException if another VM has one of them
      */
     public void prepareMigration(String vmId, boolean checkOnly) {
         StoredVm vm = cluster.local().store().get(vmId);
         VmSpec spec = VmSpecJson.read(vm.description(), cluster.home());
-        String tie = tie(spec);
-        if (tie != null) {
-            throw new CommandException(
-                    ErrorCode.CONFLICT,
-                    "cannot migrate VM '%s' to another node: it uses %s; connect it to a network of the cluster instead."
-                            .formatted(vm.title(), tie));
-        }
         List<Address> addresses = new ArrayList<>();
         for (Membership each : spec.networks()) {
             NetworkInfo network = networks.find(each.network());

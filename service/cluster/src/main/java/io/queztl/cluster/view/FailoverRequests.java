@@ -50,7 +50,7 @@ final class FailoverRequests implements FailoverService {
                                 .formatted(vm.title()));
             }
             if (ha != PlacementSpec.Ha.OFF) {
-                FailoverRules.check(cluster, next, cluster.log());
+                FailoverRules.check(cluster, next, vm, cluster.log());
                 StoredDefinition.placement(vm, next.placement());
             }
             try {

@@ -1,4 +1,8 @@
 package io.queztl.cluster.view;
+import io.queztl.api.needs.VmNeeds;
+import io.queztl.node.NodeFacts;
+import io.queztl.api.needs.Need;
+import io.queztl.api.needs.Action;
 
 import io.queztl.api.VmDefinition;
 import io.queztl.api.spec.VmSpec;
@@ -8,7 +12,7 @@ import io.queztl.cluster.content.GuestSupply;
 import io.queztl.cluster.member.Cluster;
 import io.queztl.cluster.network.VmNetworking;
 import io.queztl.cluster.scheduler.Decision;
-import io.queztl.cluster.scheduler.HostTies;
+
 import io.queztl.cluster.scheduler.Scheduler;
 import io.queztl.cluster.scheduler.Workload;
 import io.queztl.cluster.state.ClusterState;
@@ -51,7 +55,7 @@ final class Placement {
             throws IOException, InterruptedException {
         vm.validate();
         if (vm.placement().failsOver()) {
-            FailoverRules.check(cluster, vm, progress);
+            FailoverRules.check(cluster, vm, null, progress);
         }
         if (vm.spec().name() != null) {
             VmStore.checkName(vm.spec().name());
@@ -99,10 +103,11 @@ final class Placement {
             throws InterruptedException {
         Workload workload = Workload.of(id, vm);
         String requested = vm.node();
-        String tie = requested == null ? tie(vm.spec()) : null;
+        VmNeeds needs = NodeFacts.needs(cluster.home(), vm, null);
+String tie = requested == null && needs.against(Action.PLACE) instanceof Need need ? need.what() : null;
         String only = tie != null ? cluster.self() : requested;
         if (only != null) {
-            check(state, only, vm.spec(), tie);
+            check(state, only, needs, tie);
         }
         requirePartners(state, workload);
         // The reserve depends on the loads of all nodes.
@@ -160,17 +165,12 @@ final class Placement {
         }
     }
 
-    private @Nullable String tie(VmSpec spec) {
-        String tie = HostTies.first(spec);
-        return tie != null ? tie : new VmNetworking(cluster).tie(spec);
-    }
-
     /**
      * Checks the only node that a VM may run on.
      *
      * @param tie why it has to; null if the user chose the node
      */
-    private void check(ClusterState state, String node, VmSpec spec, @Nullable String tie) {
+    private void check(ClusterState state, String node, VmNeeds needs, @Nullable String tie) {
         if (state.member(node).drained()) {
             String reason = tie == null ? "" : ", and the VM uses %s there".formatted(tie);
             throw new CommandException(
@@ -178,11 +178,10 @@ final class Placement {
                     "node '%s' is drained%s; use another node, or run 'queztl cluster drain --undo %s'."
                             .formatted(node, reason, node));
         }
-        String file = node.equals(cluster.self()) ? null : HostTies.firstFile(spec);
-        if (file != null) {
+        if (!node.equals(cluster.self()) && needs.against(Action.SEND) instanceof Need file) {
             throw CommandException.usage(
                     "cannot run the VM on node '%s': it uses %s of node '%s'; run the command on '%s', or start the VM here and migrate it."
-                            .formatted(node, file, cluster.self(), node));
+                            .formatted(node, file.what(), cluster.self(), node));
         }
     }
 

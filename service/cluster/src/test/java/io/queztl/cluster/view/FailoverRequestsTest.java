@@ -76,7 +76,7 @@ class FailoverRequestsTest extends ViewFixture {
             assertFails(
                     USAGE,
                     shared.equals(volume) ? "the folder volume 'plain'" : "the folder " + folder,
-                    () -> FailoverRules.check(spec, PlacementSpec.Ha.UNFENCED));
+                    () -> a.command().create(ha("x", PlacementSpec.Ha.UNFENCED).withSpec(spec)));
         }
     }
 

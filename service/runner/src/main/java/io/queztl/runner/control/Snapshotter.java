@@ -2,6 +2,9 @@ package io.queztl.runner.control;
 
 import io.queztl.api.control.ControlException;
 import io.queztl.api.control.Operation;
+import io.queztl.api.needs.Action;
+import io.queztl.api.needs.HostFacts;
+import io.queztl.api.needs.VmNeeds;
 import io.queztl.api.spec.Guest;
 import io.queztl.api.spec.VmSpec;
 import io.queztl.base.CommandException;
@@ -12,7 +15,6 @@ import io.queztl.devices.virtio.net.VirtioNet;
 import io.queztl.guests.oci.ImageMetadata;
 import io.queztl.images.disk.Images;
 import io.queztl.images.disk.NoRoomException;
-import io.queztl.store.snapshot.CloneIdentity;
 import io.queztl.store.snapshot.DiskChecksums;
 import io.queztl.store.snapshot.RestoredState;
 import io.queztl.store.snapshot.SnapshotManifest;
@@ -114,6 +116,7 @@ public final class Snapshotter {
     Operation.Taken take(String vm, long cpus, @Nullable String requested, boolean full)
             throws ControlException, InterruptedException {
         requireRoom(vm);
+        require(Action.SNAPSHOT, "save", description(vm, cpus));
         turn.lockInterruptibly();
         try {
             return takeNow(vm, cpus, requested, full);
@@ -176,12 +179,7 @@ public final class Snapshotter {
             throws ControlException, InterruptedException {
         requireRoom(vm);
         SnapshotManifest description = description(vm, cpus);
-        String resource = CloneIdentity.exclusiveResource(description.spec());
-        if (resource != null) {
-            throw new ControlException(
-                    "cannot fork VM '%s': two VMs cannot share %s; start the VM without it."
-                            .formatted(vm, resource));
-        }
+        require(Action.FORK, "fork", description);
         try {
             Path place = Path.of(folder);
             machine.save(place);
@@ -192,6 +190,14 @@ public final class Snapshotter {
         } catch (IOException | InvalidPathException e) {
             throw new ControlException(
                     "cannot save VM '%s' in %s: %s.".formatted(vm, folder, e.getMessage()), e);
+        }
+    }
+
+    private static void require(Action action, String verb, SnapshotManifest machine)
+            throws ControlException {
+        if (VmNeeds.of(machine.spec(), HostFacts.NONE).refusal(action, true)
+                instanceof String why) {
+            throw new ControlException("cannot %s VM '%s': %s.".formatted(verb, machine.vm(), why));
         }
     }
 

@@ -1,7 +1,8 @@
 package io.queztl.runner.cpu;
 
+import io.queztl.api.needs.Need;
+import io.queztl.api.needs.VmNeeds;
 import io.queztl.api.spec.AcceleratorChoice;
-import io.queztl.api.spec.DebugOptions;
 import io.queztl.api.spec.Guest;
 import io.queztl.api.spec.VmSpec;
 import io.queztl.base.CommandException;
@@ -13,12 +14,10 @@ import io.queztl.machine.cpu.AcceleratorException;
 import io.queztl.machine.cpu.AcceleratorProvider.Finding;
 import io.queztl.machine.cpu.AcceleratorProvider.Fitness;
 import io.queztl.machine.cpu.CpuModel;
-import io.queztl.machine.cpu.CpuModelName;
 import io.queztl.vmm.config.VmException;
 import io.queztl.vmm.migration.CpuRequirements;
 import io.queztl.vmm.snapshot.SavedMachine;
 import java.io.IOException;
-import java.util.Objects;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
@@ -84,22 +83,19 @@ public final class AcceleratorPolicy {
      * @throws CommandException if KVM is requested and cannot run it
      */
     Decision decide(VmSpec spec, History history) {
-        String need = softwareNeed(spec);
+        VmNeeds.requireRunnable(spec);
         if (spec.accelerator() == AcceleratorChoice.SOFTWARE) {
             return new Decision(null, "it was requested", false);
         }
         if (spec.accelerator() == AcceleratorChoice.KVM) {
-            if (need != null) {
-                throw new CommandException(
-                        ErrorCode.INVALID_ARGUMENT,
-                        need + " the software CPU; omit '--accel kvm'.");
-            }
             return new Decision(demanded("--accel kvm", spec, history), "it was requested", false);
         }
         AcceleratorChoice choice = byVariable(home);
-        if (need != null || history.software() != null) {
-            return new Decision(
-                    null, Objects.requireNonNullElse(history.software(), need + " it"), true);
+        if (history.software() != null) {
+            return new Decision(null, history.software(), true);
+        }
+        if (VmNeeds.againstKvm(spec) instanceof Need need) {
+            return new Decision(null, need.what() + " needs it", true);
         }
         return switch (choice) {
             case SOFTWARE -> new Decision(null, VARIABLE + " is 'software'", false);
@@ -110,22 +106,6 @@ public final class AcceleratorPolicy {
                             false);
             case AUTO -> automatic(spec, history);
         };
-    }
-
-    /** Returns the options that need the software CPU, with a verb; or null. */
-    private static @Nullable String softwareNeed(VmSpec spec) {
-        DebugOptions inspection = spec.inspection();
-        if (inspection.check() != DebugOptions.Check.NONE
-                || inspection.counters().profile() != null
-                || inspection.counters().dumpRegion() != null) {
-            return "--check, --profile and --dump-region need";
-        }
-        if (spec.isScaled()) {
-            return "--nodes, --numa and --time-scale need";
-        }
-        return CpuModelName.isEmulated(spec.cpuModel())
-                ? "'+svm' and 'vendor=' in --cpu need"
-                : null;
     }
 
     private Accelerator demanded(String how, VmSpec spec, History history) {

@@ -166,13 +166,7 @@ final class SourceDisks {
             String location = disk.config().location();
             Path backing = disk.backing();
             boolean readOnly = disk.config().readOnly();
-            if (disk.remote()) {
-                if (location.startsWith("nbd+unix:")) {
-                    needs.ties().add("the disk " + location);
-                }
-                continue;
-            }
-            if (isShared(disk)) {
+            if (disk.remote() || isShared(disk)) {
                 continue;
             }
             if (disk.deleted()) {

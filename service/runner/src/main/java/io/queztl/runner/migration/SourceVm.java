@@ -3,6 +3,10 @@ package io.queztl.runner.migration;
 import io.queztl.api.migration.RunnerDescription;
 import io.queztl.api.migration.SendRequest;
 import io.queztl.api.migration.TargetCheck;
+import io.queztl.api.needs.Action;
+import io.queztl.api.needs.HostFacts;
+import io.queztl.api.needs.Need;
+import io.queztl.api.needs.VmNeeds;
 import io.queztl.api.spec.AcceleratorChoice;
 import io.queztl.api.spec.Guest;
 import io.queztl.api.spec.VmSpec;
@@ -89,14 +93,12 @@ public record SourceVm(
         SourceDisks disks = disks();
         VmSpec machine = machineSpec(disks);
         HostNeeds needs = new HostNeeds();
-        if (!spec.inspection().equals(spec.inspection().ofMachine())) {
-            needs.obstacles()
-                    .add("a debugging option (--gdb, --trace, --check, --stats, --profile)");
+        // The machine's spec lacks the debugging options of this run.
+        if (VmNeeds.of(machine.with(spec.inspection()), HostFacts.NONE).against(Action.UPGRADE)
+                instanceof Need need) {
+            needs.obstacles().add(need.what());
         }
-        if (spec.members() > 1) {
-            needs.obstacles().add("the memory of several nodes (--nodes)");
-        }
-        needs.add(TargetSpec.booted(machine), machine.devices());
+        needs.add(machine);
         disks.addTo(needs);
         needs.streamed().addAll(RunFiles.names(lock.vm()));
         for (Path file : RestoredState.of(lock.vm().folder()).memoryFiles()) {

@@ -199,7 +199,7 @@ class AcceleratorPolicyTest {
                         DebugOptions.NONE.counters());
         assertThat(decide(spec -> spec.debug(check)).reason())
                 .contains("--check")
-                .endsWith("need it");
+                .endsWith("needs it");
         assertThat(decide(spec -> spec.cpuModel("max,+svm")).kvm()).isNull();
         assertThatThrownBy(() -> decide(spec -> demandKvm(spec).debug(check)))
                 .hasMessageContaining("omit '--accel kvm'");

@@ -2,6 +2,9 @@ package io.queztl.runner.start;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.queztl.api.needs.Action;
+import io.queztl.api.needs.HostFacts;
+import io.queztl.api.needs.VmNeeds;
 import io.queztl.api.spec.VmSpec;
 import io.queztl.base.CommandException;
 import io.queztl.base.files.Home;
@@ -9,7 +12,6 @@ import io.queztl.base.process.HostIo;
 import io.queztl.emulator.SoftwareAccelerator;
 import io.queztl.runner.boot.BootFiles;
 import io.queztl.runner.console.StdioMode;
-import io.queztl.store.snapshot.HostAccess;
 import io.queztl.store.snapshot.SnapshotManifest;
 import io.queztl.testkit.random.Seeds;
 import io.queztl.vmm.builder.MachineBuilder;
@@ -74,7 +76,7 @@ class SnapshotFuzzTest {
         try {
             VmSpec spec =
                     SnapshotManifest.read(saved, new Home(System.getenv())).restored(saved, null);
-            if (HostAccess.first(spec) != null) {
+            if (VmNeeds.of(spec, HostFacts.NONE).against(Action.IMPORT) != null) {
                 return ""; // not on the machine that runs the tests
             }
             SoftwareAccelerator accelerator = new SoftwareAccelerator();

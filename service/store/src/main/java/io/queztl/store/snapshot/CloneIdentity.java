@@ -1,21 +1,15 @@
 package io.queztl.store.snapshot;
 
-import io.queztl.api.spec.Guest;
 import io.queztl.api.spec.VmSpec;
 import io.queztl.devices.net.MacAddress;
-import io.queztl.vmm.config.AgentConfig;
 import io.queztl.vmm.config.DeviceConfig;
 import io.queztl.vmm.config.DisplayConfig;
 import io.queztl.vmm.config.Membership;
 import io.queztl.vmm.config.NetConfig;
-import io.queztl.vmm.config.PortConfig;
-import io.queztl.vmm.config.VfioConfig;
-import io.queztl.vmm.config.VsockConfig;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
 import java.util.UUID;
-import org.jspecify.annotations.Nullable;
 
 /**
  * What a fork needs of its own to run beside its parent: host ports, MAC addresses, a host name and
@@ -100,40 +94,5 @@ public final class CloneIdentity {
         }
         String machineId = UUID.randomUUID().toString().replace("-", "");
         return SCRIPT.formatted(hostName(vm), machineId, addresses);
-    }
-
-    /** Names a resource that two VMs cannot share; null if the VM can be forked. */
-    public static @Nullable String exclusiveResource(VmSpec spec) {
-        boolean hasAgent = !spec.devices(AgentConfig.class).isEmpty();
-        for (DeviceConfig device : spec.devices()) {
-            String resource =
-                    switch (device) {
-                        case PortConfig port -> "the socket %s of a port".formatted(port.socket());
-                        case VfioConfig assigned -> assigned.describe();
-                        case VsockConfig vsock ->
-                                "the socket %s of --vsock".formatted(vsock.socket());
-                        case NetConfig net -> exclusiveResource(net, hasAgent);
-                        default -> null;
-                    };
-            if (resource != null) {
-                return resource;
-            }
-        }
-        return spec.guest() instanceof Guest.Firmware firmware && firmware.variables() != null
-                ? "the UEFI variables file " + firmware.variables()
-                : null;
-    }
-
-    private static @Nullable String exclusiveResource(NetConfig net, boolean hasAgent) {
-        if (net.capture() != null) {
-            return "the packet capture file " + net.capture();
-        }
-        return switch (net.link()) {
-            case NetConfig.UserLink _ -> null;
-            case NetConfig.PasstLink passt -> "the passt socket " + passt.socket();
-            case NetConfig.TapLink tap when !tap.name().isEmpty() -> "the TAP " + tap.name();
-            case NetConfig.TapLink _, NetConfig.SwitchLink _ ->
-                    hasAgent ? null : "a MAC address that no agent can change in the guest";
-        };
     }
 }

@@ -49,7 +49,7 @@ class BadInputTest {
                     run -c -1                        | 2 | a VM must have 1 to 254 vCPUs, not -1
                     run -c 255                       | 2 | a VM must have 1 to 254 vCPUs, not 255
                     run --numa 3 -c 4                | 2 | 4 vCPUs cannot be divided equally among 3 nodes
-                    run --nodes 2 --accel kvm        | 2 | need the software CPU
+                    run --nodes 2 --accel kvm        | 2 | needs the software CPU
                     run --nodes 2 --exec true        | 2 | --nodes needs a cluster
                     run -c 99999999999               | 2 | invalid value for option '--cpus'
                     run -c two                       | 2 | invalid value for option '--cpus'

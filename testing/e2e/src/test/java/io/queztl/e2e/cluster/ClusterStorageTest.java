@@ -105,7 +105,7 @@ class ClusterStorageTest {
         first.refused(12, "is in use by", "volume", "resize", "etc", "1G");
         second.refused(12, "in use by db", "volume", "rm", "etc");
         assertThat(first.run("fork", "db").err())
-                .contains("cannot save or fork a VM that writes a disk on RBD");
+                .contains("it uses the disk rbd:", "'queztl disk snapshot' saves");
 
         first.done("migrate", "db", "node2");
         assertThat(shell("echo moved >>/kept; busybox sync; cat /kept")).isEqualTo("root\nmoved\n");

@@ -189,7 +189,7 @@ class VfioTest {
         assertThat(parts.get("locked")).contains("'ulimit -l' allows 8M");
         assertThat(parts.get("start")).contains("again");
         assertThat(parts.get("busy")).contains("it is busy", "status 4");
-        assertThat(parts.get("snapshot")).contains("cannot save the VM", "--vfio");
+        assertThat(parts.get("snapshot")).contains("cannot save VM", "--vfio");
         assertThat(parts.get("fork")).contains("the PCI device 0000:00:10.0");
     }
 }
