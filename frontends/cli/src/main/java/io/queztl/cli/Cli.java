@@ -148,11 +148,11 @@ public final class Cli extends CommandGroup {
             case "offline" -> OfflineCommands.line(io, home);
             case "kernel" -> KernelCommands.line(io, home);
             case "network" -> NetworkCommands.line(io, Nodes.of(home));
-            case "volume" -> VolumeCommands.line(io, Nodes.of(home));
+            case "volume" -> VolumeCommands.line(io, home);
             case "pool" -> PoolCommand.line(home, io);
             case "daemon" -> new CommandLine(new DaemonCommand(home, io));
             case "host" -> HostCommands.line(home, io);
-case "doctor" -> new CommandLine(new DoctorCommand(home, io));
+            case "doctor" -> new CommandLine(new DoctorCommand(home, io));
             case "df" -> new CommandLine(new DfCommand(home, io));
             case "prune" -> new CommandLine(new PruneCommand(home, io));
             case "completion" -> new CommandLine(new CompletionCommand(io));

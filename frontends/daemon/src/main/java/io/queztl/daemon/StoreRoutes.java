@@ -160,7 +160,7 @@ final class StoreRoutes {
         if (bytes != null && !disk) {
             throw new Problem(400, "'sizeBytes' needs 'disk': a folder volume has no size.");
         }
-        boolean existed = node.volumes().find(name) != null;
+        boolean existed = node.volumes().locate(name) != null;
         VolumeInfo volume =
                 disk
                         ? node.volumes()

@@ -1,16 +1,20 @@
 package io.queztl.node;
 
+import io.queztl.api.cluster.MigrationProgress;
 import io.queztl.api.resource.VolumeInfo;
 import io.queztl.api.resource.VolumeService;
 import io.queztl.api.spec.DiskVolumes;
+import io.queztl.api.spec.VmSpec;
 import io.queztl.api.spec.VmSpecJson;
 import io.queztl.api.spec.VolumePaths;
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
+import io.queztl.base.files.DataFolder;
 import io.queztl.base.files.Home;
 import io.queztl.images.disk.ImageFormat;
 import io.queztl.store.cluster.MemberFile;
 import io.queztl.store.vm.StoredVm;
+import io.queztl.store.vm.VmLock;
 import io.queztl.store.vm.VmStore;
 import io.queztl.store.volume.VolumeStore;
 import io.queztl.vmm.config.DeviceConfig;
@@ -20,8 +24,10 @@ import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -120,6 +126,95 @@ final class LocalVolumes implements VolumeService {
                             .formatted(name, String.join(", ", users)));
         }
         volumes.remove(volume);
+    }
+
+    @Override
+    public List<VolumeInfo> elsewhere() {
+        return List.of();
+    }
+
+    @Override
+    public @Nullable VolumeInfo locate(String name) {
+        return find(name);
+    }
+
+    @Override
+    public VolumeInfo move(
+            String name, @Nullable String node, Consumer<MigrationProgress> progress) {
+        throw MemberFile.notAMember();
+    }
+
+    @Override
+    public VolumeInfo rename(String name, String newName) {
+        VolumeInfo volume = volumes.get(name);
+        VolumeStore.checkName(newName);
+        if (volume.shared()) {
+            throw cannotRename(name, "it is on RBD, where its name is part of its image's");
+        }
+        if (volumes.find(newName) != null) {
+            throw cannotRename(name, "volume '%s' exists; choose another name".formatted(newName));
+        }
+        List<VmLock> locks = new ArrayList<>();
+        try (VolumeStore.Held held = volumes.hold(volume)) {
+            List<String> descriptions = new ArrayList<>();
+            for (StoredVm vm : vms.unsorted()) {
+                if (!uses(vm, name)) {
+                    continue;
+                }
+                if (Files.exists(vm.folder().resolve(VmDamage.CONTAINER))) {
+                    throw cannotRename(
+                            name,
+                            "the Docker container '%s' uses it; remove that first"
+                                    .formatted(vm.title()));
+                }
+                locks.add(VmLock.take(vm));
+                descriptions.add(
+                        VmSpecJson.write(
+                                renamed(VmSpecJson.read(vm.description(), home), name, newName),
+                                home));
+            }
+            held.rename(newName);
+            for (int i = 0; i < locks.size(); i++) {
+                locks.get(i).writeDescription(descriptions.get(i));
+            }
+        } catch (IOException e) {
+            throw DataFolder.refused(
+                    VolumePaths.root(home), "cannot rename volume '%s'".formatted(name), e);
+        } finally {
+            locks.forEach(VmLock::close);
+        }
+        return volumes.get(newName);
+    }
+
+    private VmSpec renamed(VmSpec spec, String name, String newName) {
+        List<DeviceConfig> devices = new ArrayList<>(spec.devices());
+        devices.replaceAll(device -> {
+            if (!name.equals(volumeOf(device))) {
+                return device;
+            }
+            if (device instanceof ShareConfig share) {
+                Path inside =
+                        VolumePaths.folder(home, name)
+                                .relativize(share.folder().toAbsolutePath().normalize());
+                return share.at(VolumePaths.folder(home, newName).resolve(inside));
+            }
+            DiskConfig disk = (DiskConfig) device;
+            return new DiskConfig(
+                    VolumePaths.disk(home, newName).toString(),
+                    disk.format(),
+                    disk.readOnly(),
+                    disk.serial(),
+                    disk.writeThrough(),
+                    disk.overlay(),
+                    disk.snapshot(),
+                    disk.cdrom());
+        });
+        return spec.toBuilder().devices(devices).build();
+    }
+
+    private static CommandException cannotRename(String name, String why) {
+        return new CommandException(
+                ErrorCode.CONFLICT, "cannot rename volume '%s': %s.".formatted(name, why));
     }
 
     private static CommandException ofCluster(String name) {

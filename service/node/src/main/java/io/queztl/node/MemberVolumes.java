@@ -1,15 +1,17 @@
 package io.queztl.node;
 
+import io.queztl.api.cluster.MigrationProgress;
 import io.queztl.api.resource.VolumeInfo;
 import io.queztl.api.resource.VolumeService;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The volumes of a command on a cluster member. Only new disk volumes, and changes of those on RBD,
- * need the daemon.
+ * The volumes of a command on a cluster member. Those that this node has, unless they are on RBD,
+ * need no daemon.
  */
 final class MemberVolumes implements VolumeService {
     private final VolumeService local;
@@ -21,12 +23,12 @@ final class MemberVolumes implements VolumeService {
     }
 
     private VolumeService owner(String name) {
-        return local.find(name) instanceof VolumeInfo volume && volume.shared() ? daemon : local;
+        return local.find(name) instanceof VolumeInfo volume && !volume.shared() ? local : daemon;
     }
 
     @Override
     public VolumeInfo create(String name, Map<String, String> labels) {
-        return local.create(name, labels);
+        return owner(name).create(name, labels);
     }
 
     @Override
@@ -56,7 +58,7 @@ final class MemberVolumes implements VolumeService {
 
     @Override
     public VolumeInfo get(String name) {
-        return local.get(name);
+        return local.find(name) instanceof VolumeInfo volume ? volume : daemon.get(name);
     }
 
     @Override
@@ -72,5 +74,26 @@ final class MemberVolumes implements VolumeService {
     @Override
     public void remove(String name) {
         owner(name).remove(name);
+    }
+
+    @Override
+    public List<VolumeInfo> elsewhere() {
+        return daemon.elsewhere();
+    }
+
+    @Override
+    public @Nullable VolumeInfo locate(String name) {
+        return local.find(name) instanceof VolumeInfo volume ? volume : daemon.locate(name);
+    }
+
+    @Override
+    public VolumeInfo move(
+            String name, @Nullable String node, Consumer<MigrationProgress> progress) {
+        return daemon.move(name, node, progress);
+    }
+
+    @Override
+    public VolumeInfo rename(String name, String newName) {
+        return daemon.rename(name, newName);
     }
 }

@@ -12,6 +12,7 @@ import io.queztl.base.files.RuntimeFolder;
 import io.queztl.base.process.ByteText;
 import io.queztl.linux.HostFolder;
 import io.queztl.linux.LinuxException;
+import io.queztl.store.cluster.MemberFile;
 import io.queztl.store.network.NetworkStore;
 import io.queztl.store.volume.VolumeStore;
 import io.queztl.vmm.config.NetConfig;
@@ -75,8 +76,11 @@ public final class SpecResolver {
     /** Returns a volume with its disk, if its folder is that of a disk volume. */
     private Volume withDisk(Volume volume) {
         String name = VolumePaths.nameAround(volume.folder());
-        VolumeInfo stored = name == null ? null : VolumeStore.of(home).find(name);
-        if (stored == null || !stored.folder().equals(volume.folder())) {
+        VolumeInfo stored =
+                name == null || !VolumePaths.folder(home, name).equals(volume.folder())
+                        ? null
+                        : volume(name);
+        if (stored == null) {
             return volume;
         }
         if (stored.damage() != null
@@ -85,16 +89,19 @@ public final class SpecResolver {
             throw new CommandException(
                     ErrorCode.HOST_FAILURE,
                     "volume '%s' is damaged: %s; repair it, or delete it with 'queztl volume rm %1$s'."
-                            .formatted(name, stored.damage()));
+                            .formatted(stored.name(), stored.damage()));
         }
         return stored.disk() instanceof VolumeInfo.Disk disk
-                ? volume.onDisk(disk.location())
+                ? volume.onDisk(
+                        disk.shared()
+                                ? disk.location()
+                                : VolumePaths.disk(home, stored.name()).toString())
                 : volume;
     }
 
     /** Translates the syntax of {@code --mount} into that of {@link #volumes}. */
     public String mount(String text) {
-        return Volume.ofMount(text, name -> VolumeStore.of(home).find(name) != null);
+        return Volume.ofMount(text, name -> volume(name) != null);
     }
 
     /**
@@ -103,8 +110,21 @@ public final class SpecResolver {
      * @throws CommandException if none of them exists
      */
     public Path source(String name) {
-        var volume = VolumeStore.of(home).find(name);
-        return volume == null ? folder(name) : volume.folder();
+        return volume(name) == null ? folder(name) : VolumePaths.folder(home, name);
+    }
+
+    /**
+     * Finds a volume; on another member only if no folder has that name. A spec names such a volume
+     * by the path that it would have here, and its VM is placed on its node.
+     */
+    private @Nullable VolumeInfo volume(String name) {
+        VolumeInfo here = VolumeStore.of(home).find(name);
+        return here != null
+                        || !VolumePaths.isName(name)
+                        || Files.exists(Path.of(name))
+                        || !MemberFile.exists(home)
+                ? here
+                : Nodes.of(home).volumes().locate(name);
     }
 
     private static Path folder(String name) {

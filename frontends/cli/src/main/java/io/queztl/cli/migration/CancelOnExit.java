@@ -22,6 +22,7 @@ final class CancelOnExit implements Consumer<MigrationProgress>, AutoCloseable {
     private final ShutdownHook hook;
     private volatile @Nullable String vm;
     private volatile boolean exiting;
+    private volatile boolean moving;
 
     CancelOnExit(MigrationService service, ProgressView view) {
         this.service = service;
@@ -32,6 +33,7 @@ final class CancelOnExit implements Consumer<MigrationProgress>, AutoCloseable {
     @Override
     public void accept(MigrationProgress progress) {
         vm = progress.vm();
+        moving = progress.phase().equals(MigrationProgress.MOVING);
         if (!exiting) {
             view.accept(progress);
         }
@@ -44,6 +46,9 @@ final class CancelOnExit implements Consumer<MigrationProgress>, AutoCloseable {
 
     private void cancel() {
         exiting = true;
+        if (moving) {
+            return; // no VM is under way
+        }
         view.println("queztl: cancelling ...");
         try {
             for (int i = 0; i < WAIT_SECONDS; i++) {

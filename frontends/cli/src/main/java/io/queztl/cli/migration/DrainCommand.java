@@ -24,7 +24,7 @@ import picocli.CommandLine.Parameters;
         name = "drain",
         description =
                 "Keeps new VMs off a node, and migrates all its VMs to the other nodes, one at a"
-                        + " time. Ctrl-C cancels the current migration and stops.",
+                        + " time. Its snapshots and volumes move too. Ctrl-C cancels the current migration and stops.",
         mixinStandardHelpOptions = true)
 public final class DrainCommand implements Callable<Integer> {
     private final Home home;
@@ -74,11 +74,23 @@ public final class DrainCommand implements Callable<Integer> {
             io.lines().println(Json.write(RpcJson.of(home).write(result)));
         } else {
             result.migrated().forEach(each -> io.lines().println(ProgressView.summary(each)));
+            new TreeMap<>(result.moved())
+                    .forEach((what, target) ->
+                            io.lines()
+                                    .println(
+                                            "%s moved from %s to %s"
+                                                    .formatted(what, node, target)));
         }
         result.migrated().forEach(each -> ProgressView.warn(io, each));
-new TreeMap<>(result.failed())
+        new TreeMap<>(result.failed())
                 .forEach((vm, reason) ->
                         io.err().printf("queztl: %s stays on %s: %s%n", vm, node, reason));
+        new TreeMap<>(result.left())
+                .forEach((what, reason) ->
+                        io.err()
+                                .printf(
+                                        "queztl: warning: %s stays on %s: %s%n",
+                                        what, node, reason));
         if (result.anchoredConnections() > 0) {
             io.err().println(ProgressView.anchored(node, result.anchoredConnections()));
         }

@@ -2,15 +2,23 @@ package io.queztl.cli.resource;
 
 import io.queztl.api.Node;
 import io.queztl.api.resource.VolumeInfo;
+import io.queztl.api.resource.VolumeService;
 import io.queztl.base.CommandException;
+import io.queztl.base.files.Home;
 import io.queztl.base.json.Json;
 import io.queztl.base.process.HostIo;
 import io.queztl.cli.common.CommandGroup;
 import io.queztl.cli.common.ListCommand;
 import io.queztl.cli.common.RemoveCommand;
 import io.queztl.cli.common.RemoveUnusedCommand;
+import io.queztl.cli.migration.VolumeMoveCommand;
+import io.queztl.node.LocalNode;
+import io.queztl.node.Nodes;
 import io.queztl.runner.ExitStatus;
 import io.queztl.vmm.config.MemorySize;
+import java.io.PrintStream;
+import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -34,12 +42,15 @@ public final class VolumeCommands extends CommandGroup {
     private VolumeCommands() {}
 
     /** The command with its subcommands. */
-    public static CommandLine line(HostIo io, Node node) {
+    public static CommandLine line(HostIo io, Home home) {
+        Node node = Nodes.of(home);
         return new CommandLine(new VolumeCommands())
-                .addSubcommand(new Create(io, node))
+                .addSubcommand(new Create(io, node, new LocalNode(home)))
                 .addSubcommand(new Ls(io, node))
                 .addSubcommand(new Inspect(io, node))
                 .addSubcommand(new Resize(io, node))
+                .addSubcommand(new Rename(io, node))
+                .addSubcommand(new VolumeMoveCommand(io, node))
                 .addSubcommand(new Rm(io, node))
                 .addSubcommand(new Prune(io, node));
     }
@@ -74,7 +85,16 @@ public final class VolumeCommands extends CommandGroup {
                 description = "the size of that disk, such as 512M; default 10G")
         private @Nullable String size;
 
-        Create(HostIo io, Node node) {
+        @Option(
+                names = "--local",
+                description =
+                        "in a cluster: create it on this node, even if another has a volume of that name")
+        private boolean local;
+
+        private final Node here;
+
+        Create(HostIo io, Node node, Node here) {
+            this.here = here;
             this.io = io;
             this.node = node;
         }
@@ -86,10 +106,12 @@ public final class VolumeCommands extends CommandGroup {
             }
             long bytes =
                     size == null ? VolumeInfo.Disk.DEFAULT_BYTES : VolumeInfo.Disk.parseSize(size);
+            VolumeService volumes = (local ? here : node).volumes();
             VolumeInfo volume =
-                    disk
-                            ? node.volumes().createDisk(name, labels, bytes)
-                            : node.volumes().create(name, labels);
+                    disk ? volumes.createDisk(name, labels, bytes) : volumes.create(name, labels);
+            if (volume.node() != null) {
+                io.err().printf("queztl: volume '%s' exists on node '%s'.%n", name, volume.node());
+            }
             if (size != null && volume.requireDisk().bytes() != bytes) {
                 io.err()
                         .printf(
@@ -108,8 +130,11 @@ public final class VolumeCommands extends CommandGroup {
 
         private final Node node;
 
+        private final PrintStream err;
+
         Ls(HostIo io, Node node) {
             super(io);
+            err = io.err();
             this.node = node;
         }
 
@@ -120,7 +145,24 @@ public final class VolumeCommands extends CommandGroup {
 
         @Override
         protected List<Row> rows() {
-            return node.volumes().list().stream().map(Ls::row).toList();
+            List<VolumeInfo> all = new ArrayList<>(node.volumes().list());
+            try {
+                all.addAll(node.volumes().elsewhere());
+            } catch (CommandException e) {
+                err.println(
+                        "queztl: warning: only this node's volumes are listed: " + e.getMessage());
+            }
+            all.sort(Comparator.comparing(VolumeInfo::name));
+            for (int i = 1; i < all.size(); i++) {
+                String name = all.get(i).name();
+                if (name.equals(all.get(i - 1).name())
+                        && (i == 1 || !name.equals(all.get(i - 2).name()))) {
+                    err.printf(
+                            "queztl: warning: several nodes have a volume '%s', so its VMs cannot move between them; run 'queztl volume rename' on all but one.%n",
+                            name);
+                }
+            }
+            return all.stream().map(Ls::row).toList();
         }
 
         private static Row row(VolumeInfo volume) {
@@ -131,7 +173,10 @@ public final class VolumeCommands extends CommandGroup {
                             : volume.folder().toString();
             String line = FORMAT.formatted(volume.name(), place);
             String damage = volume.damage() == null ? "" : "  damaged: " + volume.damage();
-            return new Row(volume.name(), volume.json(), line + damage);
+            return new Row(
+                    volume.name(),
+                    volume.json(),
+                    line + (volume.node() == null ? "" : "  on " + volume.node()) + damage);
         }
     }
 
@@ -187,6 +232,34 @@ public final class VolumeCommands extends CommandGroup {
         @Override
         public Integer call() {
             io.lines().println(node.volumes().resize(name, VolumeInfo.Disk.parseSize(size)).name());
+            return ExitStatus.OK;
+        }
+    }
+
+    /** Renames a volume. */
+    @Command(
+            name = "rename",
+            description =
+                    "Renames a volume, also in the stopped VMs that use it, and prints its new name.",
+            mixinStandardHelpOptions = true)
+    static final class Rename implements Callable<Integer> {
+        private final HostIo io;
+        private final Node node;
+
+        @Parameters(index = "0", paramLabel = "NAME", description = "name of a volume")
+        private String name = "";
+
+        @Parameters(index = "1", paramLabel = "NEW_NAME", description = "its new name")
+        private String newName = "";
+
+        Rename(HostIo io, Node node) {
+            this.io = io;
+            this.node = node;
+        }
+
+        @Override
+        public Integer call() {
+            io.lines().println(node.volumes().rename(name, newName).name());
             return ExitStatus.OK;
         }
     }

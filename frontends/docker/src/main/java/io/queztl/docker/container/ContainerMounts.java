@@ -283,10 +283,8 @@ final class ContainerMounts {
             } else {
                 Map<String, String> own = labels.getOrDefault(point.source(), Map.of());
                 VolumeInfo volume =
-                        volumes.service()
-                                .create(
-                                        point.source(),
-                                        point.anonymous() ? Volumes.anonymous(own) : own);
+                        volumes.obtain(
+                                point.source(), point.anonymous() ? Volumes.anonymous(own) : own);
                 if (volume.disk() != null) {
                     throw new DockerException(
                             DockerException.NOT_IMPLEMENTED,

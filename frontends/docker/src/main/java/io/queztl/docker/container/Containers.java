@@ -72,8 +72,8 @@ public final class Containers implements ImageUse {
         this.node = node;
         migrated = new MigratedContainers(cluster);
         images = new StoredImages(node.home(), events);
-        volumes = new Volumes(node.volumes(), events);
-        networks = new Networks(node.networks(), events);
+        volumes = new Volumes(node.volumes(), () -> cluster.node().volumes(), events);
+        networks = new Networks(node.networks(), () -> cluster.node().networks(), events);
         autoRemoval = new AutoRemoval(node, volumes);
     }
 

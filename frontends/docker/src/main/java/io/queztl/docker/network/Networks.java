@@ -12,15 +12,19 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.TreeMap;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /** The user's named networks, by the names and ids that Docker's clients use. */
 public final class Networks {
     private final NetworkService service;
+    private final Supplier<NetworkService> cluster;
     private final RequestEvents events;
 
-    /** The networks of a node. */
-    public Networks(NetworkService service, RequestEvents events) {
+    /** The networks of a node, and those of its cluster. */
+    public Networks(
+            NetworkService service, Supplier<NetworkService> cluster, RequestEvents events) {
+        this.cluster = cluster;
         this.service = service;
         this.events = events;
     }
@@ -94,12 +98,15 @@ public final class Networks {
 
     /** Deletes a network, or fails if a VM is connected to it. */
     void remove(NetworkInfo network) {
-        service.remove(network.name());
+        (network.spansCluster() ? cluster.get() : service).remove(network.name());
         report(network, "destroy", Map.of());
     }
 
-    /** Deletes a network; false if a VM is connected to it. */
+    /** Deletes a network; false if a VM is connected to it, or it is the cluster's. */
     boolean tryRemove(NetworkInfo network) {
+        if (network.spansCluster()) {
+            return false; // stopped VMs of other nodes may need it
+        }
         try {
             remove(network);
             return true;

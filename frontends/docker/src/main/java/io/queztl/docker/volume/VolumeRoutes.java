@@ -76,7 +76,7 @@ public final class VolumeRoutes {
     }
 
     private VolumeInfo get(HttpExchange exchange) throws DockerException {
-        VolumeInfo volume = volumes.service().find(exchange.name("name"));
+        VolumeInfo volume = volumes.cluster().locate(exchange.name("name"));
         if (volume == null) {
             throw new DockerException(
                     DockerException.NOT_FOUND,
@@ -118,7 +118,7 @@ public final class VolumeRoutes {
         Map<String, String> options = body.strings("DriverOpts");
         VolumeInfo created =
                 options.isEmpty()
-                        ? volumes.service().create(name, labels)
+                        ? volumes.cluster().create(name, labels)
                         : volumes.service().createOnFolder(name, labels, boundFolder(options));
         volumes.report("create", name);
         exchange.json(201, describe(created));
@@ -149,7 +149,7 @@ public final class VolumeRoutes {
     }
 
     private void remove(HttpExchange exchange) throws DockerException, IOException {
-        if (!exchange.flag("force") || volumes.service().find(exchange.name("name")) != null) {
+        if (!exchange.flag("force") || volumes.cluster().locate(exchange.name("name")) != null) {
             volumes.remove(get(exchange));
         }
         exchange.empty(204);

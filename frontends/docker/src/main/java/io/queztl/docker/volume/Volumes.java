@@ -8,6 +8,7 @@ import io.queztl.store.vm.VmStore;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.function.Supplier;
 
 /** The user's volumes, with Docker's notion of anonymous ones. */
 public final class Volumes {
@@ -15,10 +16,12 @@ public final class Volumes {
     private static final String ANONYMOUS = "com.docker.volume.anonymous";
 
     private final VolumeService service;
+    private final Supplier<VolumeService> cluster;
     private final RequestEvents events;
 
-    /** The volumes of a node. */
-    public Volumes(VolumeService service, RequestEvents events) {
+    /** The volumes of a node, and those of its cluster. */
+    public Volumes(VolumeService service, Supplier<VolumeService> cluster, RequestEvents events) {
+        this.cluster = cluster;
         this.service = service;
         this.events = events;
     }
@@ -31,6 +34,19 @@ public final class Volumes {
     /** The node's service. */
     public VolumeService service() {
         return service;
+    }
+
+    /** The service for requests that name a volume, which may be on another node. */
+    VolumeService cluster() {
+        return cluster.get();
+    }
+
+    /** Returns a volume for a container of this node: fetches it from its node, or creates it. */
+    public VolumeInfo obtain(String name, Map<String, String> labels) {
+        VolumeInfo volume = cluster().create(name, labels);
+        return volume.node() == null || volume.disk() != null
+                ? volume
+                : cluster().move(name, null, _ -> {});
     }
 
     /** A name for an anonymous volume: 64 hexadecimal digits. */
@@ -61,7 +77,7 @@ public final class Volumes {
 
     /** Deletes a volume, or fails if a VM uses it. */
     void remove(VolumeInfo volume) {
-        service.remove(volume.name());
+        (volume.node() == null ? service : cluster()).remove(volume.name());
         report("destroy", volume.name());
     }
 

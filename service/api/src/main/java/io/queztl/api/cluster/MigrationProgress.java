@@ -16,4 +16,7 @@ public record MigrationProgress(
         long sentBytes,
         long remainingBytes,
         int round,
-        int throttlePercent) {}
+        int throttlePercent) {
+    /** The phase of a volume or a snapshot that moves alone; {@link #vm} then names that. */
+    public static final String MOVING = "moving";
+}

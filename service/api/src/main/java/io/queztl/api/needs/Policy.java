@@ -1,12 +1,12 @@
 package io.queztl.api.needs;
-import java.util.Objects;
-import java.util.Map;
-import java.util.Locale;
-import java.util.List;
-import java.util.EnumMap;
-import java.util.ArrayList;
 
 import io.queztl.api.needs.Need.Kind;
+import java.util.ArrayList;
+import java.util.EnumMap;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.Objects;
 
 /**
  * What each need allows. No feature has a list of its own; the manual's page {@code
@@ -42,7 +42,7 @@ public final class Policy {
             CLUSTER_BRIDGE   .        .    ask    .     .    .       .       .    no    .     .
             NAMED_TAP        .        no   ask    .     .    .       .       .    no    .     .
             FIXED_MAC        .        no   .      .     .    .       .       .    no    .     .
-            LOCAL_NETWORK    .        .    ask    no    .    .       no      no   no    .     .
+            LOCAL_NETWORK    .        .    ask    no    .    .       warn    no   no    .     .
             NETWORK          .        .    ask    .     .    .       .       .    .     .     .
             HOST_SERVICES    .        .    ask    no    .    .       warn    warn no    .     .
             ADDRESS_RULES    .        .    ask    no    .    .       .       .    no    .     .
@@ -73,7 +73,10 @@ public final class Policy {
             List<String> cells = List.of(line.split(" +", -1));
             List<Verdict> row = new ArrayList<>();
             for (String cell : cells.subList(1, cells.size())) {
-                row.add(cell.equals(".") ? Verdict.YES : Verdict.valueOf(cell.toUpperCase(Locale.ROOT)));
+                row.add(
+                        cell.equals(".")
+                                ? Verdict.YES
+                                : Verdict.valueOf(cell.toUpperCase(Locale.ROOT)));
             }
             rows.put(Kind.valueOf(cells.getFirst()), row);
         }
@@ -102,7 +105,8 @@ public final class Policy {
             return "they come and go on any node";
         }
         return switch (kind) {
-            case FOLDER, FOLDER_VOLUME -> "put its files on a volume of 'queztl volume create --disk'";
+            case FOLDER, FOLDER_VOLUME ->
+                    "put its files on a volume of 'queztl volume create --disk'";
             case BACKED_FILE -> "merge the two files with 'queztl image convert'";
             case PERSISTENT_DISK -> "leave --persist out, since the VM keeps its own disk";
             case CEPH_DISK -> "'queztl disk snapshot' saves that disk alone";
@@ -116,6 +120,9 @@ public final class Policy {
 
     /** Says what changes for a need whose verdict is {@link Verdict#WARN}, without a full stop. */
     static String consequence(Need need) {
+        if (need.kind() == Kind.LOCAL_NETWORK) {
+            return "%s becomes one of the cluster".formatted(need.what());
+        }
         return need.kind() == Kind.HOST_SERVICES
                 ? "on another node it reaches that host's own services instead"
                 : "on another node it writes a copy of %s, which 'queztl rm' deletes with the VM; the original is no longer updated"

@@ -17,6 +17,8 @@ import org.jspecify.annotations.Nullable;
  * @param labels set by its creator; empty if it is damaged
  * @param damage what is damaged; null if nothing is
  * @param disk null unless it is a disk volume
+ * @param bound whether it only names a folder of its host
+ * @param node the member of the cluster that has it; null for this node
  */
 public record VolumeInfo(
         String name,
@@ -24,7 +26,9 @@ public record VolumeInfo(
         Instant created,
         Map<String, String> labels,
         @Nullable String damage,
-        @Nullable Disk disk) {
+        @Nullable Disk disk,
+        boolean bound,
+        @Nullable String node) {
     /**
      * The disk of a disk volume, which holds an ext4 file system.
      *
@@ -92,7 +96,7 @@ public record VolumeInfo(
             Instant created,
             Map<String, String> labels,
             @Nullable String damage) {
-        this(name, folder, created, labels, damage, null);
+        this(name, folder, created, labels, damage, null, false, null);
     }
 
     /** Copies the labels. */
@@ -115,6 +119,16 @@ public record VolumeInfo(
         return disk;
     }
 
+    /** Returns a copy that names its node. */
+    public VolumeInfo on(String other) {
+        return new VolumeInfo(name, folder, created, labels, damage, disk, bound, other);
+    }
+
+    /** Whether its data is in its node's data folder, and nowhere else. */
+    public boolean holdsData() {
+        return !bound && !shared();
+    }
+
     /** Whether it is a disk volume on RBD. */
     public boolean shared() {
         return disk != null && disk.shared();
@@ -130,6 +144,9 @@ public record VolumeInfo(
         if (disk != null) {
             members.put("disk", disk.location());
             members.put("sizeBytes", disk.bytes());
+        }
+        if (node != null) {
+            members.put("node", node);
         }
         if (damage != null) {
             members.put("damaged", damage);

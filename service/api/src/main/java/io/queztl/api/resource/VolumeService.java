@@ -1,12 +1,18 @@
 package io.queztl.api.resource;
 
+import io.queztl.api.cluster.MigrationProgress;
 import io.queztl.base.CommandException;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
-/** The named volumes of a node. Failures are {@link CommandException}s. */
+/**
+ * The named volumes of a node. On a member of a cluster, a name that this node lacks means the
+ * volume of another node, except for {@link #list}, {@link #find} and {@link #unused}. Failures are
+ * {@link CommandException}s.
+ */
 public interface VolumeService {
     /** Creates a volume. If it exists, returns it unchanged, as Docker does. */
     VolumeInfo create(String name, Map<String, String> labels);
@@ -62,4 +68,28 @@ public interface VolumeService {
      * @throws CommandException if it does not exist, or a VM uses it
      */
     void remove(String name);
+
+    /** The volumes that hold data on the other members that answer, by name and node. */
+    List<VolumeInfo> elsewhere();
+
+    /**
+     * Like {@link #find}, but also on the other members.
+     *
+     * @throws CommandException if several have it, or one that does not answer may
+     */
+    @Nullable VolumeInfo locate(String name);
+
+    /**
+     * Moves a volume that no VM uses to a member.
+     *
+     * @param node null for this one
+     */
+    VolumeInfo move(String name, @Nullable String node, Consumer<MigrationProgress> progress);
+
+    /**
+     * Renames a volume, also in the stopped VMs that use it.
+     *
+     * @throws CommandException if a running VM uses it, or the new name is taken
+     */
+    VolumeInfo rename(String name, String newName);
 }

@@ -5,8 +5,10 @@ import io.queztl.base.files.Home;
 import io.queztl.images.disk.ImageFormat;
 import io.queztl.images.disk.RbdName;
 import io.queztl.vmm.config.DiskConfig;
+import io.queztl.vmm.config.ShareConfig;
 import java.nio.file.InvalidPathException;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -62,10 +64,13 @@ public final class DiskVolumes {
 
     /** Returns the name of the volume whose file on this node has a location, or null. */
     public static @Nullable String localName(String location, Home home) {
-return nameAround(location) instanceof String name && VolumePaths.disk(home, name).toString().equals(location) ? name : null;
-}
+        return nameAround(location) instanceof String name
+                        && VolumePaths.disk(home, name).toString().equals(location)
+                ? name
+                : null;
+    }
 
-/** Returns the names of a VM's disk volumes that are files of this node. */
+    /** Returns the names of a VM's disk volumes that are files of this node. */
     public static List<String> localNames(VmSpec spec, Home home) {
         return spec.devices(DiskConfig.class).stream()
                 .flatMap(disk -> Stream.ofNullable(localName(disk, home)))
@@ -93,15 +98,27 @@ return nameAround(location) instanceof String name && VolumePaths.disk(home, nam
         return IMAGE + volume + "-" + unique;
     }
 
-/** Returns the name of the volume whose file, in any data folder, has a location; or null. */
-public static @Nullable String nameAround(String location) {
-    if (!location.endsWith("/" + VolumePaths.DISK)) {
-        return null;
+    /** Returns the name of the volume whose file, in any data folder, has a location; or null. */
+    public static @Nullable String nameAround(String location) {
+        if (!location.endsWith("/" + VolumePaths.DISK)) {
+            return null;
+        }
+        try {
+            return VolumePaths.nameAround(Path.of(location));
+        } catch (InvalidPathException e) {
+            return null; // opening the disk reports it
+        }
     }
-    try {
-        return VolumePaths.nameAround(Path.of(location));
-    } catch (InvalidPathException e) {
-        return null; // opening the disk reports it
+
+    /** Returns the names of a VM's folder and disk volumes, except those on RBD. */
+    public static List<String> allLocalNames(VmSpec spec, Home home) {
+        List<String> names = new ArrayList<>(localNames(spec, home));
+        for (ShareConfig share : spec.devices(ShareConfig.class)) {
+            if (VolumePaths.nameAround(share.folder()) instanceof String name
+                    && VolumePaths.folder(home, name).equals(share.folder())) {
+                names.add(name);
+            }
+        }
+        return names;
     }
-}
 }

@@ -19,6 +19,11 @@ public interface ClusterPart extends AutoCloseable {
      */
     void reconcile(ClusterState state) throws IOException, InterruptedException;
 
+    /**
+     * Throws a {@code CommandException} if a member, which answers, must not leave without force.
+     */
+    default void checkLeave(String member) throws IOException, InterruptedException {}
+
     /** Stops the part because the daemon exits or the node leaves. VMs keep running. */
     @Override
     void close();

@@ -282,6 +282,10 @@ public final class MemberService implements ClusterService, AutoCloseable {
                     "node '%s' does not answer; start its daemon, or run 'queztl cluster leave --force %s' if it is lost for good."
                             .formatted(node, node));
         }
+        if (!force) {
+            MemberChange.Leave.requireNoVms(state, node);
+            member.checkLeave(node);
+        }
         member.store().commit(new MemberChange.Leave(node, force));
         Duration limit = member.node().scaled(SETTLE_MILLIS);
         if (!member.await(next -> !next.members().containsKey(node), limit)) {

@@ -223,6 +223,20 @@ final class RunningMember implements AutoCloseable {
         return store.current();
     }
 
+    /** See {@link ClusterPart#checkLeave}. */
+    void checkLeave(String member) throws InterruptedException {
+        try {
+            for (ClusterPart part : parts) {
+                part.checkLeave(member);
+            }
+        } catch (IOException e) {
+            throw new CommandException(
+                    ErrorCode.HOST_FAILURE,
+                    "cannot list the data of node '%s': %s.".formatted(member, e.getMessage()),
+                    e);
+        }
+    }
+
     RaftStore store() {
         return store;
     }

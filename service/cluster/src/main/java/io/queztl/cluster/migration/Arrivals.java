@@ -116,7 +116,7 @@ final class Arrivals implements MigrationTarget {
         for (String volume : volumes) {
             if (cluster.local().volumes().find(volume) != null) {
                 throw conflict(
-                        "that node has a volume '%1$s' of its own; delete it, or add '--shared %1$s' if both are the same storage.",
+                        "that node has a volume '%1$s' of its own; rename one with 'queztl volume rename', or add '--shared %1$s' if both are the same storage.",
                         volume);
             }
         }

@@ -102,15 +102,15 @@ final class ClusterMigrations implements MigrationService {
                     "a drain cannot be checked; check the migration of each VM.");
         }
         cluster.store().commit(new MigrationChange.SetDrained(node, true));
-        DrainResult result =
+        Drain drain =
                 new Drain(
-                                node,
-                                source(node),
-                                cluster.store(),
-                                () -> new NodeLoads(cluster).gather(),
-                                options,
-                                progress)
-                        .run();
+                        node,
+                        source(node),
+                        cluster.store(),
+                        () -> new NodeLoads(cluster).gather(),
+                        options,
+                        progress);
+        DrainResult result = drain.run();
         Map<String, String> failed = new TreeMap<>(result.failed());
         for (VmRecord vm : cluster.store().latest().vms().values()) {
             if (Migration.of(vm) instanceof Migration migration
@@ -120,7 +120,10 @@ final class ClusterMigrations implements MigrationService {
                         "it is migrating to that node; drain the node again afterwards.");
             }
         }
-        return new DrainResult(result.migrated(), failed, result.anchoredConnections());
+        DrainResult vms = new DrainResult(result.migrated(), failed, result.anchoredConnections());
+        return drain.wasCancelled()
+                ? vms
+                : new DataDrain(cluster, node, options, progress).run(vms);
     }
 
     @Override

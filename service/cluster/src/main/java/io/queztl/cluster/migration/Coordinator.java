@@ -21,6 +21,7 @@ import io.queztl.cluster.content.GuestSupply;
 import io.queztl.cluster.content.TransferMeter;
 import io.queztl.cluster.content.Upload;
 import io.queztl.cluster.member.Cluster;
+import io.queztl.cluster.network.NetworkPromotion;
 import io.queztl.cluster.network.VmNetworking;
 import io.queztl.cluster.state.ClusterState;
 import io.queztl.cluster.state.MigrationChange;
@@ -74,7 +75,7 @@ final class Coordinator {
     private final long started = System.nanoTime();
     private @Nullable RunnerDescription runner;
     private @Nullable MigrationStatus status;
-private List<String> warnings = List.of();
+    private List<String> warnings = List.of();
     private volatile boolean cancelled;
 
     /** Set once a runner or the target, not this thread, decides the outcome. Guarded by this. */
@@ -124,12 +125,19 @@ private List<String> warnings = List.of();
         try {
             report("checking", 0, 0);
             plan = check();
-warnings = plan.warnings();
-            destination = peer.check(plan.offer(sender.identify(plan.contents()).values()));
+            warnings = plan.warnings();
+            NetworkPromotion promotion = new NetworkPromotion(cluster, plan.spec());
+            promotion.check(target);
+            destination =
+                    peer.check(
+                            plan.offer(
+                                    promotion.without(plan.spec()),
+                                    sender.identify(plan.contents()).values()));
             if (options.check()) {
                 return result();
             }
             reach("daemon-checked");
+            promotion.run(cluster.peers().service(cluster.self(), VmOwner.class)::register);
             migration = begin();
         } catch (IOException | CommandException e) {
             throw failure(e);
@@ -387,9 +395,11 @@ warnings = plan.warnings();
                 status == null ? 0 : status.downtimeMicros(),
                 meter.sentBytes() + (status == null ? 0 : status.sentBytes()),
                 status == null ? 0 : status.round(),
-                options.check() ? 0 : Departures.anchoredConnections(cluster.home(), vm.id()), warnings); }
+                options.check() ? 0 : Departures.anchoredConnections(cluster.home(), vm.id()),
+                warnings);
+    }
 
-private CommandException failure(Exception cause) {
+    private CommandException failure(Exception cause) {
         return cancelled
                 ? MigrationErrors.cancelled(vm.title())
                 : MigrationErrors.failed(vm.title(), target, cause);

@@ -99,6 +99,10 @@ final class Drain {
         return new DrainResult(migrated, failed, source.anchoredConnections());
     }
 
+    boolean wasCancelled() {
+        return cancelled;
+    }
+
     private boolean hasAffinity(MigrationSource.Resident vm) {
         return vm.id() != null
                 && store.current().vms().get(vm.id()) instanceof VmRecord record

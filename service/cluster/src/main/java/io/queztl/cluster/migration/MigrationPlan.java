@@ -1,15 +1,13 @@
 package io.queztl.cluster.migration;
-import io.queztl.api.needs.Need;
-import io.queztl.api.needs.VmNeeds;
-import io.queztl.node.NodeFacts;
-import io.queztl.api.needs.Action;
 
 import io.queztl.api.cluster.MigrationOptions;
 import io.queztl.api.migration.RunnerDescription;
+import io.queztl.api.needs.Action;
+import io.queztl.api.needs.Need;
+import io.queztl.api.needs.VmNeeds;
 import io.queztl.api.spec.AcceleratorChoice;
 import io.queztl.api.spec.DiskVolumes;
 import io.queztl.api.spec.Guest;
-import io.queztl.api.spec.RelaySettings;
 import io.queztl.api.spec.SharedRoot;
 import io.queztl.api.spec.VmSpec;
 import io.queztl.api.spec.VmSpecJson;
@@ -22,6 +20,7 @@ import io.queztl.images.disk.ImageFormat;
 import io.queztl.images.disk.ImageOptions;
 import io.queztl.images.disk.Images;
 import io.queztl.node.LocalNode;
+import io.queztl.node.NodeFacts;
 import io.queztl.node.VmDamage;
 import io.queztl.node.migration.MigrationEndpoint;
 import io.queztl.store.snapshot.RestoredState;
@@ -33,14 +32,8 @@ import io.queztl.store.vm.StoredVm;
 import io.queztl.store.vm.VmMetadata;
 import io.queztl.vmm.config.DeviceConfig;
 import io.queztl.vmm.config.DiskConfig;
-import io.queztl.vmm.config.NetConfig;
-import io.queztl.vmm.config.PortConfig;
 import io.queztl.vmm.config.ShareConfig;
-import io.queztl.vmm.config.VfioConfig;
-import io.queztl.vmm.config.VsockConfig;
 import java.io.IOException;
-import java.io.InputStream;
-import java.nio.ByteBuffer;
 import java.nio.file.FileVisitResult;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
@@ -48,7 +41,6 @@ import java.nio.file.Path;
 import java.nio.file.SimpleFileVisitor;
 import java.nio.file.attribute.BasicFileAttributes;
 import java.util.ArrayList;
-import java.util.Arrays;
 import java.util.Collection;
 import java.util.HashMap;
 import java.util.List;
@@ -72,7 +64,7 @@ final class MigrationPlan {
     private final VmMetadata metadata;
     private final VmSpec spec;
     private final SharedFolders shares;
-private final List<String> warnings;
+    private final List<String> warnings;
 
     // By their paths in the target's folder.
     private final Map<String, Path> contents = new TreeMap<>();
@@ -137,18 +129,26 @@ private final List<String> warnings;
                         ? stored.toBuilder().accelerator(other).build()
                         : stored;
         shares = new SharedFolders(options.shared());
-        VmNeeds needs = NodeFacts.needs(node.home(), StoredDefinition.read(vm, node.home()), vm, options.shared());
-Action action = surveyed == null ? Action.MIGRATE : Action.FAIL_OVER;
-if (surveyed != null) {
-// Disks are worth a checkpoint even if a later change has tied their VM to this node.
-needs = needs.without(Need.Kind.LOCAL_NETWORK, Need.Kind.HOST_BRIDGE, Need.Kind.FOLDER, Need.Kind.FOLDER_VOLUME);
-}
-// SharedFolders checks the folders that need the user's consent.
-if (needs.consented(action).refusal(action, runner != null) instanceof String why) {
-    throw new CommandException(ErrorCode.CONFLICT, why + ".");
-}
-warnings = needs.warnings(action);
-addFolder(); addGuest();
+        VmNeeds needs =
+                NodeFacts.needs(
+                        node.home(), StoredDefinition.read(vm, node.home()), vm, options.shared());
+        Action action = surveyed == null ? Action.MIGRATE : Action.FAIL_OVER;
+        if (surveyed != null) {
+            // Disks are worth a checkpoint even if a later change has tied their VM to this node.
+            needs =
+                    needs.without(
+                            Need.Kind.LOCAL_NETWORK,
+                            Need.Kind.HOST_BRIDGE,
+                            Need.Kind.FOLDER,
+                            Need.Kind.FOLDER_VOLUME);
+        }
+        // SharedFolders checks the folders that need the user's consent.
+        if (needs.consented(action).refusal(action, runner != null) instanceof String why) {
+            throw new CommandException(ErrorCode.CONFLICT, why + ".");
+        }
+        warnings = needs.warnings(action);
+        addFolder();
+        addGuest();
         for (DeviceConfig device : spec.devices()) {
             addDevice(device);
         }
@@ -242,7 +242,9 @@ addFolder(); addGuest();
             if (!other.id().equals(vm.id())
                     && VmDamage.of(other, node.home()) == null
                     && name.equals(
-                            VmSpecJson.read(other.description(), node.home()).guest().persistentDisk())) {
+                            VmSpecJson.read(other.description(), node.home())
+                                    .guest()
+                                    .persistentDisk())) {
                 throw new CommandException(
                         ErrorCode.CONFLICT,
                         "its persistent disk '%s' is also that of VM '%s'; delete one of the VMs."
@@ -280,11 +282,11 @@ addFolder(); addGuest();
                     shares.addDisk(node, vm, name);
             case DiskConfig disk -> addDisk(disk);
             default -> {} // it has no files
-}
-}
+        }
+    }
 
-private void addDisk(DiskConfig disk) throws IOException {
-if (!isUsersFile(disk)) {
+    private void addDisk(DiskConfig disk) throws IOException {
+        if (!isUsersFile(disk)) {
             return;
         }
         Path file = absolute(Path.of(disk.location()));
@@ -368,11 +370,15 @@ if (!isUsersFile(disk)) {
     }
 
     /** Returns what the migration changes for the VM, in clauses without a full stop. */
-List<String> warnings() {
-return warnings;
-}
+    List<String> warnings() {
+        return warnings;
+    }
 
-SharedFolders shares() {
+    VmSpec spec() {
+        return spec;
+    }
+
+    SharedFolders shares() {
         return shares;
     }
 
@@ -404,11 +410,11 @@ SharedFolders shares() {
                 migration.id(), List.copyOf(shares.copied().keySet()), persistentDisk);
     }
 
-    MigrationTarget.Offer offer(Collection<Content> identified) {
+    MigrationTarget.Offer offer(VmSpec offered, Collection<Content> identified) {
         return new MigrationTarget.Offer(
                 vm.id(),
                 vm.title(),
-                spec,
+                offered,
                 runner,
                 options,
                 List.copyOf(identified),

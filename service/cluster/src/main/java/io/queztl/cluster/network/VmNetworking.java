@@ -32,7 +32,7 @@ import org.jspecify.annotations.Nullable;
  * or first migrate. Nothing has to be released: a reservation ends with its VM's record.
  */
 public final class VmNetworking {
-    private static final int SHORT_ID = 12;
+    static final int SHORT_ID = 12;
 
     private final Cluster cluster;
     private final NetworkService networks;
@@ -94,7 +94,7 @@ public final class VmNetworking {
         List<Address> addresses = new ArrayList<>();
         for (Membership each : spec.networks()) {
             NetworkInfo network = networks.find(each.network());
-            if (network != null) {
+            if (network != null && network.spansCluster()) {
                 addresses.add(new Address(network.name(), addressOf(vmId, network, each)));
             }
         }

@@ -47,7 +47,7 @@ public final class ClusterNode extends RoutingNode {
         this.cluster = cluster;
         this.own = own;
         this.volumes = volumes;
-        placement = new Placement(cluster);
+        placement = new Placement(cluster, volumes);
     }
 
     private VmOwner owner(String node) {

@@ -8,6 +8,7 @@ import io.queztl.api.SnapshotService;
 import io.queztl.api.control.Operation;
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
+import io.queztl.cluster.content.DataPeer;
 import io.queztl.cluster.member.Cluster;
 import io.queztl.node.Route;
 import io.queztl.node.VmRouter;
@@ -25,8 +26,8 @@ import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The snapshots of all members. A snapshot stays on the node where it was taken, and VMs that start
- * from it start there. The cluster's state knows nothing of snapshots.
+ * The snapshots of all members. A snapshot is on one node, and VMs that start from it start there.
+ * The cluster's state knows nothing of snapshots.
  */
 final class ClusterSnapshots implements SnapshotService {
     private final Cluster cluster;
@@ -164,11 +165,12 @@ final class ClusterSnapshots implements SnapshotService {
                             && !owners.apply(member(route)).snapshotNames().contains(snapshot)) {
                         String holder = holder(snapshot);
                         of(holder).inspect(snapshot);
-                        throw new CommandException(
-                                ErrorCode.CONFLICT,
-                                "cannot roll back VM '%s': it is on node '%s', and snapshot '%s' is on node '%s'; run 'queztl migrate %s %s' first."
-                                        .formatted(
-                                                vm, member(route), snapshot, holder, vm, holder));
+                        progress.accept(
+                                "queztl: moving snapshot '%s' from node '%s' ..."
+                                        .formatted(snapshot, holder));
+                        cluster.peers()
+                                .service(holder, DataPeer.class)
+                                .sendSnapshot(snapshot, member(route), 0, _ -> {});
                     }
                     return route.node().snapshots().rollback(snapshot, key, progress);
                 });

@@ -1,10 +1,14 @@
 package io.queztl.cluster.view;
 
+import static io.queztl.cluster.view.VolumeDirectory.node;
+
 import io.queztl.api.Node;
+import io.queztl.api.cluster.MigrationProgress;
 import io.queztl.api.resource.VolumeInfo;
 import io.queztl.api.resource.VolumeService;
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
+import io.queztl.cluster.content.DataPeer;
 import io.queztl.cluster.member.Cluster;
 import io.queztl.cluster.state.VolumeChange;
 import io.queztl.cluster.storage.CephImages;
@@ -12,6 +16,7 @@ import io.queztl.cluster.storage.RbdVolumes;
 import io.queztl.cluster.storage.VolumeMirror;
 import io.queztl.images.disk.RbdName;
 import io.queztl.store.volume.VolumeStore;
+import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -21,9 +26,11 @@ import java.util.Objects;
 import java.util.Set;
 import java.util.SortedSet;
 import java.util.TreeSet;
+import java.util.concurrent.locks.ReentrantLock;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
-/** The volumes of a member's daemon: those of this node, and the cluster's on RBD. */
+/** The volumes of a member's daemon: those of all members, and the cluster's on RBD. */
 final class ClusterVolumes implements VolumeService {
     private static final int POLL_MILLIS = 20;
 
@@ -31,13 +38,19 @@ final class ClusterVolumes implements VolumeService {
     private final VolumeService local;
     private final RbdVolumes shared;
     private final VolumeMirror mirror;
+    private final VolumeDirectory directory;
+
+    /** Containers that share a volume ask for it at the same time. */
+    private final ReentrantLock moving = new ReentrantLock();
 
     @FunctionalInterface
     private interface Work<T> {
         T run() throws InterruptedException;
     }
 
-    ClusterVolumes(Cluster cluster, RbdVolumes shared, VolumeMirror mirror) {
+    ClusterVolumes(
+            Cluster cluster, RbdVolumes shared, VolumeMirror mirror, VolumeDirectory directory) {
+        this.directory = directory;
         this.cluster = cluster;
         this.shared = shared;
         this.mirror = mirror;
@@ -58,7 +71,73 @@ final class ClusterVolumes implements VolumeService {
 
     @Override
     public VolumeInfo create(String name, Map<String, String> labels) {
-        return local.create(name, labels);
+        VolumeStore.checkName(name);
+        return !VolumeDirectory.isRandom(name) && locate(name) instanceof VolumeInfo known
+                ? known
+                : local.create(name, labels);
+    }
+
+    /** Returns another member's volume, unless this node has one of that name. */
+    private @Nullable VolumeInfo remote(String name) {
+        return local.find(name) != null ? null : waiting(() -> directory.find(name));
+    }
+
+    @Override
+    public @Nullable VolumeInfo locate(String name) {
+        return remote(name) instanceof VolumeInfo volume ? volume : local.find(name);
+    }
+
+    @Override
+    public List<VolumeInfo> elsewhere() {
+        return waiting(directory::all);
+    }
+
+    @Override
+    public VolumeInfo move(
+            String name, @Nullable String node, Consumer<MigrationProgress> progress) {
+        String target =
+                cluster.store().current().member(node == null ? cluster.self() : node).name();
+        return waiting(() -> {
+            moving.lockInterruptibly();
+            try {
+                return moveNow(name, target, progress);
+            } finally {
+                moving.unlock();
+            }
+        });
+    }
+
+    private VolumeInfo moveNow(String name, String target, Consumer<MigrationProgress> progress)
+            throws InterruptedException {
+        VolumeInfo volume = get(name);
+        String source = Objects.requireNonNullElse(volume.node(), cluster.self());
+        if (source.equals(target) || volume.shared()) {
+            return volume;
+        }
+        try {
+            cluster.peers().service(source, DataPeer.class).sendVolume(name, target, 0, progress);
+        } catch (IOException e) {
+            throw new CommandException(
+                    ErrorCode.HOST_FAILURE,
+                    "cannot move volume '%s' to node '%s': %s."
+                            .formatted(name, target, e.getMessage()),
+                    e);
+        }
+        return get(name);
+    }
+
+    @Override
+    public VolumeInfo rename(String name, String newName) {
+        VolumeStore.checkName(newName);
+        if (remote(newName) instanceof VolumeInfo taken) {
+            throw new CommandException(
+                    ErrorCode.CONFLICT,
+                    "cannot rename volume '%s': node '%s' has a volume '%s'; choose another name."
+                            .formatted(name, taken.node(), newName));
+        }
+        return remote(name) instanceof VolumeInfo volume
+                ? of(node(volume)).rename(name, newName).on(node(volume))
+                : local.rename(name, newName);
     }
 
     @Override
@@ -74,31 +153,17 @@ final class ClusterVolumes implements VolumeService {
             // The setting decides where the data goes, so an outdated copy of it will not do.
             RbdName pool = CephImages.pool(cluster.store().latest());
             mirror.update();
+            if (remote(name) instanceof VolumeInfo known) {
+                known.requireDisk();
+                return known;
+            }
             if (pool == null || local.find(name) != null) {
                 return local.createDisk(name, labels, bytes);
             }
-            requireFreeElsewhere(name);
             shared.create(pool, name, labels, bytes);
             awaitMirrors(name);
             return local.get(name);
         });
-    }
-
-    private void requireFreeElsewhere(String name) throws InterruptedException {
-        Survey.ask(
-                        cluster,
-                        Survey.others(cluster),
-                        node ->
-                                of(node).find(name) instanceof VolumeInfo volume
-                                        && !volume.shared())
-                .forEach((node, taken) -> {
-                    if (taken) {
-                        throw new CommandException(
-                                ErrorCode.CONFLICT,
-                                "node '%s' has a volume '%s' of its own; choose another name."
-                                        .formatted(node, name));
-                    }
-                });
     }
 
     /** Gives the members a moment to follow a change, so that the user's next command sees it. */
@@ -123,6 +188,9 @@ final class ClusterVolumes implements VolumeService {
 
     @Override
     public VolumeInfo resize(String name, long bytes) {
+        if (remote(name) instanceof VolumeInfo volume) {
+            return of(node(volume)).resize(name, bytes).on(node(volume));
+        }
         if (!(sharedDisk(local.find(name)) instanceof VolumeInfo.Disk disk)) {
             return local.resize(name, bytes);
         }
@@ -145,11 +213,14 @@ final class ClusterVolumes implements VolumeService {
 
     @Override
     public VolumeInfo get(String name) {
-        return local.get(name);
+        return remote(name) instanceof VolumeInfo volume ? volume : local.get(name);
     }
 
     @Override
     public List<String> users(String name) {
+        if (remote(name) instanceof VolumeInfo volume) {
+            return of(node(volume)).users(name);
+        }
         return sharedDisk(local.find(name)) instanceof VolumeInfo.Disk disk
                 ? List.copyOf(waiting(() -> usage(name, disk)).users())
                 : local.users(name);
@@ -199,6 +270,10 @@ final class ClusterVolumes implements VolumeService {
 
     @Override
     public void remove(String name) {
+        if (remote(name) instanceof VolumeInfo volume) {
+            of(node(volume)).remove(name);
+            return;
+        }
         if (!(sharedDisk(local.find(name)) instanceof VolumeInfo.Disk disk)) {
             local.remove(name);
             return;

@@ -1,25 +1,26 @@
 package io.queztl.cluster.view;
-import io.queztl.api.needs.VmNeeds;
-import io.queztl.node.NodeFacts;
-import io.queztl.api.needs.Need;
-import io.queztl.api.needs.Action;
 
 import io.queztl.api.VmDefinition;
-import io.queztl.api.spec.VmSpec;
+import io.queztl.api.needs.Action;
+import io.queztl.api.needs.Need;
+import io.queztl.api.needs.VmNeeds;
+import io.queztl.api.resource.VolumeInfo;
+import io.queztl.api.resource.VolumeService;
+import io.queztl.api.spec.DiskVolumes;
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
 import io.queztl.cluster.content.GuestSupply;
 import io.queztl.cluster.member.Cluster;
-import io.queztl.cluster.network.VmNetworking;
 import io.queztl.cluster.scheduler.Decision;
-
 import io.queztl.cluster.scheduler.Scheduler;
 import io.queztl.cluster.scheduler.Workload;
 import io.queztl.cluster.state.ClusterState;
 import io.queztl.cluster.state.Setting;
 import io.queztl.cluster.state.VmRecord;
+import io.queztl.node.NodeFacts;
 import io.queztl.store.vm.VmStore;
 import java.io.IOException;
+import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
@@ -34,6 +35,7 @@ final class Placement {
             new VmRecord.Reason("the node was requested when the VM was created", false);
 
     private final Cluster cluster;
+    private final VolumeService volumes;
 
     /** The VMs that have a node, which may not know of them yet; by id. Guarded by this. */
     private final Map<String, Choice> pending = new HashMap<>();
@@ -46,7 +48,8 @@ final class Placement {
         T on(String node, String id, VmDefinition vm) throws IOException, InterruptedException;
     }
 
-    Placement(Cluster cluster) {
+    Placement(Cluster cluster, VolumeService volumes) {
+        this.volumes = volumes;
         this.cluster = cluster;
     }
 
@@ -56,6 +59,7 @@ final class Placement {
         vm.validate();
         if (vm.placement().failsOver()) {
             FailoverRules.check(cluster, vm, null, progress);
+            warnOfTwins(vm, progress);
         }
         if (vm.spec().name() != null) {
             VmStore.checkName(vm.spec().name());
@@ -104,8 +108,20 @@ final class Placement {
         Workload workload = Workload.of(id, vm);
         String requested = vm.node();
         VmNeeds needs = NodeFacts.needs(cluster.home(), vm, null);
-String tie = requested == null && needs.against(Action.PLACE) instanceof Need need ? need.what() : null;
-        String only = tie != null ? cluster.self() : requested;
+        VolumeInfo away = volumeElsewhere(vm, needs);
+        String tie;
+        String only;
+        if (away != null) {
+            tie = "the volume '%s'".formatted(away.name());
+            only = VolumeDirectory.node(away);
+            needs = needs.without(Need.Kind.FOLDER_VOLUME, Need.Kind.DISK_VOLUME);
+        } else {
+            tie =
+                    requested == null && needs.against(Action.PLACE) instanceof Need need
+                            ? need.what()
+                            : null;
+            only = tie != null ? cluster.self() : requested;
+        }
         if (only != null) {
             check(state, only, needs, tie);
         }
@@ -119,6 +135,7 @@ String tie = requested == null && needs.against(Action.PLACE) instanceof Need ne
         VmRecord.Reason tied = new VmRecord.Reason("it uses %s of this node".formatted(tie), false);
         // A VM that can only be here starts as it would without a cluster, unless limits are set.
         if (tie != null
+                && away == null
                 && !reserves
                 && !vm.placement().hasRules()
                 && !state.settings().limitsOvercommit()) {
@@ -147,6 +164,55 @@ String tie = requested == null && needs.against(Action.PLACE) instanceof Need ne
             pending.put(id, choice);
             return choice;
         }
+    }
+
+    /** A node with another volume of the same name cannot take the VM over. */
+    private void warnOfTwins(VmDefinition vm, Consumer<String> warnings) {
+        List<String> names = DiskVolumes.allLocalNames(vm.spec(), cluster.home());
+        for (VolumeInfo other : names.isEmpty() ? List.<VolumeInfo>of() : volumes.elsewhere()) {
+            if (names.contains(other.name()) && volumes.find(other.name()) != null) {
+                warnings.accept(
+                        "queztl: warning: node '%s' has another volume '%s', so the VM cannot fail over to it; run 'queztl volume rename' there."
+                                .formatted(other.node(), other.name()));
+            }
+        }
+    }
+
+    /**
+     * Returns one of a VM's volumes if they are on another node, where the VM then runs; else null.
+     *
+     * @throws CommandException if it cannot run there
+     */
+    private @Nullable VolumeInfo volumeElsewhere(VmDefinition vm, VmNeeds needs) {
+        List<VolumeInfo> all = new ArrayList<>();
+        for (String name : DiskVolumes.allLocalNames(vm.spec(), cluster.home())) {
+            if (volumes.locate(name) instanceof VolumeInfo volume) {
+                all.add(volume);
+            }
+        }
+        VolumeInfo away =
+                all.stream().filter(volume -> volume.node() != null).findFirst().orElse(null);
+        if (away == null) {
+            return null;
+        }
+        String node = VolumeDirectory.node(away);
+        String obstacle = null;
+        if (vm.node() != null && !node.equals(vm.node())) {
+            obstacle = "the VM is requested on node '%s'".formatted(vm.node());
+        } else if (all.stream().anyMatch(volume -> !node.equals(volume.node()))) {
+            obstacle = "another of the VM's volumes is not";
+        } else if (needs.without(Need.Kind.FOLDER_VOLUME, Need.Kind.DISK_VOLUME)
+                        .against(vm.node() == null ? Action.PLACE : Action.SEND)
+                instanceof Need need) {
+            obstacle = "the VM uses %s of node '%s'".formatted(need.what(), cluster.self());
+        }
+        if (obstacle != null) {
+            throw new CommandException(
+                    ErrorCode.CONFLICT,
+                    "volume '%1$s' is on node '%2$s', and %3$s; move it with 'queztl volume move %1$s NODE'."
+                            .formatted(away.name(), node, obstacle));
+        }
+        return away;
     }
 
     /** An affinity to nothing is most likely a misspelling. */

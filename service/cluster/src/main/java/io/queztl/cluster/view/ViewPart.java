@@ -2,6 +2,8 @@ package io.queztl.cluster.view;
 
 import io.queztl.api.Node;
 import io.queztl.api.cluster.FailoverService;
+import io.queztl.cluster.content.DataMoves;
+import io.queztl.cluster.content.DataPeer;
 import io.queztl.cluster.member.Cluster;
 import io.queztl.cluster.member.ClusterPart;
 import io.queztl.cluster.state.ClusterState;
@@ -12,6 +14,7 @@ import io.queztl.cluster.storage.RootDisks;
 import io.queztl.cluster.storage.VolumeMirror;
 import io.queztl.node.VmRegistry;
 import io.queztl.store.cluster.MemberFile;
+import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Instant;
 import java.util.List;
@@ -28,15 +31,18 @@ public final class ViewPart implements ClusterPart {
         this.cluster = cluster;
         CephImages images = new CephImages(cluster);
         VolumeMirror mirror = new VolumeMirror(cluster);
-        storage = List.of(mirror, new ImageCollector(cluster, images));
+        VolumeDirectory directory = new VolumeDirectory(cluster);
+        storage = List.of(mirror, directory, new ImageCollector(cluster, images));
         own = new OwnVms(cluster, joined(cluster), new RootDisks(cluster, images));
         node =
                 new ClusterNode(
                         cluster,
-                        new ClusterVolumes(cluster, new RbdVolumes(cluster, images), mirror),
+                        new ClusterVolumes(
+                                cluster, new RbdVolumes(cluster, images), mirror, directory),
                         own);
         cluster.peerServer().add(Node.class, cluster.local());
         cluster.peerServer().add(VmOwner.class, own);
+        cluster.peerServer().add(DataPeer.class, new DataMoves(cluster));
     }
 
     /** The member file is written when the node founds or joins its cluster. */
@@ -45,7 +51,7 @@ public final class ViewPart implements ClusterPart {
         return Instant.ofEpochMilli(file.toFile().lastModified());
     }
 
-    /** Returns the parts that follow the disks on RBD which this one creates. */
+    /** Returns the parts that follow the volumes, and the disks on RBD which this one creates. */
     public List<ClusterPart> storage() {
         return storage;
     }
@@ -74,8 +80,14 @@ public final class ViewPart implements ClusterPart {
     }
 
     @Override
+    public void checkLeave(String member) throws IOException, InterruptedException {
+        OnlyCopies.requireNone(cluster, member);
+    }
+
+    @Override
     public void close() {
         cluster.peerServer().remove(VmOwner.class);
+        cluster.peerServer().remove(DataPeer.class);
         cluster.peerServer().remove(Node.class);
     }
 }

@@ -140,6 +140,10 @@ abstract class ViewFixture {
             return Nodes.over(local);
         }
 
+        void checkLeave(String member) throws IOException, InterruptedException {
+            requireNonNull(part).checkLeave(member);
+        }
+
         void reconcile() throws InterruptedException {
             requireNonNull(part).reconcile(store.current());
         }

@@ -106,6 +106,7 @@ final class NodeStop {
         if (!result.failed().isEmpty() && (!last || arriving)) {
             return false;
         }
+        result.left().forEach((what, why) -> log.accept("%s stays: %s".formatted(what, why)));
         result.failed().forEach((vm, why) -> log.accept("VM '%s' stays: %s".formatted(vm, why)));
         if (result.anchoredConnections() > 0) {
             log.accept(

@@ -25,22 +25,25 @@ final class FreeSubnets {
     /**
      * The first subnet that is neither in {@code used} nor one of the host's own networks, whose
      * machines its members could not reach; null if there is none.
+     *
+     * @param start any number; selects where the search begins
      */
-    static @Nullable Subnet next(List<Subnet> used) {
-        return next(POOL, BITS, used);
+    static @Nullable Subnet next(List<Subnet> used, int start) {
+        return next(POOL, BITS, used, start);
     }
 
-    /** Like {@link #next(List)}, for a network that spans a cluster. */
+    /** Like {@link #next(List, int)}, for a network that spans a cluster. */
     static @Nullable Subnet nextOfCluster(List<Subnet> used) {
-        return next(CLUSTER_POOL, CLUSTER_BITS, used);
+        return next(CLUSTER_POOL, CLUSTER_BITS, used, 0);
     }
 
-    private static @Nullable Subnet next(Subnet pool, int bits, List<Subnet> used) {
+    private static @Nullable Subnet next(Subnet pool, int bits, List<Subnet> used, int start) {
         List<Subnet> taken = new ArrayList<>(used);
         taken.addAll(ofHost());
         int step = 1 << 32 - bits;
-        for (int base = pool.base(); pool.contains(base); base += step) {
-            Subnet subnet = new Subnet(base, bits);
+        int count = 1 << bits - pool.bits();
+        for (int i = 0; i < count; i++) {
+            Subnet subnet = new Subnet(pool.base() + Math.floorMod(start + i, count) * step, bits);
             if (taken.stream().noneMatch(subnet::overlaps)) {
                 return subnet;
             }

@@ -55,9 +55,15 @@ public final class NetworkSettings {
      */
     public static NetworkInfo of(
             NetworkRequest request, List<NetworkInfo> existing, boolean cluster) {
+        return of(request, existing, cluster, 0);
+    }
+
+    /** Like the other, with the start of the search for a free local subnet. */
+    static NetworkInfo of(
+            NetworkRequest request, List<NetworkInfo> existing, boolean cluster, int start) {
         checkName(request.name());
         checkBridge(request, cluster);
-        Subnet subnet = subnet(request.subnet(), existing, cluster);
+        Subnet subnet = subnet(request.subnet(), existing, cluster, start);
         IntPredicate _ = AddressPool.of(request.labels()).within(subnet);
         byte[] id = new byte[ID_BYTES];
         new SecureRandom().nextBytes(id);
@@ -140,10 +146,10 @@ public final class NetworkSettings {
     }
 
     private static Subnet subnet(
-            @Nullable String requested, List<NetworkInfo> existing, boolean cluster) {
+            @Nullable String requested, List<NetworkInfo> existing, boolean cluster, int start) {
         if (requested == null) {
             List<Subnet> used = existing.stream().map(each -> Subnet.parse(each.subnet())).toList();
-            Subnet free = cluster ? FreeSubnets.nextOfCluster(used) : FreeSubnets.next(used);
+            Subnet free = cluster ? FreeSubnets.nextOfCluster(used) : FreeSubnets.next(used, start);
             if (free == null) {
                 throw new CommandException(
                         ErrorCode.CONFLICT,

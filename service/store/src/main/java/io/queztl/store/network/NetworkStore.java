@@ -64,10 +64,17 @@ public final class NetworkStore {
                     if (Files.exists(file)) {
                         throw NetworkSettings.exists(request.name());
                     }
-                    NetworkInfo network = NetworkSettings.of(request, list(), false);
+                    NetworkInfo network = NetworkSettings.of(request, list(), false, searchStart());
                     VmFile.write(file, network);
                     return network;
                 });
+    }
+
+    /** A member's network may become the cluster's, so members begin at different subnets. */
+    private int searchStart() {
+        return MemberFile.read(home) instanceof MemberFile member
+                ? member.name().hashCode() * 37
+                : 0;
     }
 
     /** Whether a network can have this name. */

@@ -95,8 +95,8 @@ public final class VolumeStore {
         }
         throw new CommandException(
                 ErrorCode.HOST_FAILURE,
-                "volume '%s' does not exist; create it with 'queztl volume create %s'."
-                        .formatted(home.getFileName(), home.getFileName()));
+                "volume '%1$s' does not exist; create it with 'queztl volume create %1$s', or fetch it from another node with 'queztl volume move %1$s'."
+                        .formatted(home.getFileName()));
     }
 
     /** Whether a running VM uses a volume. */
@@ -236,18 +236,10 @@ public final class VolumeStore {
             return existing;
         }
         byte[] text = metadata.encode(name);
-        try {
-            Path work = WorkFolder.make(DataFolder.createPrivate(root), NEW);
-            try {
-                Path part = Files.createDirectory(work.resolve(name));
-                content.create(part.resolve(VolumePaths.DATA));
-                Files.createFile(part.resolve(LOCK));
-                Files.write(part.resolve(METADATA), text);
-                DurableFiles.publish(part, root.resolve(name));
-
-            } finally {
-                CacheFolder.delete(work);
-            }
+        try (Draft draft = new Draft(name, text)) {
+            content.create(draft.data());
+            DurableFiles.syncTree(draft.data());
+            draft.publish();
         } catch (IOException e) {
             VolumeInfo concurrent = find(name);
             if (concurrent != null) {
@@ -256,6 +248,93 @@ public final class VolumeStore {
             throw DataFolder.refused(root, "cannot create volume '%s'".formatted(name), e);
         }
         return get(name);
+    }
+
+    /** A volume that is being filled, and does not exist until it is published. */
+    public final class Draft implements AutoCloseable {
+        private final String name;
+        private final byte[] metadata;
+        private final Path work;
+
+        private Draft(String name, byte[] metadata) throws IOException {
+            this.name = name;
+            this.metadata = metadata;
+            work = WorkFolder.make(DataFolder.createPrivate(root), NEW);
+        }
+
+        /** Returns the path of its {@link VolumePaths#DATA}, which the caller creates. */
+        public Path data() throws IOException {
+            return Files.createDirectories(work.resolve(name)).resolve(VolumePaths.DATA);
+        }
+
+        /** Makes it a volume, once its data is durable; fails if one has its name. */
+        public void publish() throws IOException {
+            Path part = work.resolve(name);
+            Files.createFile(part.resolve(LOCK));
+            Files.write(part.resolve(METADATA), metadata);
+            DurableFiles.sync(part.resolve(METADATA));
+            DurableFiles.syncFolder(part);
+            DurableFiles.move(part, root.resolve(name));
+        }
+
+        @Override
+        public void close() {
+            CacheFolder.delete(work);
+        }
+    }
+
+    /** Begins the copy of another node's volume. */
+    public Draft draft(VolumeInfo original) throws IOException {
+        checkName(original.name());
+        String disk = original.disk() == null ? null : VolumeFile.LOCAL;
+        return new Draft(
+                original.name(),
+                new VolumeFile(original.created(), original.labels(), disk, 0)
+                        .encode(original.name()));
+    }
+
+    /** A volume that no VM can start with until this is closed. */
+    public final class Held implements AutoCloseable {
+        private final Path folder;
+        private final LockFile lock;
+
+        private Held(Path folder, LockFile lock) {
+            this.folder = folder;
+            this.lock = lock;
+        }
+
+        /** Deletes the volume and its data. */
+        public void remove() throws IOException {
+            WorkFolder.discard(folder, OLD);
+        }
+
+        /** Renames the volume; fails if another has the name. */
+        public void rename(String name) throws IOException {
+            checkName(name);
+            DurableFiles.move(folder, root.resolve(name));
+        }
+
+        @Override
+        public void close() {
+            lock.close();
+        }
+    }
+
+    /**
+     * Keeps VMs off a volume.
+     *
+     * @throws CommandException if a running VM uses it
+     */
+    public Held hold(VolumeInfo volume) throws IOException {
+        Path folder = root.resolve(volume.name());
+        LockFile lock = lockForRemoval(folder.resolve(LOCK));
+        if (lock == null) {
+            throw new CommandException(
+                    ErrorCode.CONFLICT,
+                    "volume '%s' is in use by a running VM; stop that VM first ('queztl ps' and 'queztl pool ls' list them)."
+                            .formatted(volume.name()));
+        }
+        return new Held(folder, lock);
     }
 
     /**
@@ -335,7 +414,15 @@ public final class VolumeStore {
                         ? "its folder " + bound
                         : VolumePaths.DATA;
         return Files.exists(file)
-                ? new VolumeInfo(name, folder(name), created, Map.of(), missing + " is missing")
+                ? new VolumeInfo(
+                        name,
+                        folder(name),
+                        created,
+                        Map.of(),
+                        missing + " is missing",
+                        null,
+                        Files.isSymbolicLink(folder(name)),
+                        null)
                 : null;
     }
 
@@ -353,7 +440,14 @@ public final class VolumeStore {
             disk = new VolumeInfo.Disk(location, metadata.bytes());
         }
         return new VolumeInfo(
-                name, folder(name), metadata.created(), metadata.labels(), damage, disk);
+                name,
+                folder(name),
+                metadata.created(),
+                metadata.labels(),
+                damage,
+                disk,
+                Files.isSymbolicLink(folder(name)),
+                null);
     }
 
     /**
@@ -386,14 +480,8 @@ public final class VolumeStore {
                 WorkFolder.discard(home, OLD);
                 return;
             }
-            try (LockFile lock = lockForRemoval(file)) {
-                if (lock == null) {
-                    throw new CommandException(
-                            ErrorCode.CONFLICT,
-                            "volume '%s' is in use by a running VM; stop that VM first ('queztl ps' and 'queztl pool ls' list them)."
-                                    .formatted(volume.name()));
-                }
-                WorkFolder.discard(home, OLD);
+            try (Held held = hold(volume)) {
+                held.remove();
             }
         } catch (NoSuchFileException e) {
             // Another command has deleted it.
