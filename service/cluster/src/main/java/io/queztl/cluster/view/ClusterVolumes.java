@@ -79,7 +79,11 @@ final class ClusterVolumes implements VolumeService {
 
     /** Returns another member's volume, unless this node has one of that name. */
     private @Nullable VolumeInfo remote(String name) {
-        return local.find(name) != null ? null : waiting(() -> directory.find(name));
+        try {
+            return local.find(name) != null ? null : directory.find(name);
+        } catch (InterruptedException e) {
+            throw ClusterNode.interrupted(e);
+        }
     }
 
     @Override
