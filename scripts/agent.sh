@@ -17,12 +17,12 @@ build() {
         -fcf-protection=none -Wl,--build-id=none,-z,noseparate-code -s "-DSOURCE_HASH=\"$hash\"" \
         -I service/guests/src/main/c -o "$1" "$2"/*.c
 }
-build "${1:-guests/src/main/resources/io/queztl/guests/stock}/agent" service/guests/src/main/c
-build "${1:-cli/src/main/client}/client" frontends/cli/src/main/client
+build "${1:-service/guests/src/main/resources/io/queztl/guests/stock}/agent" service/guests/src/main/c
+build "${1:-frontends/cli/src/main/client}/client" frontends/cli/src/main/client
 
 # Without a C library to link to, the driver takes that of the program that loads it.
 driver=service/guests/src/main/opencl
 gcc -Os -Wall -Wextra -Wno-unused-parameter -Werror -shared -fPIC -nostdlib -U_FORTIFY_SOURCE \
     -fno-stack-protector -fcf-protection=none -s "-DSOURCE_HASH=\"$(checksum $driver)\"" \
     -Wl,--build-id=none,-Bsymbolic,--hash-style=both,-z,now,--version-script=$driver/exports \
-    -o "${1:-guests/src/main/resources/io/queztl/guests/stock}/opencl.so" $driver/*.c -lgcc
+    -o "${1:-service/guests/src/main/resources/io/queztl/guests/stock}/opencl.so" $driver/*.c -lgcc

@@ -79,6 +79,15 @@ void give_up(int status) __attribute__((noreturn)); /* for the reason that was s
 void create_container(const char *settings); /* returns in its process 1; the caller stays as the keeper */
 long fork_into_container(int keeper); /* -1 for a keeper that is no child; a plain fork in other guests */
 void signal_command(int keeper, int number);
+void write_file(const char *path, const char *text, size_t bytes);
+
+/* address.c */
+void set_address(const char *settings);
+
+/* memory.c, for the keeper */
+void prepare_memory(const char *settings); /* before the command starts */
+void watch_memory(int signals); /* handles one event; returns early if that descriptor is readable */
+void report_kills(void);
 
 /* init.c */
 #define ALL_SIGNALS (~0UL)

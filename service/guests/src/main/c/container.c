@@ -11,7 +11,7 @@
 #define MNT_DETACH 2
 #define JOIN_MILLIS 60000
 
-static void write_file(const char *path, const char *text, size_t bytes)
+void write_file(const char *path, const char *text, size_t bytes)
 {
     int file = SYS(open, path, O_WRONLY | O_CREAT | O_CLOEXEC, 0644);
     SYS(write, file, text, bytes);
@@ -73,12 +73,17 @@ static void keep(int command)
 {
     uint64_t all = ALL_SIGNALS;
     siginfo_t info = {0};
+    struct signalfd_siginfo signal;
     SYS(close_range, 3, ~0U, 0);
+    int signals = SYS(signalfd4, -1, &all, 8, O_NONBLOCK);
     while (SYS(waitid, P_PID, command, &info, WEXITED | WNOHANG | WNOWAIT) < 0 || !info.si_pid) {
-        long number = SYS(rt_sigtimedwait, &all, &info, 0, 8);
-        /* The agent signals this process until the command's is known. */
-        if (number > 0 && info.si_pid == SYS(getppid, 0)) SYS(kill, command, number);
+        watch_memory(signals);
+        while (SYS(read, signals, &signal, sizeof signal) > 0) {
+            /* The agent signals this process until the command's is known. */
+            if (signal.ssi_pid == SYS(getppid, 0)) SYS(kill, command, signal.ssi_signo);
+        }
     }
+    report_kills();
     SYS(exit_group, end_status(command, &info));
 }
 
@@ -119,6 +124,7 @@ void create_container(const char *settings)
 {
     char self[16];
     uint64_t blocked = block_signals(ALL_SIGNALS);
+    prepare_memory(settings);
     long child = fork_into(CGROUPS "/container", CLONE_NEWPID | CLONE_NEWNS);
     if (child > 0) keep(child);
     long digits = SYS(readlink, "/proc/self", self, sizeof self);

@@ -148,6 +148,7 @@ void become(const struct program *program)
 {
     const char *name = program->words[0];
     int with_init = has_setting(program->settings, 'i');
+    set_address(program->settings);
     if (has_setting(program->settings, 'r')) report_start();
     if (has_setting(program->settings, 'p')) create_container(program->settings);
     if (with_init) SYS(symlink, "agent", INIT_PROGRAM);

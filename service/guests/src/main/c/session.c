@@ -289,6 +289,12 @@ static int pass_output(struct session *s, int which)
             close_file(&t->file);
             return 1;
         }
+        if (s->terminal && n > 1 && n < most && payload[n - 1] != '\n') {
+            /* A terminal passes on a line's text before its end, which clients expect with it. */
+            struct pollfd more = {t->file, POLLIN, 0};
+            long rest = SYS(poll, &more, 1, 10) > 0 ? SYS(read, t->file, payload + n, most - n) : 0;
+            if (rest > 0) n += rest;
+        }
         t->room -= n;
         if (t->left > 0) t->left -= n;
         send_frame(s->id, which ? ERRORS : OUTPUT, n);

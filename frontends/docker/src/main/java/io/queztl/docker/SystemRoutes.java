@@ -116,7 +116,7 @@ public final class SystemRoutes {
         members.put("SwapLimit", false);
         members.put("CpuCfsPeriod", true);
         members.put("CpuCfsQuota", true);
-        members.put("PidsLimit", false);
+        members.put("PidsLimit", true);
         members.put("IPv4Forwarding", true);
         members.put("OomKillDisable", false);
         members.put("Debug", false);
@@ -142,7 +142,9 @@ public final class SystemRoutes {
         members.put("Labels", List.of());
         members.put("ExperimentalBuild", false);
         members.put("ServerVersion", LIKE);
-        members.put("Runtimes", Map.of("queztl", Map.of("path", "queztl")));
+        members.put(
+                "Runtimes",
+                Map.of("queztl", Map.of("path", "queztl"), "runc", Map.of("path", "queztl")));
         members.put("DefaultRuntime", "queztl");
         members.put("Swarm", Map.of("LocalNodeState", "inactive"));
         members.put("LiveRestoreEnabled", true);

@@ -9,8 +9,8 @@ import org.jspecify.annotations.Nullable;
  *
  * @param time in UTC, as {@link java.time.Instant} writes it
  * @param event {@code create}, {@code start}, {@code end}, {@code rename}, {@code remove}, {@code
- *     migrate}, {@code failover}, {@code set-aside}, or the VM's new health status; for a group,
- *     {@link #GROUP} and a word
+ *     migrate}, {@code failover}, {@code set-aside}, {@code oom}, or the VM's new health status;
+ *     for a group, {@link #GROUP} and a word
  * @param status the exit status, for {@code end}
  * @param labels the VM's labels at that time; null in events of earlier versions
  * @param image the name of its image, if it has one

@@ -11,6 +11,7 @@ import io.queztl.store.network.NetworkStore;
 import io.queztl.store.snapshot.RestoredState;
 import io.queztl.store.vm.StoredVm;
 import io.queztl.vmm.config.DiskConfig;
+import io.queztl.vmm.config.Membership;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.ByteBuffer;
@@ -101,7 +102,8 @@ public final class NodeFacts implements HostFacts {
 
     @Override
     public boolean isLocalNetwork(String name) {
-        return networks.listLocal().stream().anyMatch(network -> network.name().equals(name));
+        return name.equals(Membership.DEFAULT)
+                || networks.listLocal().stream().anyMatch(network -> network.name().equals(name));
     }
 
     @Override

@@ -131,7 +131,10 @@ final class VmUpdater {
                                         MemorySize.format(memory),
                                         MemorySize.format(VmConfig.LEAST_MEMORY)));
             }
-            spec = spec.with((int) cpus, memory);
+            spec =
+                    spec.resized(
+                            change.cpus() == null ? null : (Integer) (int) cpus,
+                            change.memoryBytes());
             if (change.limits() != null) {
                 spec = spec.with(spec.limits().parse(change.limits()));
             }

@@ -9,7 +9,7 @@ import java.util.OptionalInt;
  * @param outcome how the machine ended
  * @param commanded whether the guest had a command to run
  * @param status the command's exit status, if the guest reported one
- * @param outOfMemory whether the guest's kernel killed the command for lack of memory
+ * @param outOfMemory whether the guest's kernel killed a process for lack of memory
  * @param differs whether {@code --check} ended the VM because translated code and the interpreter
  *     disagreed
  * @param withHost whether the VM was asked to end because its host shuts down

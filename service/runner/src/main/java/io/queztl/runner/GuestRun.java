@@ -12,6 +12,7 @@ import io.queztl.base.files.CacheFolder;
 import io.queztl.base.process.OpenJars;
 import io.queztl.base.process.Privileges;
 import io.queztl.base.process.ShutdownHook;
+import io.queztl.machine.memory.RamFile;
 import io.queztl.runner.agent.GuestAgent;
 import io.queztl.runner.anchor.AnchorProcess;
 import io.queztl.runner.console.GuestStreams;
@@ -26,6 +27,7 @@ import io.queztl.runner.control.RunningVm;
 import io.queztl.runner.control.Snapshotter;
 import io.queztl.runner.control.TerminalControl;
 import io.queztl.runner.cpu.IdleMemory;
+import io.queztl.runner.cpu.MemoryGuard;
 import io.queztl.runner.cpu.SelectedAccelerator;
 import io.queztl.runner.cpu.TranslationCache;
 import io.queztl.runner.migration.IncomingMigration;
@@ -45,6 +47,7 @@ import io.queztl.vmm.builder.Outcome;
 import io.queztl.vmm.builder.VirtualMachine;
 import io.queztl.vmm.config.AgentConfig;
 import io.queztl.vmm.config.DisplayConfig;
+import io.queztl.vmm.config.GpuConfig;
 import io.queztl.vmm.config.ShareConfig;
 import io.queztl.vmm.gdb.GdbServer;
 import java.io.IOException;
@@ -81,6 +84,7 @@ final class GuestRun {
     private final TranslationCache translations;
     private final @Nullable ScreenService screen;
     private @Nullable CommandWatch commandWatch;
+    private @Nullable Thread memoryGuard;
 
     /** The migration that brings the guest, if it does not start here. */
     private final @Nullable IncomingMigration incoming;
@@ -171,6 +175,9 @@ final class GuestRun {
             pipedStatus = streams.finish(outcome);
         } finally {
             memory.interrupt();
+            if (memoryGuard != null) {
+                memoryGuard.interrupt();
+            }
         }
         vm.finish();
         translations.finish(!(outcome instanceof Outcome.PoweredOff));
@@ -224,6 +231,9 @@ final class GuestRun {
 
     /** Connects the streams and the control socket. */
     private void attach(@Nullable HealthProbes probes) {
+        if (context.lock() instanceof VmLock lock) {
+            built.status().onOutOfMemory(lock::outOfMemory);
+        }
         streams.start(spec.guest().commanded(), built.status());
         if (socket.name() instanceof String name) {
             if (screen != null) {
@@ -308,11 +318,18 @@ final class GuestRun {
             running.uptime(incoming.uptime());
             resources.continueAt(incoming.setup().size());
         }
+        // A GPU's buffers are memory of this process too, and have their own limit.
+        if (spec.maximum().elastic() != null
+                && spec.devices(GpuConfig.class).isEmpty()
+                && vm.ramFile() instanceof RamFile ram) {
+            memoryGuard = MemoryGuard.watch(ram, resources::elasticLimit, this::endForMemory);
+        }
         Snapshotter snapshots =
                 new Snapshotter(
                         context.home(),
                         context.vmFolder(),
                         spec,
+                        resources::withElasticSize,
                         stdio.piped(),
                         built.config(),
                         vm,
@@ -346,6 +363,12 @@ final class GuestRun {
                 new MigrationControl(
                         source, service, incoming == null ? announced : incoming.arrived());
         return migrations;
+    }
+
+    private void endForMemory() {
+        warn("the guest has taken far more memory than its limit, and is stopped.");
+        built.status().reportOutOfMemory();
+        vm.stop();
     }
 
     private void pausedByWatchdog() {

@@ -67,7 +67,9 @@ final class PersistentRun {
         } else {
             lock.ended(
                     status,
-                    ending.outOfMemory() ? VmRun.OUT_OF_MEMORY : describe(ending.outcome()),
+                    ending.outOfMemory() && status == VmRun.KILLED
+                            ? VmRun.OUT_OF_MEMORY
+                            : describe(ending.outcome()),
                     ending.commanded() && ending.status().isPresent());
         }
         if (booted && ending.status().isPresent()) {

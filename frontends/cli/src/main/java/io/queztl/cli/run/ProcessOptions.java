@@ -75,6 +75,7 @@ final class ProcessOptions {
                 stopSignal,
                 init,
                 privileged,
+                null,
                 null);
     }
 

@@ -71,27 +71,18 @@ public final class ArchiveRoutes {
     /** The encoded status of a file, which Docker's clients request before they copy. */
     private String stat(Container container, String path) throws DockerException, IOException {
         if (!container.vm().running()) {
-            MountedFiles mounted = new MountedFiles(container, containers.volumes().service());
-            if (mounted.covers(path)) {
-                MountedFiles.Status file = mounted.status(path);
-                if (file == null) {
-                    throw missing(container, path);
-                }
-                return stat(path, file.mode(), file.size(), file.seconds(), file.target());
+            FileNode copied = new PendingArchives(container.vm()).find(path);
+            String stored =
+                    copied == null || copied.kind() == FileNode.Kind.DIRECTORY
+                            ? storedStat(container, path)
+                            : null;
+            if (stored != null) {
+                return stored;
             }
-            try (ContainerDisk at = ContainerDisk.of(containers, container);
-                    DiskFolder disk = at.open()) {
-                FileNode file = disk.find(path);
-                if (file == null) {
-                    throw missing(container, path);
-                }
-                return stat(
-                        path,
-                        type(file.kind()) | file.permissions(),
-                        file.size(),
-                        file.seconds(),
-                        file.target());
+            if (copied == null) {
+                throw missing(container, path);
             }
+            return stat(path, copied);
         }
         String quoted = ShellText.quoted(path);
         GuestOutput printed = new GuestOutput();
@@ -113,6 +104,33 @@ public final class ArchiveRoutes {
                 Long.parseLong(words[1]),
                 Long.parseLong(words[2]),
                 (mode & 0170000) == 0120000 ? lines[1].strip() : "");
+    }
+
+    /**
+     * The status of a file on a stopped container's disk or in its mounts; null if there is none.
+     */
+    private @Nullable String storedStat(Container container, String path)
+            throws DockerException, IOException {
+        MountedFiles mounted = new MountedFiles(container, containers.volumes().service());
+        if (mounted.covers(path)) {
+            MountedFiles.Status file = mounted.status(path);
+            return file == null
+                    ? null
+                    : stat(path, file.mode(), file.size(), file.seconds(), file.target());
+        }
+        try (DiskFolder disk = DiskFolder.open(RootDisk.existing(container.vm().folder()))) {
+            FileNode file = disk.find(path);
+            return file == null ? null : stat(path, file);
+        }
+    }
+
+    private static String stat(String path, FileNode file) {
+        return stat(
+                path,
+                type(file.kind()) | file.permissions(),
+                file.size(),
+                file.seconds(),
+                file.target());
     }
 
     private static DockerException missing(Container container, String path) {
@@ -177,15 +195,21 @@ public final class ArchiveRoutes {
         int slash = bare.lastIndexOf('/');
         String name = bare.substring(slash + 1);
         if (!container.vm().running()) {
-            try (ContainerDisk at = ContainerDisk.of(containers, container);
-                    DiskFolder disk = at.open();
+            PendingArchives pending = new PendingArchives(container.vm());
+            boolean replaced =
+                    pending.find(bare) instanceof FileNode file
+                            && file.kind() != FileNode.Kind.DIRECTORY;
+            try (DiskFolder disk = DiskFolder.open(RootDisk.existing(container.vm().folder()));
                     OutputStream out = exchange.stream("application/x-tar", PATH_STAT + stat);
                     TarArchiveOutputStream tar = DiskFolder.archive(out)) {
                 MountedFiles mounted = new MountedFiles(container, containers.volumes().service());
-                if (!mounted.covers(bare)) {
+                if (!replaced && !mounted.covers(bare)) {
                     disk.copy(bare, name.isEmpty() ? "." : name, tar, entry -> {});
                 }
-                mounted.copy(bare, name.isEmpty() ? "." : name, tar);
+                if (!replaced) {
+                    mounted.copy(bare, name.isEmpty() ? "." : name, tar);
+                }
+                pending.copy(bare, name.isEmpty() ? "." : name, tar);
             }
             return;
         }
@@ -300,6 +324,7 @@ public final class ArchiveRoutes {
                         exchange.query("comment"),
                         StoredImages.documentOf(folder).objects("history"),
                         String.join(" ", container.config().textOrTexts("Cmd")));
+        document.put("parent", StoredImages.idOf(folder));
         ImageStore.Image base = containers.images().baseOf(folder);
         String repository = exchange.query("repo");
         ImageStore.Image created;

@@ -37,6 +37,9 @@ final class MountedFiles {
 
     private final List<Mount> mounts = new ArrayList<>();
 
+    /** The targets of disk volumes. */
+    private final List<String> disks = new ArrayList<>();
+
     private record Mount(String target, Path source, String subpath) {}
 
     /**
@@ -55,6 +58,10 @@ final class MountedFiles {
     MountedFiles(Container container, VolumeService volumes) throws DockerException, IOException {
         for (MountPoint point : container.mounts()) {
             VolumeInfo volume = volumes.find(point.source());
+            if (volume != null && volume.disk() != null) {
+                disks.add(point.target());
+                continue;
+            }
             Path source = volume == null ? Path.of(point.source()) : volume.folder();
             // A volume is filled at the first start; until then its files are those on the disk.
             if (source.isAbsolute()
@@ -84,7 +91,13 @@ final class MountedFiles {
     }
 
     /** Whether a path of the container lies in a mount, and so not on its disk. */
-    boolean covers(String path) {
+    boolean covers(String path) throws DockerException {
+        if (disks.stream().anyMatch(disk -> MountPoint.clean(path).startsWith(disk + "/"))) {
+            throw new DockerException(
+                    DockerException.NOT_IMPLEMENTED,
+                    "cannot read %s, which is in a disk volume; start the container first."
+                            .formatted(path));
+        }
         return around(path) != null;
     }
 

@@ -2,8 +2,11 @@ package io.queztl.docker.build;
 
 import io.queztl.base.json.Json;
 import io.queztl.base.json.JsonObject;
+import io.queztl.docker.dockerfile.Instruction;
 import io.queztl.docker.http.DockerException;
 import io.queztl.docker.http.HttpExchange;
+import io.queztl.docker.image.StoredImages;
+import java.io.IOException;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -58,6 +61,29 @@ public record BuildOptions(
                 Map.of(),
                 host(exchange, warnings),
                 warnings);
+    }
+
+    /**
+     * Applies {@code cachefrom}: as in Docker, steps are then cached only for the sake of these
+     * images. One of them must be stored, and have a step of this Dockerfile.
+     */
+    BuildOptions cachedFrom(HttpExchange exchange, StoredImages stored, List<Instruction> file)
+            throws DockerException, IOException {
+        if (!(json(exchange, "cachefrom") instanceof List<?> names) || names.isEmpty()) {
+            return this;
+        }
+        for (Object name : names) {
+            StoredImages.Stored image = stored.find(String.valueOf(name));
+            for (JsonObject step :
+                    image == null ? List.<JsonObject>of() : image.document().objects("history")) {
+                String command = step.text("created_by");
+                if (file.stream().anyMatch(each -> command.equals(each.source()))) {
+                    return this;
+                }
+            }
+        }
+        return new BuildOptions(
+                arguments, labels, target, _ -> false, pull, images, folders, host, warnings);
     }
 
     /** Refuses all platforms but that of guests. */

@@ -55,6 +55,7 @@ public final class BuildRoutes {
             } catch (DockerfileException e) {
                 throw DockerException.invalid(String.valueOf(e.getMessage()));
             }
+            options = options.cachedFrom(exchange, containers.images(), file);
             boolean quiet = exchange.flag("q");
             try (OutputStream out = exchange.stream("application/json");
                     OutputStream progressOut = quiet ? OutputStream.nullOutputStream() : out;

@@ -18,6 +18,7 @@ import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.TimeUnit;
 
 /**
  * Receives files by the protocol of fsutil. The client lists them all, and then sends the contents
@@ -26,14 +27,14 @@ import java.util.Map;
  */
 final class FileTransfer {
     // Fields of Packet, and its types.
-    private static final int TYPE = 1;
-    private static final int STAT = 2;
-    private static final int ID = 3;
-    private static final int BYTES = 4;
-    private static final int LISTING = 0;
-    private static final int REQUEST = 1;
-    private static final int CONTENT = 2;
-    private static final int FINISH = 3;
+    static final int TYPE = 1;
+    static final int STAT = 2;
+    static final int ID = 3;
+    static final int BYTES = 4;
+    static final int LISTING = 0;
+    static final int REQUEST = 1;
+    static final int CONTENT = 2;
+    static final int FINISH = 3;
     private static final int ERROR = 4;
 
     // Fields of Stat.
@@ -152,6 +153,32 @@ final class FileTransfer {
             }
         }
         return node;
+    }
+
+    /** Describes a file for the other direction, {@link FileExport}. */
+    static Message stat(String path, FileNode file) {
+        int permissions = file.permissions();
+        long mode =
+                permissions & 0777
+                        | ((permissions & 04000) == 0 ? 0 : SET_USER)
+                        | ((permissions & 02000) == 0 ? 0 : SET_GROUP)
+                        | ((permissions & 01000) == 0 ? 0 : STICKY)
+                        | switch (file.kind()) {
+                            case DIRECTORY -> FOLDER;
+                            case SYMBOLIC_LINK -> SYMBOLIC_LINK;
+                            case CHARACTER_DEVICE -> DEVICE | CHARACTER_DEVICE;
+                            case BLOCK_DEVICE -> DEVICE;
+                            case FIFO -> FIFO;
+                            case FILE, SOCKET -> 0;
+                        };
+        return new Message()
+                .add(PATH, path.getBytes(StandardCharsets.ISO_8859_1))
+                .add(MODE, mode)
+                .add(SIZE, file.kind() == FileNode.Kind.FILE ? file.size() : 0)
+                .add(NANOSECONDS, TimeUnit.SECONDS.toNanos(file.seconds()))
+                .add(LINK, file.target().getBytes(StandardCharsets.ISO_8859_1))
+                .add(MAJOR, file.major())
+                .add(MINOR, file.minor());
     }
 
     private static FileNode.Kind kind(long mode) {

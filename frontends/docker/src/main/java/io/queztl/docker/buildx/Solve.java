@@ -1,5 +1,6 @@
 package io.queztl.docker.buildx;
 
+import io.queztl.api.spec.ImageReference;
 import io.queztl.base.CommandException;
 import io.queztl.docker.build.Build;
 import io.queztl.docker.build.BuildContext;
@@ -42,6 +43,9 @@ final class Solve {
     private static final String FRONTEND = "dockerfile.v0";
     private static final int STATUS_SECONDS = 30;
 
+    /** The exporters that send files to the client. */
+    private static final String FILES = "local|tar";
+
     // Fields of Control's SolveRequest.
     private static final int REF = 1;
     private static final int DEFINITION = 2;
@@ -68,6 +72,9 @@ final class Solve {
     private final CountDownLatch reporting = new CountDownLatch(1);
     private final CountDownLatch over = new CountDownLatch(1);
     private volatile StoredImages.@Nullable Stored image;
+
+    /** The ids of the images before a build that is to leave none. */
+    private volatile List<String> earlier = List.of();
 
     Solve(Containers containers, Rendezvous<GrpcClient> sessions, Message request) {
         this.containers = containers;
@@ -96,7 +103,7 @@ final class Solve {
             StoredImages.Stored built = image;
             return built == null || request.text(EXPORTER).isEmpty()
                     ? new Message()
-                    : export(built);
+                    : request.text(EXPORTER).matches(FILES) ? exportFiles(built) : export(built);
         } finally {
             over.countDown();
         }
@@ -131,6 +138,25 @@ final class Solve {
                 .put(1, "image.name", String.join(",", names));
     }
 
+    private Message exportFiles(StoredImages.Stored built)
+            throws IOException, InterruptedException {
+        status.begin("exporting to client");
+        try {
+            FileExport.send(
+                    built.image(),
+                    request.text(EXPORTER).equals("tar"),
+                    sessions.await(request.text(SESSION)));
+        } finally {
+            for (String name : earlier.contains(built.id()) ? List.<String>of() : built.names()) {
+                if (name.matches(StoredImages.UNNAMED)) {
+                    containers.images().store().remove(ImageReference.parse(name));
+                }
+            }
+        }
+        status.end("");
+        return new Message();
+    }
+
     /** Sends the progress on a call until the build is over. */
     void report(IncomingCall call) throws InterruptedException {
         status.sendTo(call);
@@ -157,9 +183,9 @@ final class Solve {
         if (!solve.text(GATEWAY_FRONTEND).equals(FRONTEND)) {
             throw notDockerfile();
         }
-        if (!request.text(EXPORTER).matches("|moby|image")) {
+        if (!request.text(EXPORTER).matches("|moby|image|" + FILES)) {
             throw DockerException.invalid(
-                    "--output type=%s is not supported: the result is an image; export it with 'docker save', or its files with 'docker cp'."
+                    "--output type=%s is not supported; use type=local or type=tar, or export the image with 'docker save'."
                             .formatted(DockerfileException.shown(request.text(EXPORTER))));
         }
         SolveOptions options = SolveOptions.of(solve);
@@ -171,6 +197,9 @@ final class Solve {
         awaitStatusCall();
         StoredImages.Stored built;
         try {
+            if (request.text(EXPORTER).matches(FILES)) {
+                earlier = containers.images().list().stream().map(StoredImages.Stored::id).toList();
+            }
             built = build(options);
             status.end("");
         } catch (CommandException | DockerException | DockerfileException | IOException e) {

@@ -202,6 +202,23 @@ public record Container(StoredVm vm, JsonObject about, Home home) {
         }
     }
 
+    /** The settings that a client has asked for in a network, which it names by name or id. */
+    JsonObject endpoint(String name, String id) {
+        JsonObject all = about.object("NetworkingConfig").object("EndpointsConfig");
+        return all.object(all.get(name) != null ? name : id);
+    }
+
+    /** Stores the settings that a client has asked for in a network. */
+    void saveEndpoint(String network, JsonObject endpoint) throws IOException {
+        if (about.get("version") != null) {
+            JsonObject all = about.object("NetworkingConfig").object("EndpointsConfig");
+            all.members().put(network, endpoint.members());
+            JsonObject changed = JsonObject.of(about.members());
+            changed.members().put("NetworkingConfig", Map.of("EndpointsConfig", all.members()));
+            new Container(vm, changed, home).save();
+        }
+    }
+
     /**
      * The configured MAC address; empty if the VM chooses one.
      *

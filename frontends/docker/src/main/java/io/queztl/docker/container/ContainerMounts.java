@@ -19,6 +19,7 @@ import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
+import java.util.regex.Pattern;
 
 /**
  * The binds, volumes and tmpfs folders of a new container. For each path the first of these counts:
@@ -31,6 +32,11 @@ final class ContainerMounts {
      */
     private static final Set<String> ENGINE =
             Set.of("/var/run/docker.sock", "/run/docker.sock", "/var/run/docker.sock.raw");
+
+    /** Where images of container engines keep their layers. overlayfs needs a disk there. */
+    private static final Pattern ENGINE_DATA =
+            Pattern.compile(
+                    "/var|/var/lib/(docker|containerd|containers|buildkit|k0s|rancher(/\\w+)?)|/home/[^/]+/\\.local/share/(docker|containers|buildkit)");
 
     private static final int FILE_TYPE = 0170000;
     private static final int SOCKET = 0140000;
@@ -267,14 +273,20 @@ final class ContainerMounts {
         return declared;
     }
 
-    /** Creates missing volumes and host folders, as Docker does. */
-    List<Volume> create(Volumes volumes) throws DockerException, IOException {
+    /**
+     * Creates missing volumes and host folders, as Docker does.
+     *
+     * @param engineBytes the size of a new volume for an inner engine; 0 if the container can run
+     *     none
+     */
+    List<Volume> create(Volumes volumes, long engineBytes) throws DockerException, IOException {
         List<Volume> mounts = new ArrayList<>();
         for (MountPoint point : points.values()) {
             if (sockets.contains(point.target())) {
                 continue;
             }
             Path folder;
+            String disk = null;
             if (point.isBind()) {
                 folder = path(point.source());
                 if (Files.notExists(folder)) {
@@ -282,20 +294,21 @@ final class ContainerMounts {
                 }
             } else {
                 Map<String, String> own = labels.getOrDefault(point.source(), Map.of());
+                own = point.anonymous() ? Volumes.anonymous(own) : own;
                 VolumeInfo volume =
-                        volumes.obtain(
-                                point.source(), point.anonymous() ? Volumes.anonymous(own) : own);
-                if (volume.disk() != null) {
-                    throw new DockerException(
-                            DockerException.NOT_IMPLEMENTED,
-                            "volume '%s' is a disk volume, which containers cannot mount; use 'queztl run -v'."
-                                    .formatted(volume.name()));
-                }
+                        engineBytes > 0
+                                        && point.writable()
+                                        && point.subpath().isEmpty()
+                                        && ENGINE_DATA.matcher(point.target()).matches()
+                                ? volumes.preferDisk(point.source(), own, engineBytes)
+                                : volumes.obtain(point.source(), own);
                 folder = volume.folder();
+                disk = volume.disk() instanceof VolumeInfo.Disk its ? its.location() : null;
             }
-            mounts.add(
+            Volume mount =
                     new Volume(folder, point.target(), point.writable(), point.filled(), null)
-                            .beneath(point.subpath()));
+                            .beneath(point.subpath());
+            mounts.add(disk == null ? mount : mount.onDisk(disk));
         }
         return mounts;
     }

@@ -25,6 +25,10 @@ final class ContainerNetwork {
     private static final NetConfig DEFAULT_CARD =
             new NetConfig(new NetConfig.UserLink(UserNetworkOptions.DEFAULT), null, 0, null);
 
+    private final String name;
+    private final boolean joinsDefault;
+    private final SharedNetwork.Others others;
+    private final Map<String, String> variables = new LinkedHashMap<>();
     private final Networks networks;
     private final Memberships memberships;
     private final PortRanges ranges;
@@ -35,17 +39,25 @@ final class ContainerNetwork {
     private final @Nullable SharedNetwork shared;
 
     /**
+     * @param name the container's; empty if it gets any
      * @param body of the request
+     * @param joinsDefault whether a container that names no network gets an address in the default
+     *     one
      * @param warnings receives what is not applied because of other options
      */
     ContainerNetwork(
+            String name,
             JsonObject body,
+            boolean joinsDefault,
             Networks networks,
             Memberships memberships,
             PortRanges ranges,
             SharedNetwork.Others others,
             Consumer<String> warnings)
             throws DockerException {
+        this.name = name;
+        this.joinsDefault = joinsDefault;
+        this.others = others;
         this.networks = networks;
         this.memberships = memberships;
         this.ranges = ranges;
@@ -59,6 +71,13 @@ final class ContainerNetwork {
     /** The network that the container shares; null if it has only its own. */
     @Nullable SharedNetwork shared() {
         return shared;
+    }
+
+    /**
+     * The variables that describe its links in the default network, once {@link #addTo} has run.
+     */
+    Map<String, String> variables() {
+        return variables;
     }
 
     /** Gives a container the interfaces of the network's owner, without its addresses and ports. */
@@ -115,27 +134,36 @@ final class ContainerNetwork {
         if (!DEFAULT.contains(mode)) {
             joined.put(networks.get(mode).name(), ofDefault);
         }
-        for (String name : endpoints.members().keySet()) {
-            if (DEFAULT.contains(name)) {
-                ofDefault = endpoints.object(name);
+        for (String key : endpoints.members().keySet()) {
+            if (DEFAULT.contains(key)) {
+                ofDefault = endpoints.object(key);
             } else {
-                joined.put(networks.get(name).name(), endpoints.object(name));
+                joined.put(networks.get(key).name(), endpoints.object(key));
             }
         }
         if (ofDefault.isSet("Aliases") || ofDefault.object("IPAMConfig").isSet("IPv4Address")) {
             warnings.accept(
                     "--ip and --network-alias (EndpointsConfig) are not applied on the default"
-                            + " network, where a container is alone; name a network with --network.");
+                            + " network; name a network with --network.");
         }
         if (joined.isEmpty()) {
-            if (host.isSet("Links") || ofDefault.isSet("Links")) {
-                throw new DockerException(
-                        DockerException.NOT_IMPLEMENTED,
-                        "--link (HostConfig.Links) is not supported on the default network, where a"
-                                + " container is alone: create one with 'docker network create' and"
-                                + " name it with --network.");
+            List<String> links = new ArrayList<>(host.textOrTexts("Links"));
+            links.addAll(ofDefault.textOrTexts("Links"));
+            NetConfig card = DEFAULT_CARD;
+            if (joinsDefault || !links.isEmpty()) {
+                List<String> named = new ArrayList<>(links);
+                for (String link : links) {
+                    LegacyLink legacy = LegacyLink.of(link, others);
+                    variables.putAll(legacy.variables(name, networks));
+                    named.add(legacy.target().vm().title());
+                }
+                card =
+                        card.in(
+                                List.of(
+                                        memberships.of(
+                                                NetworkInfo.DEFAULT, JsonObject.of(null), named)));
             }
-            devices.add(addressed(DEFAULT_CARD, ofDefault, true));
+            devices.add(addressed(card, ofDefault, true));
         }
         for (Map.Entry<String, JsonObject> each : joined.entrySet()) {
             NetworkInfo network = networks.get(each.getKey());

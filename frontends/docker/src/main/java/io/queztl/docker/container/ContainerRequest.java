@@ -34,6 +34,10 @@ import org.jspecify.annotations.Nullable;
  * fields that apply.
  */
 final class ContainerRequest {
+    /** Those that Docker has built in. */
+    private static final String LOG_DRIVERS =
+            "|none|json-file|local|syslog|journald|gelf|fluentd|awslogs|splunk|gcplogs";
+
     private final StoredImages.Stored image;
     private final JsonObject config;
     private final JsonObject host;
@@ -57,8 +61,15 @@ final class ContainerRequest {
      *
      * @param engine the socket of this engine
      */
-    VmDefinition definition(String id, Volumes volumes, Path engine)
+    VmDefinition definition(String id, Volumes volumes, Path engine, DefaultSize defaults)
             throws DockerException, IOException {
+        String driver = host.object("LogConfig").text("Type");
+        if (!driver.matches(LOG_DRIVERS)) {
+            // Clients match Docker's message.
+            throw DockerException.invalid(
+                    "error looking up logging plugin %1$s: plugin \"%1$s\" not found"
+                            .formatted(driver));
+        }
         ContainerResources resources = new ContainerResources(host);
         VmSpecBuilder spec =
                 VmSpec.builder(guest(Container.shortId(id), engine))
@@ -69,12 +80,23 @@ final class ContainerRequest {
                         .interactive(config.flag("OpenStdin"))
                         .agent();
         network.addTo(spec, exposed());
+        if (!network.variables().isEmpty()) {
+            spec.guest(guest(Container.shortId(id), engine));
+        }
         if (resources.hasGpu()) {
             spec.device(GpuConfig.DEFAULT);
         }
         HealthCheckSpec health = health();
         boolean checked = HealthRequest.check(health) != null;
-        VmSpec whole = spec.volumes(mounts.create(volumes)).build();
+        VmSpec whole =
+                spec.volumes(
+                                mounts.create(
+                                        volumes,
+                                        host.flag("Privileged")
+                                                ? Math.clamp(
+                                                        defaults.diskBytes(), 1L << 30, 4L << 40)
+                                                : 0))
+                        .build();
         if (labels().containsKey(DevContainer.LABEL)) {
             whole = DevContainer.withBindsOf(HostFolder.user(), HostFolder.group(), whole);
         }
@@ -168,6 +190,7 @@ final class ContainerRequest {
 
     private Guest guest(String hostName, Path engine) throws DockerException {
         Map<String, Optional<String>> variables = new LinkedHashMap<>();
+        network.variables().forEach((name, value) -> variables.put(name, Optional.of(value)));
         for (String each : config.textOrTexts("Env")) {
             int equals = each.indexOf('=');
 
@@ -244,7 +267,8 @@ final class ContainerRequest {
                 orNull(signal),
                 host.flag("Init"),
                 new ContainerDevices(host).needDrivers(),
-                new ContainerResources(host).kernelMemory());
+                ContainerResources.KERNEL_MEMORY,
+                new ContainerResources(host).pidsLimit());
     }
 
     /** The exposed ports, such as {@code 80/tcp}. */

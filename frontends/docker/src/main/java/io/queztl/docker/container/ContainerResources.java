@@ -3,20 +3,24 @@ package io.queztl.docker.container;
 import io.queztl.api.spec.VmSpec;
 import io.queztl.base.json.JsonObject;
 import io.queztl.docker.http.DockerException;
+import io.queztl.images.ext4.Ext4Growth;
 import io.queztl.vmm.config.Limits;
 import java.util.Arrays;
 import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.Locale;
 import java.util.Map;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /** Translates a container's CPU and memory options into a VM's. */
 record ContainerResources(JsonObject host) {
-    /** Enough for most programs; the host allocates only the pages in use. */
+    /** What a container without a limit starts with. */
     private static final long MEMORY = 1L << 30;
 
     /** Added for the guest's kernel, which clients do not count. */
-    private static final long KERNEL_MEMORY = 64L << 20;
+    static final long KERNEL_MEMORY = 64L << 20;
 
     private static final long LEAST_MEMORY = 128L << 20;
 
@@ -28,6 +32,10 @@ record ContainerResources(JsonObject host) {
     private static final List<String> GPU_CAPABILITIES = Arrays.asList("gpu", "compute", "utility");
 
     private static final int NANOS_OF_A_PERCENT = 10_000_000;
+
+    private static final long MOST_PIDS = 1 << 22;
+    private static final Pattern SIZE =
+            Pattern.compile("([0-9]{1,18}(?:\\.[0-9]{1,9})?) ?([kmgt])?i?b?");
 
     /** The {@code HostConfig} of a VM that another front end has created. */
     static Map<String, @Nullable Object> of(VmSpec spec) {
@@ -60,9 +68,64 @@ record ContainerResources(JsonObject host) {
         return memory == 0 ? MEMORY : Math.max(memory + KERNEL_MEMORY, LEAST_MEMORY) & -(1L << 20);
     }
 
-    /** The part of {@link #memory} that the client did not ask for; null without a limit. */
-    @Nullable Long kernelMemory() {
-        return host.number("Memory") == 0 ? null : KERNEL_MEMORY;
+    /** Whether the client has limited the memory. */
+    boolean limitsMemory() {
+        return host.number("Memory") > 0;
+    }
+
+    /** Null for no limit. */
+    @Nullable Long pidsLimit() {
+        return host.number("PidsLimit") > 0
+                ? (Long) Math.min(host.number("PidsLimit"), MOST_PIDS)
+                : null;
+    }
+
+    /**
+     * Lets a VM use what the client has not limited.
+     *
+     * @param imageBytes the size of its image's files
+     */
+    VmSpec elastic(VmSpec fixed, DefaultSize defaults, long imageBytes) throws DockerException {
+        long memory = limitsMemory() ? memory() : Math.min(MEMORY, defaults.memoryBytes());
+        // The runner cannot tell the memory of a GPU from that of a guest that defies its limit.
+        long most =
+                !limitsMemory()
+                        ? defaults.memoryBytes()
+                        : hasGpu() ? memory : Math.max(memory, DefaultSize.hostMemory());
+        long disk =
+                Math.min(
+                        diskBytes(defaults) + (imageBytes + Ext4Growth.STEP - 1 & -Ext4Growth.STEP),
+                        Ext4Growth.MAX_BYTES);
+        boolean allCpus = percent() == 0;
+        return fixed.toBuilder()
+                .memoryBytes(memory)
+                .maximum(
+                        new VmSpec.Maximum(
+                                allCpus ? defaults.cpus() : cpus(),
+                                most,
+                                new VmSpec.Elastic(allCpus, !limitsMemory(), disk)))
+                .build();
+    }
+
+    private long diskBytes(DefaultSize defaults) throws DockerException {
+        long bytes = defaults.diskBytes();
+        for (Map.Entry<String, String> option : host.strings("StorageOpt").entrySet()) {
+            Matcher m = SIZE.matcher(option.getValue().toLowerCase(Locale.ROOT));
+            if (!option.getKey().equalsIgnoreCase("size") || !m.matches()) {
+                throw DockerException.invalid(
+                        "invalid storage option %s=%s; expected a size, such as size=20G."
+                                .formatted(option.getKey(), option.getValue()));
+            }
+            double size =
+                    Double.parseDouble(m.group(1))
+                            * Math.pow(
+                                    1024, m.group(2) == null ? 0 : "kmgt".indexOf(m.group(2)) + 1);
+            if (size > Ext4Growth.MAX_BYTES) {
+                throw DockerException.invalid("a container's disk must be smaller than 8T.");
+            }
+            bytes = size == 0 ? bytes : (long) size + Ext4Growth.STEP - 1 & -Ext4Growth.STEP;
+        }
+        return bytes;
     }
 
     /** Whether {@code --gpus} asks for the one GPU that a container can have. */
@@ -96,7 +159,10 @@ record ContainerResources(JsonObject host) {
     /** The members of {@code HostConfig} that a VM no longer matches, with their present values. */
     Map<String, Object> changesIn(VmSpec spec) {
         Map<String, Object> members = new LinkedHashMap<>();
-        if (spec.memoryBytes() != memory()) {
+        VmSpec.Elastic elastic = spec.maximum().elastic();
+        if (elastic == null || limitsMemory()
+                ? spec.memoryBytes() != memory()
+                : !elastic.onDemand()) {
             members.put("Memory", Math.max(spec.memoryBytes() - KERNEL_MEMORY, 0));
         }
         if (spec.limits().cpuPercent() != limits().cpuPercent()) {

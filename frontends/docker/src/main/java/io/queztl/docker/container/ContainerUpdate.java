@@ -94,7 +94,7 @@ final class ContainerUpdate {
         if (resources.stream().anyMatch(CPU_TIME::contains)) {
             limits.add("cpu=" + requested.limits().cpuPercent() / 100.0);
             // A running guest keeps its spare vCPUs; the limit alone slows it down.
-            if (requested.cpus() > now.cpus() || !container.vm().running()) {
+            if (requested.cpus() > now.bootCpus() || !container.vm().running()) {
                 cpus = (long) requested.cpus();
             }
         }

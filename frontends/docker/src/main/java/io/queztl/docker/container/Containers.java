@@ -3,6 +3,7 @@ package io.queztl.docker.container;
 import io.queztl.api.StopOptions;
 import io.queztl.api.VmDefinition;
 import io.queztl.api.control.Operation;
+import io.queztl.api.spec.VmSpec;
 import io.queztl.api.spec.VmSpecBuilder;
 import io.queztl.base.CommandException;
 import io.queztl.base.DebugLog;
@@ -25,10 +26,12 @@ import io.queztl.guests.oci.RootDisk;
 import io.queztl.images.disk.ImageFormat;
 import io.queztl.linux.Terminal;
 import io.queztl.node.LocalNode;
+import io.queztl.store.pool.Pool;
 import io.queztl.store.vm.OutputLog;
 import io.queztl.store.vm.StoredVm;
 import io.queztl.store.vm.VmStore;
 import io.queztl.vmm.config.DiskConfig;
+import io.queztl.vmm.config.Membership;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.nio.file.Path;
@@ -39,6 +42,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Consumer;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
@@ -51,7 +55,13 @@ public final class Containers implements ImageUse {
     /** The time that clients of another engine get to find a container that has just arrived. */
     private static final Duration ARRIVAL_GRACE = Duration.ofSeconds(3);
 
+    private static final long YOUNG_NANOS = Duration.ofSeconds(2).toNanos();
+
+    /** How the start of a VM fails if the default network is full. */
+    private static final String FULL = "cannot join network 'bridge': it already has the maximum";
+
     private final LocalNode node;
+    private final ClusterEngines cluster;
     private final Path engineSocket;
     private final MigratedContainers migrated;
     private final StoredImages images;
@@ -60,6 +70,10 @@ public final class Containers implements ImageUse {
     private final PortRanges portRanges = new PortRanges();
     private final AutoRemoval autoRemoval;
     private final RequestEvents events = new RequestEvents();
+
+    /** When the commands of recently started containers began. */
+    private final Map<String, Long> begun = new ConcurrentHashMap<>();
+
     private volatile Consumer<Container> started = container -> {};
 
     /**
@@ -70,6 +84,7 @@ public final class Containers implements ImageUse {
     public Containers(LocalNode node, ClusterEngines cluster, Path engineSocket) {
         this.engineSocket = engineSocket.toAbsolutePath();
         this.node = node;
+        this.cluster = cluster;
         migrated = new MigratedContainers(cluster);
         images = new StoredImages(node.home(), events);
         volumes = new Volumes(node.volumes(), () -> cluster.node().volumes(), events);
@@ -224,7 +239,11 @@ public final class Containers implements ImageUse {
                 new ContainerMounts(image.config(), body, other -> get(other).mounts());
         ContainerNetwork network =
                 new ContainerNetwork(
+                        name,
                         body,
+                        // A network of one node would keep a container from migrating; a build's
+                        // steps have no peers.
+                        cluster.self() == null && !image.id().isEmpty(),
                         networks,
                         new Memberships(node.store()),
                         portRanges,
@@ -232,17 +251,18 @@ public final class Containers implements ImageUse {
                         warnings);
         ContainerRequest request = new ContainerRequest(image, body, mounts, network);
         requireFree(name);
+        DefaultSize defaults = DefaultSize.of(node.home());
         String id = VmStore.newId();
         StoredVm vm = null;
         try {
             VmDefinition definition =
-                    request.definition(id, volumes, engineSocket)
+                    request.definition(id, volumes, engineSocket, defaults)
                             .named(name.isEmpty() ? null : name);
             VmSpecBuilder spec = definition.spec().toBuilder();
             more.forEach(spec::device);
             vm =
                     node.create(
-                            more.isEmpty() ? definition : definition.withSpec(spec.build()),
+                            definition.withSpec(sized(spec.build(), body, image, defaults)),
                             id,
                             draft -> {
                                 disk.create(draft.folder());
@@ -255,6 +275,16 @@ public final class Containers implements ImageUse {
             }
         }
         return get(vm.id());
+    }
+
+    /** A container that fits one of the user's pools gets that pool's fixed size. */
+    private VmSpec sized(
+            VmSpec fixed, JsonObject body, StoredImages.Stored image, DefaultSize defaults)
+            throws DockerException {
+        JsonObject host = body.object("HostConfig");
+        return !host.isSet("StorageOpt") && !image.id().isEmpty() && Pool.exists(node.home(), fixed)
+                ? fixed
+                : new ContainerResources(host).elastic(fixed, defaults, image.image().bytes());
     }
 
     /** The node refuses a name in use too, but clients match Docker's message. */
@@ -297,7 +327,7 @@ public final class Containers implements ImageUse {
         requireNetworkOwner(container);
         CommandException failure = null;
         try {
-            node.start(container.id(), line -> {});
+            startVm(container);
         } catch (CommandException e) {
             if (e.code() != ErrorCode.COMMAND_NOT_FOUND
                     && e.code() != ErrorCode.COMMAND_NOT_EXECUTABLE) {
@@ -318,9 +348,36 @@ public final class Containers implements ImageUse {
                 node.call(container.id(), new Operation.Resize(size.rows(), size.columns()));
             }
             node.call(container.id(), new Operation.Begun());
+            begun.values().removeIf(time -> System.nanoTime() - time > YOUNG_NANOS);
+            begun.put(container.id(), System.nanoTime());
         } catch (CommandException e) {
             DebugLog.ended(Containers.class, "the wait for a command that has already exited", e);
         }
+    }
+
+    /** A container for which the default network has no room runs without an address there. */
+    private void startVm(Container container) throws IOException, InterruptedException {
+        try {
+            node.start(container.id(), line -> {});
+        } catch (CommandException e) {
+            if (!String.valueOf(e.getMessage()).contains(FULL)
+                    || container.networks().stream()
+                            .noneMatch(each ->
+                                    each.network().equals(Membership.DEFAULT)
+                                            && each.links().isEmpty())) {
+                throw e;
+            }
+            networks.service().disconnect(container.id(), Membership.DEFAULT);
+            node.start(container.id(), line -> {});
+        }
+    }
+
+    /** Whether a container is running, and this engine has started it a moment ago. */
+    public boolean hasJustStarted(String id) {
+        return begun.get(id) instanceof Long time
+                && System.nanoTime() - time < YOUNG_NANOS
+                && node.store().find(id) instanceof StoredVm vm
+                && vm.running();
     }
 
     /** Stops a container and starts it again. That exit does not count for {@code --rm}. */

@@ -74,6 +74,9 @@ public final class EndpointRoutes {
                         container.state().id(),
                         new Memberships(containers.node().store())
                                 .of(network, body.object("EndpointConfig"), List.of()));
+        if (containers.find(container.state().id()) instanceof Container here) {
+            here.saveEndpoint(network.name(), body.object("EndpointConfig"));
+        }
         networks.report(network, "connect", Map.of("container", container.state().id()));
         exchange.empty(200);
     }

@@ -32,7 +32,8 @@ final class Memberships {
             for (String link : list) {
                 String[] parts = link.split(":", 2);
                 String name = parts[0].replaceFirst("^/", "");
-                links.put(parts.length == 2 ? parts[1] : name, target(name));
+                links.put(
+                        parts.length == 2 ? parts[1].replaceFirst(".*/", "") : name, target(name));
             }
         }
         String address = endpoint.object("IPAMConfig").text("IPv4Address");

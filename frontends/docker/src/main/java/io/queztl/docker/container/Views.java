@@ -19,6 +19,7 @@ import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
@@ -173,8 +174,8 @@ public final class Views {
     }
 
     /**
-     * A container's endpoints. One on the default network has no address, since no other container
-     * can reach it.
+     * A container's endpoints. One that has not joined the default network is shown there without
+     * an address.
      */
     private Map<String, Object> networks(Container container) {
         Map<String, Object> all = new LinkedHashMap<>();
@@ -195,17 +196,29 @@ public final class Views {
                             : "";
             Map<String, @Nullable Object> endpoint =
                     endpoint(networks.id(each.network()), address, network);
-            endpoint.put("Aliases", each.aliases());
-            endpoint.put("MacAddress", container.macAddress(each.network()));
-            List<String> names = new ArrayList<>(List.of(container.vm().title()));
-            names.addAll(each.aliases());
-            names.add(Container.shortId(container.id()));
-            endpoint.put("DNSNames", names.stream().distinct().toList());
-            String fixed = each.address();
-            if (fixed != null) {
+            JsonObject requested = container.endpoint(each.network(), networks.id(each.network()));
+            String mac = container.macAddress(each.network());
+            endpoint.put(
+                    "MacAddress",
+                    requested.isSet("MacAddress") && mac.isEmpty()
+                            ? requested.text("MacAddress")
+                            : mac);
+            endpoint.put("DriverOpts", requested.get("DriverOpts"));
+            if (!each.network().equals(Membership.DEFAULT)) {
+                List<String> names = new ArrayList<>(List.of(container.vm().title()));
+                names.addAll(each.aliases());
+                names.add(Container.shortId(container.id()));
+                endpoint.put("Aliases", each.aliases());
+                endpoint.put("DNSNames", names.stream().distinct().toList());
+            }
+            JsonObject addresses = requested.object("IPAMConfig");
+            if (each.address() != null || JsonObject.isNonZero(addresses.members())) {
                 endpoint.put(
                         "IPAMConfig",
-                        Map.of("IPv4Address", fixed, "IPv6Address", "", "LinkLocalIPs", List.of()));
+                        Map.of(
+                                "IPv4Address", Objects.requireNonNullElse(each.address(), ""),
+                                "IPv6Address", addresses.text("IPv6Address"),
+                                "LinkLocalIPs", addresses.textOrTexts("LinkLocalIPs")));
             }
             if (!each.links().isEmpty()) {
                 endpoint.put(
@@ -225,7 +238,12 @@ public final class Views {
         Map<String, @Nullable Object> endpoint = Defaults.ENDPOINT.complete(Map.of());
         endpoint.put("NetworkID", id);
         endpoint.put("EndpointID", in == null ? "" : id);
-        endpoint.put("Gateway", in == null ? "" : in.gateway());
+        // Clients on the host look for published ports at the gateway of the default network.
+        endpoint.put(
+                "Gateway",
+                in == null
+                        ? ""
+                        : in.name().equals(Membership.DEFAULT) ? "127.0.0.1" : in.gateway());
         endpoint.put("IPAddress", address);
         endpoint.put("IPPrefixLen", in == null ? 0 : Networks.prefixLength(in));
         return endpoint;
@@ -300,7 +318,9 @@ public final class Views {
         members.put("Paused", state.equals("paused"));
         members.put("Restarting", restarting);
         String outcome = run == null || runs ? null : run.outcome();
-        members.put("OOMKilled", VmRun.OUT_OF_MEMORY.equals(outcome));
+        members.put(
+                "OOMKilled",
+                VmRun.OUT_OF_MEMORY.equals(outcome) || run != null && run.oomKilled() != null);
         members.put("Dead", state.equals("dead"));
         members.put("Pid", run == null || !runs ? 0 : run.pid());
         members.put("ExitCode", runs ? 0 : status(run));
@@ -335,7 +355,13 @@ public final class Views {
         Map<String, Object> members = new LinkedHashMap<>();
         members.put("Ports", ports);
         members.put("MacAddress", container.macAddress(null));
-        members.put("Networks", networks(container));
+        Map<String, Object> endpoints = networks(container);
+        members.put("Networks", endpoints);
+        if (endpoints.get(Membership.DEFAULT) instanceof Map<?, ?> endpoint) {
+            for (String name : List.of("EndpointID", "Gateway", "IPAddress", "IPPrefixLen")) {
+                members.put(name, Objects.requireNonNull(endpoint.get(name)));
+            }
+        }
         return Defaults.NETWORK_SETTINGS.complete(members);
     }
 }

@@ -20,6 +20,7 @@ import java.util.Locale;
 import java.util.Map;
 import java.util.StringJoiner;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /** An HTTP request and its response. */
@@ -310,13 +311,19 @@ public final class HttpExchange {
     }
 
     /** Switches the connection to another protocol, which the client must have asked for. */
-    public HttpConnection upgrade(String protocol) throws DockerException, IOException {
-        if (!header("upgrade").equals(protocol)) {
+    public HttpConnection upgrade(String protocol, String... headers)
+            throws DockerException, IOException {
+        if (!header("upgrade").equalsIgnoreCase(protocol)) {
             throw DockerException.invalid(
                     "this request needs the header 'Upgrade: %s'.".formatted(protocol));
         }
         last = true;
-        head(SWITCHING, "Connection: Upgrade", "Upgrade: " + protocol);
+        head(
+                SWITCHING,
+                Stream.concat(
+                                Stream.of("Connection: Upgrade", "Upgrade: " + protocol),
+                                Stream.of(headers))
+                        .toArray(String[]::new));
         return connection;
     }
 

@@ -20,10 +20,7 @@ public final class Refusals {
                     throw new DockerException(NO_SWARM, "This node is not part of a swarm");
                 });
         routes.refuse("POST", "/swarm/{what}", swarm);
-        routes.refuse(
-                "GET",
-                "/containers/{id}/attach/ws",
-                "attaching by WebSocket is not supported; attach with a POST request.");
+
         routes.refuse("POST", "/plugins/{what*}", "plugins are not supported.");
         routes.refuse("GET", "/images/search", "searching registries is not supported.");
     }

@@ -103,7 +103,7 @@ public final class ImageRoutes {
         for (StoredImages.Stored each : images) {
             Map<String, @Nullable Object> line = new LinkedHashMap<>();
             line.put("Id", each.id());
-            line.put("ParentId", "");
+            line.put("ParentId", each.document().text("parent"));
             line.put("RepoTags", tags(each));
             line.put("RepoDigests", digests(each));
             line.put("Created", created(each.document()).getEpochSecond());
@@ -150,7 +150,7 @@ public final class ImageRoutes {
         members.put("Id", image.id());
         members.put("RepoTags", tags(image));
         members.put("RepoDigests", digests(image));
-        members.put("Parent", "");
+        members.put("Parent", image.document().text("parent"));
         members.put("Comment", document.text("comment"));
         members.put("Created", created(document).toString());
         members.put("DockerVersion", document.text("docker_version"));

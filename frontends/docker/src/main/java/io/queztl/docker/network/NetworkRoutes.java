@@ -20,10 +20,7 @@ import java.util.Map;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
-/**
- * {@code /networks}: named networks, and {@code bridge}, which represents the private network of
- * each guest.
- */
+/** {@code /networks}: named networks, and {@code bridge}, the default one. */
 public final class NetworkRoutes {
     private static final String BRIDGE = "bridge";
     private static final String NONE = "none";
@@ -64,17 +61,12 @@ public final class NetworkRoutes {
         Map<String, Object> members = describe(name, networks.id(name), Ages.NEVER, name, Map.of());
         members.put(
                 "IPAM",
-                Map.of(
-                        "Driver",
-                        "default",
-                        "Options",
-                        Map.of(),
-                        "Config",
+                ipam(
                         !name.equals(BRIDGE)
                                 ? List.of()
                                 : List.of(
                                         addresses(
-                                                "127.0.0.0/8",
+                                                NetworkInfo.DEFAULT.subnet(),
                                                 "127.0.0.1",
                                                 AddressPool.of(Map.of())))));
         return members;
@@ -111,17 +103,20 @@ public final class NetworkRoutes {
         members.put("Internal", network.internal());
         members.put(
                 "IPAM",
-                Map.of(
-                        "Driver",
-                        "default",
-                        "Options",
-                        Map.of(),
-                        "Config",
+                ipam(
                         List.of(
                                 addresses(
                                         network.subnet(),
                                         network.gateway(),
                                         AddressPool.of(network.labels())))));
+        return members;
+    }
+
+    private static Map<String, @Nullable Object> ipam(List<Map<String, @Nullable Object>> config) {
+        Map<String, @Nullable Object> members = new LinkedHashMap<>();
+        members.put("Driver", "default");
+        members.put("Options", null);
+        members.put("Config", config);
         return members;
     }
 
@@ -187,7 +182,11 @@ public final class NetworkRoutes {
         String word = exchange.name("id");
         for (String name : BUILT_IN) {
             if (word.equals(name) || word.length() >= 12 && networks.id(name).startsWith(word)) {
-                exchange.json(200, builtIn(name));
+                Map<String, Object> members = builtIn(name);
+                if (name.equals(BRIDGE)) {
+                    members.put("Containers", endpoints.of(NetworkInfo.DEFAULT));
+                }
+                exchange.json(200, members);
                 return;
             }
         }

@@ -3,6 +3,7 @@ package io.queztl.docker.stream;
 import io.queztl.api.request.GuestOutput;
 import io.queztl.docker.container.Container;
 import io.queztl.docker.container.Containers;
+import io.queztl.linux.UsableMemory;
 import java.nio.charset.StandardCharsets;
 import java.util.Map;
 import java.util.TreeMap;
@@ -26,7 +27,8 @@ record CgroupUsage(long memoryBytes, long limitBytes, long tasks, Map<String, Lo
 
     private static final int TIMEOUT_SECONDS = 10;
     private static final int MAX_DETAILS = 256;
-    private static final Pattern TOTALS = Pattern.compile("([0-9]{1,18})\n".repeat(3));
+    private static final Pattern TOTALS =
+            Pattern.compile("([0-9]{1,18})\n([0-9]{1,18}|max)\n([0-9]{1,18})\n");
     private static final Pattern DETAIL = Pattern.compile("(?m)^(\\w{1,64}) ([0-9]{1,18})$");
 
     /** Asks the guest; null if it is paused, does not answer, or has no such cgroup. */
@@ -60,7 +62,9 @@ record CgroupUsage(long memoryBytes, long limitBytes, long tasks, Map<String, Lo
                 .forEach(line -> details.put(line.group(1), Long.parseLong(line.group(2))));
         return new CgroupUsage(
                 Long.parseLong(totals.group(1)),
-                Long.parseLong(totals.group(2)),
+                totals.group(2).equals("max")
+                        ? UsableMemory.measure().totalBytes()
+                        : Long.parseLong(totals.group(2)),
                 Math.max(0, Long.parseLong(totals.group(3)) - 1), // without the script
                 details);
     }

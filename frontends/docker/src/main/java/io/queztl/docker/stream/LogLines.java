@@ -8,9 +8,15 @@ import java.io.OutputStream;
 import java.nio.charset.StandardCharsets;
 import java.time.Instant;
 
-/** Splits a log into lines, to skip the first ones and to add timestamps. */
+/**
+ * Splits a log into lines, to skip the first ones, to add timestamps, and to write each by itself.
+ */
 final class LogLines {
+    /** Docker splits longer lines, too. */
+    private static final int MAX_LINE = 16 << 10;
+
     private final boolean times;
+    private final boolean joins;
     private final Stream output;
     private final Stream errors;
     private long skipped;
@@ -18,6 +24,7 @@ final class LogLines {
     /** One of the two streams of a program, whose lines may come in pieces. */
     private final class Stream {
         private final OutputStream target;
+        private final ByteArrayOutputStream shown = new ByteArrayOutputStream();
         private boolean within;
         private boolean hidden;
 
@@ -27,7 +34,6 @@ final class LogLines {
 
         void take(OutputLog.Frame frame) throws IOException {
             byte[] data = frame.data();
-            ByteArrayOutputStream shown = new ByteArrayOutputStream();
             for (int start = 0; start < data.length; ) {
                 int end = start;
                 while (end < data.length && data[end] != '\n') {
@@ -48,16 +54,25 @@ final class LogLines {
                 }
                 within = !whole;
                 start = end;
+                if (whole || !joins || shown.size() >= MAX_LINE) {
+                    writeOut();
+                }
             }
-            target.write(shown.toByteArray());
+        }
+
+        void writeOut() throws IOException {
+            shown.writeTo(target);
+            shown.reset();
         }
     }
 
     /**
      * @param skipped how many lines are left out first
+     * @param joins whether a line is held back until it is whole
      */
-    LogLines(boolean times, long skipped, OutputStream output, OutputStream errors) {
+    LogLines(boolean times, long skipped, boolean joins, OutputStream output, OutputStream errors) {
         this.times = times;
+        this.joins = joins;
         this.skipped = skipped;
         this.output = new Stream(output);
         this.errors = new Stream(errors);
@@ -73,6 +88,12 @@ final class LogLines {
 
     void take(OutputLog.Frame frame) throws IOException {
         (frame.kind() == OutputLog.Kind.OUTPUT ? output : errors).take(frame);
+    }
+
+    /** Writes the lines that have no end yet. */
+    void finish() throws IOException {
+        output.writeOut();
+        errors.writeOut();
     }
 
     /** Counts the lines up to the end of the log. */

@@ -14,8 +14,10 @@ import io.queztl.docker.http.Frames;
 import io.queztl.docker.http.HttpConnection;
 import io.queztl.docker.http.HttpExchange;
 import io.queztl.docker.http.Routes;
+import io.queztl.docker.http.WebSocket;
 import io.queztl.store.vm.OutputLog;
 import io.queztl.store.vm.OutputReader;
+import java.io.BufferedOutputStream;
 import java.io.Closeable;
 import java.io.IOException;
 import java.io.InputStream;
@@ -28,6 +30,7 @@ import java.util.concurrent.atomic.AtomicBoolean;
 /** The standard streams of containers: {@code logs}, {@code attach} and {@code resize}. */
 public final class StreamRoutes {
     private static final int LONGEST_PAUSE = 40;
+    private static final int QUIET_MILLIS = 100;
 
     /** How long a client has to close its end after the last output. */
     private static final int LEAVE_SECONDS = 10;
@@ -43,7 +46,8 @@ public final class StreamRoutes {
     public static void addTo(Routes routes, Containers containers, Engines engines) {
         StreamRoutes all = new StreamRoutes(containers, engines);
         routes.add("GET", "/containers/{id}/logs", all::logs);
-        routes.add("POST", "/containers/{id}/attach", all::attach);
+        routes.add("POST", "/containers/{id}/attach", exchange -> all.attach(exchange, false));
+        routes.add("GET", "/containers/{id}/attach/ws", exchange -> all.attach(exchange, true));
         routes.add("POST", "/containers/{id}/resize", all::resize);
     }
 
@@ -89,6 +93,9 @@ public final class StreamRoutes {
             plainLog(exchange, container);
             return;
         }
+        if (!exchange.flag("follow")) {
+            awaitFirstOutput(located);
+        }
         boolean terminal = container.terminal();
         Instant since = exchange.time("since", Instant.MIN);
         Instant until = exchange.time("until", Instant.MAX);
@@ -105,18 +112,41 @@ public final class StreamRoutes {
             if (size != null && before == null) {
                 recorded.endAt(size.end());
             }
+            OutputStream batch = new BufferedOutputStream(out, 1 << 16);
             LogLines lines =
                     new LogLines(
                             exchange.flag("timestamps"),
                             skipped,
-                            terminal ? out : Frames.stream(out, Frames.OUTPUT),
-                            terminal ? out : Frames.stream(out, Frames.ERRORS));
+                            !terminal,
+                            terminal ? batch : Frames.stream(batch, Frames.OUTPUT),
+                            terminal ? batch : Frames.stream(batch, Frames.ERRORS));
             recorded.copyTo(frame -> {
                 boolean requested = frame.kind() == OutputLog.Kind.OUTPUT ? output : errors;
                 if (requested && !frame.time().isBefore(since) && frame.time().isBefore(until)) {
                     lines.take(frame);
+                    batch.flush();
                 }
             });
+            lines.finish();
+            batch.flush();
+        }
+    }
+
+    /**
+     * In Docker, a short command has printed before a client can ask for its log. So a log that is
+     * read straight after the start waits until the command has ended or paused its output.
+     */
+    private void awaitFirstOutput(Engines.Located located)
+            throws IOException, InterruptedException {
+        String id = located.state().id();
+        for (long size = 0; containers.hasJustStarted(id); ) {
+            long now = located.engine().measure(id, Instant.EPOCH, false, false).end();
+            if (now == size
+                    && located.engine().measure(id, Instant.EPOCH, true, true).lines() > 0) {
+                return;
+            }
+            size = now;
+            TimeUnit.MILLISECONDS.sleep(QUIET_MILLIS);
         }
     }
 
@@ -149,7 +179,7 @@ public final class StreamRoutes {
     // ---- attaching
 
     /** Clients also attach before the start; the stream then lasts until the end of that run. */
-    private void attach(HttpExchange exchange)
+    private void attach(HttpExchange exchange, boolean webSocket)
             throws DockerException, IOException, InterruptedException {
         Engines.Located located = engines.get(exchange.name("id"));
         ContainerState container = located.state();
@@ -171,21 +201,23 @@ public final class StreamRoutes {
         DetachKeys keys = DetachKeys.parse(exchange.query("detachKeys"));
         AtomicBoolean over = new AtomicBoolean();
         try (ContainerOutput recorded = new ContainerOutput(engines, located, position, before)) {
-            HttpConnection connection = exchange.hijack(terminal);
-            boolean input = exchange.flag("stdin") && container.openStdin();
+            WebSocket socket = webSocket ? WebSocket.accept(exchange) : null;
+            HttpConnection connection =
+                    socket == null ? exchange.hijack(terminal) : socket.connection();
+            // As in Docker, a WebSocket has all streams, whatever the parameters say.
+            boolean input = (webSocket || exchange.flag("stdin")) && container.openStdin();
+            InputStream received = socket == null ? connection.in() : socket.in();
             InputStream typed =
-                    terminal && input
-                            ? keys.watch(connection.in(), connection::close)
-                            : connection.in();
+                    terminal && input ? keys.watch(received, connection::close) : received;
             Thread forwarder =
                     Thread.ofVirtual()
                             .name("queztl-docker-input")
                             .start(() -> forwardInput(container, typed, input, over));
-            OutputStream all = connection.out();
-            OutputStream out = terminal ? all : Frames.stream(all, Frames.OUTPUT);
-            OutputStream err = terminal ? all : Frames.stream(all, Frames.ERRORS);
-            boolean printed = exchange.flag("stdout");
-            boolean failed = exchange.flag("stderr");
+            OutputStream all = socket == null ? connection.out() : socket.out();
+            OutputStream out = terminal || webSocket ? all : Frames.stream(all, Frames.OUTPUT);
+            OutputStream err = terminal || webSocket ? all : Frames.stream(all, Frames.ERRORS);
+            boolean printed = webSocket || exchange.flag("stdout");
+            boolean failed = webSocket || exchange.flag("stderr");
             if (exchange.flag("stream") || exchange.flag("logs")) {
                 recorded.copyTo(frame -> {
                     boolean ofErrors = frame.kind() == OutputLog.Kind.ERRORS;
@@ -196,6 +228,9 @@ public final class StreamRoutes {
             }
             if (before != null) {
                 over.set(true);
+            }
+            if (socket != null) {
+                socket.end();
             }
             connection.endOutput();
             forwarder.join(Duration.ofSeconds(LEAVE_SECONDS));

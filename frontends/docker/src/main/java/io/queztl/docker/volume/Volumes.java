@@ -2,6 +2,7 @@ package io.queztl.docker.volume;
 
 import io.queztl.api.resource.VolumeInfo;
 import io.queztl.api.resource.VolumeService;
+import io.queztl.api.spec.VolumePaths;
 import io.queztl.base.CommandException;
 import io.queztl.docker.event.RequestEvents;
 import io.queztl.store.vm.VmStore;
@@ -68,6 +69,24 @@ public final class Volumes {
     static boolean isAnonymous(VolumeInfo volume) {
         return volume.labels().containsKey(ANONYMOUS)
                 || volume.name().matches("[0-9a-f]{12}4[0-9a-f]{3}[89ab][0-9a-f]{15}");
+    }
+
+    /**
+     * Returns a volume that is a disk if it can be. It stays a folder if it has files or users, or
+     * lies on a folder that the user has chosen.
+     */
+    public VolumeInfo preferDisk(String name, Map<String, String> labels, long bytes) {
+        VolumeInfo existing = obtain(name, labels);
+        // Compose creates its volumes before it knows their containers.
+        if (existing.disk() != null
+                || !name.equals(VolumePaths.nameAround(existing.folder()))
+                || !(existing.folder().toFile().list() instanceof String[] files
+                        && files.length == 0)
+                || !users(existing).isEmpty()) {
+            return existing;
+        }
+        service.remove(name);
+        return service.createDisk(name, existing.labels(), bytes);
     }
 
     /** The VMs that use a volume. */

@@ -137,7 +137,7 @@ class OptionTableTest {
             textBlock =
                     """
                     {"LogConfig":{"Type":"nosuch"}} | --log-driver nosuch (HostConfig.LogConfig.Type) is not applied
-                    {"PidsLimit":5}                 | --pids-limit 5 (HostConfig.PidsLimit)
+                    {"OomScoreAdj":5}               | --oom-score-adj (HostConfig.OomScoreAdj)
                     {"Binds":["/a:/a:ro,rshared"]}  | --volume /a:/a:ro,rshared (HostConfig.Binds)
                     {"Mounts":[{"Tagret":"/a"}]}    | unknown field 'HostConfig.Mounts.Tagret'
                     """)

@@ -4,8 +4,12 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.queztl.store.vm.OutputLog;
 import java.io.ByteArrayOutputStream;
+import java.io.IOException;
+import java.io.OutputStream;
 import java.nio.charset.StandardCharsets;
 import java.time.Instant;
+import java.util.ArrayList;
+import java.util.List;
 import org.junit.jupiter.api.Test;
 
 class LogLinesTest {
@@ -19,7 +23,7 @@ class LogLinesTest {
 
     @Test
     void lines_haveTheirTimeOnce() throws Exception {
-        LogLines lines = new LogLines(true, 0, output, errors);
+        LogLines lines = new LogLines(true, 0, false, output, errors);
         take(lines, OutputLog.Kind.OUTPUT, "a");
         take(lines, OutputLog.Kind.ERRORS, "x\n");
         take(lines, OutputLog.Kind.OUTPUT, "b\nc\n");
@@ -30,10 +34,34 @@ class LogLinesTest {
 
     @Test
     void skippedLines_areLeftOutAsAWhole() throws Exception {
-        LogLines lines = new LogLines(false, 2, output, errors);
+        LogLines lines = new LogLines(false, 2, false, output, errors);
         take(lines, OutputLog.Kind.OUTPUT, "a");
         take(lines, OutputLog.Kind.OUTPUT, "a\nb\nc");
         take(lines, OutputLog.Kind.OUTPUT, "c\n");
         assertThat(output).hasToString("cc\n");
+    }
+
+    @Test
+    void eachLine_isOneWrite_howeverItWasPrinted() throws IOException {
+        List<String> writes = new ArrayList<>();
+        OutputStream target =
+                new ByteArrayOutputStream() {
+                    @Override
+                    public synchronized void write(byte[] bytes, int start, int length) {
+                        if (length > 0) {
+                            writes.add(new String(bytes, start, length, StandardCharsets.US_ASCII));
+                        }
+                    }
+                };
+        LogLines lines = new LogLines(false, 0, true, target, target);
+        for (String piece : List.of("a\nb\nc", "d\ne")) {
+            lines.take(
+                    new OutputLog.Frame(
+                            OutputLog.Kind.OUTPUT,
+                            Instant.EPOCH,
+                            piece.getBytes(StandardCharsets.US_ASCII)));
+        }
+        lines.finish();
+        assertThat(writes).containsExactly("a\n", "b\n", "cd\n", "e");
     }
 }

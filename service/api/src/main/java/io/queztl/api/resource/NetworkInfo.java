@@ -1,6 +1,7 @@
 package io.queztl.api.resource;
 
 import io.queztl.base.json.RecordJson;
+import io.queztl.vmm.config.Membership;
 import java.time.Instant;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -31,6 +32,20 @@ public record NetworkInfo(
         @Nullable String bridge) {
     /** The scope of a network that spans a cluster. */
     public static final String CLUSTER = "cluster";
+
+    /**
+     * The network of the containers that name none. Every node has it, without a file, and lists
+     * leave it out. Its id is the SHA-256 of "network bridge".
+     */
+    public static final NetworkInfo DEFAULT =
+            new NetworkInfo(
+                    "4bab106e9b34ca3c822a8fa3c08106fa082f28b3573da7d2aa50593a2cb38f4b",
+                    Membership.DEFAULT,
+                    Instant.EPOCH,
+                    "10.87.0.0/24",
+                    "10.87.0.1",
+                    false,
+                    Map.of());
 
     /** Copies the labels. */
     public NetworkInfo {

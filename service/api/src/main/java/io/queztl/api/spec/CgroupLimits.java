@@ -3,31 +3,55 @@ package io.queztl.api.spec;
 /**
  * The limits of a VM, as its container's cgroup shows them.
  *
+ * @param memoryBytes 0 if the guest takes memory on demand
  * @param cpuPercent 100 for one core; 0 for no limit
+ * @param elasticBytes the size that an elastic guest is to have; 0 for other guests
  */
-public record CgroupLimits(long memoryBytes, long cpuPercent) {
+public record CgroupLimits(long memoryBytes, long cpuPercent, long elasticBytes) {
     private static final int PERIOD_MICROS = 100_000;
 
     /** Returns the limits for a VM with this much memory and CPU time. */
-    public static CgroupLimits of(ProcessSettings settings, long vmBytes, long cpuPercent) {
-        long kernel = settings.kernelMemory() instanceof Long bytes && bytes < vmBytes ? bytes : 0;
-        return new CgroupLimits(vmBytes - kernel, cpuPercent);
+    public static CgroupLimits of(VmSpec spec, long vmBytes, long cpuPercent) {
+        VmSpec.Elastic elastic = spec.maximum().elastic();
+        if (elastic != null && elastic.onDemand()) {
+            return new CgroupLimits(0, cpuPercent, 0);
+        }
+        long kernel =
+                ProcessSettings.of(spec.guest()).kernelMemory() instanceof Long bytes
+                                && bytes < vmBytes
+                        ? bytes
+                        : 0;
+        return new CgroupLimits(vmBytes - kernel, cpuPercent, elastic == null ? 0 : vmBytes);
     }
 
     /** Returns the limits that a VM starts with. */
     public static CgroupLimits of(VmSpec spec) {
-        return of(ProcessSettings.of(spec.guest()), spec.memoryBytes(), spec.limits().cpuPercent());
+        return of(spec, spec.memoryBytes(), spec.limits().cpuPercent());
     }
 
     /** As the agent reads them ({@code docs/inside/agent.md}). */
     String encoded() {
-        return "mmemory.max=" + memoryBytes + ",mcpu.max=" + cpuMax() + ",";
+        return "mmemory.max="
+                + memoryMax()
+                + ",mcpu.max="
+                + cpuMax()
+                + (memoryBytes == 0 ? ",mmemory.high=max,d," : ",");
     }
 
     /** Returns a script that updates them in a running container, and does nothing elsewhere. */
     public String updateScript() {
-        return "cd /dev/.queztl && echo %d >memory.max && echo %s >cpu.max"
-                .formatted(memoryBytes, cpuMax());
+        String script =
+                "cd /dev/.queztl && echo %s >memory.max && echo %s >cpu.max"
+                        .formatted(memoryMax(), cpuMax());
+        return elasticBytes == 0
+                ? script
+                : script
+                        + " && echo %d:%d >memory.requests"
+                                .formatted(elasticBytes >> 20, memoryBytes);
+    }
+
+    private String memoryMax() {
+        return memoryBytes == 0 ? "max" : Long.toString(memoryBytes);
     }
 
     private String cpuMax() {

@@ -5,6 +5,7 @@ import static io.queztl.base.CommandException.usage;
 import io.queztl.base.CommandException;
 import io.queztl.devices.net.user.UserNetworkOptions;
 import io.queztl.vmm.config.DeviceConfig;
+import io.queztl.vmm.config.Membership;
 import io.queztl.vmm.config.NetConfig;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
@@ -21,6 +22,7 @@ import org.jspecify.annotations.Nullable;
  */
 public record DnsSettings(List<String> servers, List<String> search, List<String> options) {
     private static final int PORT = 53;
+    private static final String OPTION = "[A-Za-z0-9_:-]{1,64}";
 
     /**
      * Checks the syntax.
@@ -33,15 +35,45 @@ public record DnsSettings(List<String> servers, List<String> search, List<String
         options = List.copyOf(options);
         servers.forEach(DnsSettings::address);
         check(search, "[A-Za-z0-9_.-]{1,253}", "--dns-search takes a domain, not '%s'.");
-        check(
-                options,
-                "[A-Za-z0-9_:-]{1,64}",
-                "--dns-option takes an option such as ndots:2, not '%s'.");
+        check(options, OPTION, "--dns-option takes an option such as ndots:2, not '%s'.");
     }
 
     /** Whether nothing is set. */
     public boolean isEmpty() {
         return servers.isEmpty() && search.isEmpty() && options.isEmpty();
+    }
+
+    /**
+     * Returns a container's settings with the host's resolver options, unless it has its own.
+     *
+     * @param hostFile the text of the host's {@code resolv.conf}
+     */
+    public static @Nullable DnsSettings withHostOptions(
+            @Nullable DnsSettings own, String hostFile) {
+        if (own != null && !own.options.isEmpty()) {
+            return own;
+        }
+        List<String> options = new ArrayList<>();
+        for (String line : hostFile.split("\n", -1)) {
+            if (line.startsWith("options")) {
+                for (String word :
+                        line.substring("options".length())
+                                .strip()
+                                .split("[#;]", -1)[0]
+                                .split("\\s+", -1)) {
+                    if (word.matches(OPTION)) {
+                        options.add(word);
+                    }
+                }
+            }
+        }
+        // systemd-resolved sets these two for its own server; a guest starts sooner without them.
+        if (List.of("edns0", "trust-ad").containsAll(options)) {
+            return own;
+        }
+        return own == null
+                ? new DnsSettings(List.of(), List.of(), options)
+                : new DnsSettings(own.servers, own.search, options);
     }
 
     private static void check(List<String> texts, String pattern, String otherwise) {
@@ -90,11 +122,14 @@ public record DnsSettings(List<String> servers, List<String> search, List<String
         return all;
     }
 
-    /** The link of an interface that is in a named network; else null. */
+    /** The link of an interface whose gateway resolves the names of other VMs; else null. */
     private static NetConfig.@Nullable UserLink member(DeviceConfig device) {
         return device instanceof NetConfig net
                         && net.link() instanceof NetConfig.UserLink user
-                        && !user.networks().isEmpty()
+                        && user.networks().stream()
+                                .anyMatch(each ->
+                                        !each.network().equals(Membership.DEFAULT)
+                                                || !each.links().isEmpty())
                 ? user
                 : null;
     }

@@ -22,6 +22,7 @@ import org.jspecify.annotations.Nullable;
  * @param privileged the guest has the kernel modules that container engines need
  * @param kernelMemory the bytes of the VM's memory that the cgroup's limit leaves out; null for
  *     none
+ * @param pidsLimit the most processes and threads in the container; null for no limit
  */
 public record ProcessSettings(
         List<String> ulimits,
@@ -32,11 +33,13 @@ public record ProcessSettings(
         @Nullable String stopSignal,
         boolean init,
         boolean privileged,
-        @Nullable Long kernelMemory) {
+        @Nullable Long kernelMemory,
+        @Nullable Long pidsLimit) {
     /** No settings. */
     public static final ProcessSettings NONE =
             new ProcessSettings(
-                    List.of(), List.of(), List.of(), List.of(), false, null, false, false, null);
+                    List.of(), List.of(), List.of(), List.of(), false, null, false, false, null,
+                    null);
 
     /** The setting that makes the agent report the command's start on the status port. */
     private static final String REPORT = "r,";
@@ -119,7 +122,8 @@ public record ProcessSettings(
                 && stopSignal == null
                 && !init
                 && !privileged
-                && kernelMemory == null;
+                && kernelMemory == null
+                && pidsLimit == null;
     }
 
     /** Returns a copy with all capabilities. */
@@ -133,7 +137,8 @@ public record ProcessSettings(
                 stopSignal,
                 init,
                 privileged,
-                kernelMemory);
+                kernelMemory,
+                pidsLimit);
     }
 
     /** As the agent reads them ({@code docs/inside/agent.md}); empty if it has nothing to do. */

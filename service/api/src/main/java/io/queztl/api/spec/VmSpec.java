@@ -67,16 +67,33 @@ public record VmSpec(
      *
      * @param cpus number of vCPUs; 0 for no more than at the start
      * @param memoryBytes RAM; 0 for no more than at the start
+     * @param elastic null if a balloon holds the spare memory, and the spare vCPUs are offline
      */
-    public record Maximum(int cpus, long memoryBytes) {
+    public record Maximum(int cpus, long memoryBytes, @Nullable Elastic elastic) {
         /** The guest cannot grow. */
         public static final Maximum NONE = new Maximum(0, 0);
 
+        /** Not elastic. */
+        public Maximum(int cpus, long memoryBytes) {
+            this(cpus, memoryBytes, null);
+        }
+
         /** Whether it is {@link #NONE}; the first call of a record's {@code equals} takes 15 ms. */
         public boolean isNone() {
-            return cpus == 0 && memoryBytes == 0;
+            return cpus == 0 && memoryBytes == 0 && elastic == null;
         }
     }
+
+    /**
+     * How the guest of an image uses its {@link Maximum}. It plugs the spare memory, which costs
+     * nothing until then, and gives free memory back. A cluster counts only the size that it starts
+     * with.
+     *
+     * @param allCpus all vCPUs are online from the start
+     * @param onDemand it takes memory as its programs need it; else only when it is resized
+     * @param diskBytes the size of its root disk; 0 for the image's
+     */
+    public record Elastic(boolean allCpus, boolean onDemand, long diskBytes) {}
 
     /** One without limits. */
     public VmSpec(
@@ -144,7 +161,8 @@ public record VmSpec(
         }
         checkMounts(guest, devices, mounts);
         checkMaximum(guest, cpus, memoryBytes, devices, maximum);
-        checkAssigned(devices, maximum.memoryBytes > memoryBytes, inspection);
+        checkAssigned(
+                devices, maximum.memoryBytes > memoryBytes || maximum.elastic != null, inspection);
         if (timeScale != null && (timeScale < 1 || timeScale > VmConfig.MAX_TIME_SCALE)) {
             throw usage(
                     "--time-scale takes 1 to %d, not %d."
@@ -171,11 +189,16 @@ public record VmSpec(
                 || maximum.memoryBytes != 0 && maximum.memoryBytes < memoryBytes) {
             throw usage("--max-cpus and --max-memory cannot be less than --cpus and --memory.");
         }
+        if (maximum.elastic != null
+                && !((guest instanceof Guest.Saved saved ? saved.origin() : guest)
+                        instanceof Guest.Image)) {
+            throw usage("'maximum.elastic' needs an image as the guest.");
+        }
         if (maximum.cpus > cpus && guest instanceof Guest.Firmware) {
             throw usage(
                     "--max-cpus needs a kernel that Queztl starts; with --firmware, give all CPUs with --cpus.");
         }
-        if (maximum.memoryBytes > memoryBytes
+        if ((maximum.memoryBytes > memoryBytes || maximum.elastic != null)
                 && devices.stream().anyMatch(BalloonConfig.class::isInstance)) {
             throw usage("--max-memory has a balloon of its own; leave --balloon out.");
         }
@@ -210,6 +233,16 @@ public record VmSpec(
     /** How much RAM the machine has; the guest begins with {@link #memoryBytes}. */
     public long mostMemory() {
         return Math.max(memoryBytes, maximum.memoryBytes);
+    }
+
+    /** How many vCPUs are online when the guest boots. */
+    public int bootCpus() {
+        return maximum.elastic != null && maximum.elastic.allCpus ? mostCpus() : cpus;
+    }
+
+    /** Whether the machine has a balloon that is not among {@link #devices}. */
+    public boolean hasOwnBalloon() {
+        return mostMemory() > memoryBytes || maximum.elastic != null;
     }
 
     private static void checkMounts(
@@ -291,6 +324,29 @@ public record VmSpec(
     /** Returns a copy that starts with other CPUs and memory. */
     public VmSpec with(int otherCpus, long otherMemory) {
         return toBuilder().cpus(otherCpus).memoryBytes(otherMemory).build();
+    }
+
+    /**
+     * Returns a copy with the size that a user has asked for. An elastic guest then keeps to it.
+     *
+     * @param otherCpus null for no change, as for {@code otherMemory}
+     */
+    public VmSpec resized(@Nullable Integer otherCpus, @Nullable Long otherMemory) {
+        VmSpecBuilder copy =
+                toBuilder()
+                        .cpus(otherCpus == null ? cpus : otherCpus)
+                        .memoryBytes(otherMemory == null ? memoryBytes : otherMemory);
+        if (maximum.elastic instanceof Elastic elastic) {
+            copy.maximum(
+                    new Maximum(
+                            Math.max(mostCpus(), otherCpus == null ? 0 : otherCpus),
+                            Math.max(mostMemory(), otherMemory == null ? 0 : otherMemory),
+                            new Elastic(
+                                    elastic.allCpus && otherCpus == null,
+                                    elastic.onDemand && otherMemory == null,
+                                    elastic.diskBytes)));
+        }
+        return copy.build();
     }
 
     /** The named networks that the VM joins. */

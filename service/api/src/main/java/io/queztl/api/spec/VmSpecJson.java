@@ -70,6 +70,7 @@ public final class VmSpecJson {
                     Map.entry("VmSpec.maximum", VmSpec.Maximum.NONE),
                     Map.entry("Maximum.cpus", 0),
                     Map.entry("Maximum.memoryBytes", 0L),
+                    Map.entry("Elastic.diskBytes", 0L),
                     Map.entry("Limits.cpuPercent", 0L),
                     Map.entry("Limits.diskBytes", 0L),
                     Map.entry("Limits.diskOperations", 0L),

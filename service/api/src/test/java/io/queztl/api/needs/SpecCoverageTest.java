@@ -26,7 +26,8 @@ class SpecCoverageTest {
             """
             VmSpec name guest cpus memoryBytes cpuModel accelerator devices mounts patience tty interactive restarts inspection limits maximum nodes timeScale
             NodeLayout count transport
-            Maximum cpus memoryBytes
+            Maximum cpus memoryBytes elastic
+            Elastic allCpus onDemand diskBytes
             Limits cpuPercent diskBytes diskOperations netBytes cpuShares
             DebugOptions trace gdb check debugExit debugConsole counters
             Counters format profile systemMap dumpRegion dumpFolder
@@ -41,7 +42,7 @@ class SpecCoverageTest {
             Firmware firmware variables debug cloudInit
             ImageOverrides environment workingFolder user entrypoint
             ContainerSetup readOnly folders shared hosts settings archives process dns relay
-            ProcessSettings ulimits groups dropCapabilities addCapabilities noNewPrivileges stopSignal init privileged kernelMemory
+            ProcessSettings ulimits groups dropCapabilities addCapabilities noNewPrivileges stopSignal init privileged kernelMemory pidsLimit
             DnsSettings servers search options
             Archive path start length
             FirstBoot keys hostName

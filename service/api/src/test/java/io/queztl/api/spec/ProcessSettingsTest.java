@@ -24,6 +24,7 @@ class ProcessSettingsTest {
                 null,
                 false,
                 false,
+                null,
                 null);
     }
 

@@ -160,7 +160,7 @@ public final class DiskFolder implements Closeable {
     }
 
     /** Writes a file to an archive; a hard link has only its header. */
-    static void write(
+    public static void write(
             TarArchiveEntry entry,
             FileNode file,
             Ext4Reader.Content content,

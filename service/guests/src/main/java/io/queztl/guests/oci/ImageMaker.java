@@ -270,10 +270,15 @@ final class ImageMaker {
         Ext4Writer.write(
                 tree,
                 target,
-                Math.max(DISK_BYTES, 2 * bytes + (1L << 30) & -(1L << 20)),
+                diskBytes(bytes),
                 UUID.randomUUID(),
                 "root",
                 System.currentTimeMillis() / 1000);
+    }
+
+    /** The size of the disk for files of this size. */
+    static long diskBytes(long content) {
+        return Math.max(DISK_BYTES, 2 * content + (1L << 30) & -(1L << 20));
     }
 
     /** Stores the metadata that a run needs in addition to the image's configuration. */

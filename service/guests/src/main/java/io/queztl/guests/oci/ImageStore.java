@@ -438,13 +438,22 @@ public final class ImageStore {
                                 : catalog.addOwn(name.toString(), digest, false, files::write));
     }
 
-    private static void write(DiskConfig disk, ImageBlobs blobs, Path work) throws IOException {
+    private void write(DiskConfig disk, ImageBlobs blobs, Path work) throws IOException {
         byte[] document = Files.readAllBytes(blobs.config().file());
         Account account;
         long bytes;
         try (DiskFolder files = DiskFolder.open(disk)) {
             account = Account.ofImage(ImageConfig.parse(document).user(), files::read);
             bytes = files.size("/");
+        }
+        if (disk.format() != ImageFormat.RAW && isEnlarged(disk, bytes)) {
+            // A file system cannot shrink, and each container chooses its own size.
+            ImageMaker.unpack(
+                    blobs,
+                    blobs.layers().stream().map(layer -> layer.blob().file()).toList(),
+                    work,
+                    progress);
+            return;
         }
         Path raw = work.resolve("disk.raw");
         if (disk.format() == ImageFormat.RAW) {
@@ -455,6 +464,14 @@ public final class ImageStore {
         Files.write(work.resolve(CONFIG), document);
         ImageMaker.storeFacts(account, bytes, work.resolve(FACTS));
         blobs.writeTo(work);
+    }
+
+    private static boolean isEnlarged(DiskConfig disk, long content) throws IOException {
+        try (DiskImage opened =
+                Images.open(
+                        disk.location(), disk.format(), new ImageOptions(true, disk.overlay()))) {
+            return opened.size() > ImageMaker.diskBytes(content);
+        }
     }
 
     private static void copy(DiskConfig disk, Path raw) throws IOException {

@@ -10,6 +10,7 @@ import io.queztl.images.disk.DiskImage;
 import io.queztl.images.disk.ImageFormat;
 import io.queztl.images.disk.ImageOptions;
 import io.queztl.images.disk.Images;
+import io.queztl.images.ext4.Ext4Growth;
 import io.queztl.linux.DurableFiles;
 import io.queztl.store.snapshot.RestoredState;
 import io.queztl.vmm.config.DiskConfig;
@@ -102,6 +103,17 @@ public final class RootDisk {
         Path file = folder.resolve(OF_VM);
         String _ = overlay(disk, format, file);
         boolean _ = Images.record(file, ImageFormat.QCOW2);
+    }
+
+    /** Enlarges an overlay and its file system, unless they have this size. */
+    public static void grow(DiskConfig disk, long bytes) {
+        try (DiskImage opened =
+                Images.open(
+                        disk.location(), disk.format(), new ImageOptions(false, disk.overlay()))) {
+            Ext4Growth.grow(opened, bytes);
+        } catch (IOException e) {
+            throw failed(Path.of(disk.location()), e);
+        }
     }
 
     /** Unlinks the disk made by {@link #ofVm}, so that it disappears when it is closed. */

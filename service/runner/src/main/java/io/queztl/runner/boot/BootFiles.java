@@ -203,6 +203,10 @@ public final class BootFiles implements AutoCloseable {
     private VmConfig machine(VmConfig config) {
         return config.withCpus(spec.mostCpus())
                 .withMemory(spec.mostMemory())
+                .withSpareMemory(
+                        spec.maximum().elastic() == null
+                                ? 0
+                                : spec.mostMemory() - spec.memoryBytes())
                 .withNodes(spec.nodes() == null ? 1 : spec.nodes().count())
                 .withTimeScale(spec.timeScale() == null ? 1 : spec.timeScale())
                 .withCpuModel(spec.cpuModel())
@@ -217,7 +221,7 @@ public final class BootFiles implements AutoCloseable {
             // The checks of the TSC between packages take the latency of a remote page for a skew.
             return line + " tsc=reliable";
         }
-        return spec.mostCpus() == spec.cpus() ? line : line + " maxcpus=" + spec.cpus();
+        return spec.mostCpus() == spec.bootCpus() ? line : line + " maxcpus=" + spec.cpus();
     }
 
     /** Adds the disks that exist for this run only. */

@@ -4,6 +4,8 @@ import io.queztl.api.resource.NetworkInfo;
 import io.queztl.api.spec.ContainerSetup;
 import io.queztl.api.spec.DiskVolumes;
 import io.queztl.api.spec.DnsSettings;
+import io.queztl.api.spec.ProcessSettings;
+import io.queztl.api.spec.VmSpec;
 import io.queztl.base.files.Home;
 import io.queztl.base.process.ShellText;
 import io.queztl.store.network.NetworkStore;
@@ -12,6 +14,10 @@ import io.queztl.vmm.config.DeviceConfig;
 import io.queztl.vmm.config.DiskConfig;
 import io.queztl.vmm.config.NetConfig;
 import io.queztl.vmm.config.ShareConfig;
+import java.io.FileInputStream;
+import java.io.IOException;
+import java.io.InputStream;
+import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.List;
 
@@ -60,6 +66,14 @@ final class ContainerScript {
             fi
             """;
 
+    /** Withholds what the root disk has beyond a number of blocks, less the inode tables there. */
+    private static final String DISK_LIMIT =
+            """
+            read -r sectors </sys/block/vda/size
+            [ $((sectors / 8)) -le %1$d ] ||
+            echo $(((sectors / 8 - %1$d) * 63 / 64)) >/sys/fs/ext4/vda/reserved_clusters
+            """;
+
     private final StringBuilder script = new StringBuilder();
 
     private ContainerScript() {}
@@ -71,8 +85,23 @@ final class ContainerScript {
      * @param devices the VM's devices
      */
     static String of(
-            Home home, ContainerSetup setup, List<String> volumes, List<DeviceConfig> devices) {
+            Home home,
+            ContainerSetup setup,
+            List<String> volumes,
+            List<DeviceConfig> devices,
+            VmSpec.Maximum maximum) {
         ContainerScript lines = new ContainerScript();
+        VmSpec.Elastic elastic = maximum.elastic();
+        if (elastic != null && elastic.diskBytes() > 0) {
+            lines.script.append(DISK_LIMIT.formatted(elastic.diskBytes() >> 12));
+        }
+        if (setup.process() instanceof ProcessSettings process
+                && process.pidsLimit() instanceof Long limit) {
+            lines.add(
+                    "--pids-limit " + limit,
+                    "echo %s >/sys/fs/cgroup/container/pids.max",
+                    limit.toString());
+        }
         lines.unpack(setup.archives());
         for (ContainerSetup.Sysctl sysctl : setup.sysctls()) {
             String path = "/proc/sys/" + sysctl.name().replace('.', '/');
@@ -80,10 +109,11 @@ final class ContainerScript {
         }
         for (ContainerSetup.Host host : setup.hostEntries()) {
             String address = host.address() == null ? gateway(home, devices) : host.address();
-            lines.add("--add-host " + host.text(), "add_host %s", address + " " + host.name());
+            lines.add("--add-host " + host.text(), "add_host %s", address + "\t" + host.name());
         }
-        if (setup.dns() != null) {
-            lines.resolvConf(setup.dns(), devices);
+        if (DnsSettings.withHostOptions(setup.dns(), hostResolvConf(devices))
+                instanceof DnsSettings dns) {
+            lines.resolvConf(dns, devices);
         }
         if (setup.shmSize() != null) {
             lines.add(
@@ -91,7 +121,11 @@ final class ContainerScript {
                     "mount -o %s /dev/shm",
                     "remount,size=" + setup.shmSize());
         }
-        lines.mount(setup.tmpfsMounts(), devices);
+        // By default a tmpfs gets half of the memory that the guest has now.
+        lines.mount(
+                setup.tmpfsMounts(),
+                elastic != null && elastic.onDemand() ? ",size=" + maximum.memoryBytes() / 2 : "",
+                devices);
         if (setup.relay() != null) {
             setup.relay().sockets().forEach(socket -> lines.mountPoint(socket.path()));
         }
@@ -99,6 +133,20 @@ final class ContainerScript {
             lines.readOnlyRoot(volumes);
         }
         return lines.script.toString();
+    }
+
+    /** Empty unless the guest asks the host's name servers. */
+    private static String hostResolvConf(List<DeviceConfig> devices) {
+        for (DeviceConfig device : devices) {
+            if (device instanceof NetConfig net && net.link() instanceof NetConfig.UserLink) {
+                try (InputStream in = new FileInputStream("/etc/resolv.conf")) {
+                    return new String(in.readNBytes(1 << 16), StandardCharsets.ISO_8859_1);
+                } catch (IOException e) {
+                    return "";
+                }
+            }
+        }
+        return "";
     }
 
     private void unpack(List<ContainerSetup.Archive> archives) {
@@ -152,7 +200,7 @@ final class ContainerScript {
                         String.join("|", replaced), ShellText.quoted(lines.toString())));
     }
 
-    private void mount(List<ContainerSetup.Tmpfs> mounts, List<DeviceConfig> devices) {
+    private void mount(List<ContainerSetup.Tmpfs> mounts, String size, List<DeviceConfig> devices) {
         boolean mayCover =
                 mounts.size() > 1
                         || !mounts.isEmpty()
@@ -165,7 +213,7 @@ final class ContainerScript {
             add(
                     "--tmpfs " + tmpfs.text(),
                     mount,
-                    "nosuid,nodev,noexec,mode=1777" + more,
+                    "nosuid,nodev,noexec,mode=1777" + size + more,
                     tmpfs.path());
         }
     }

@@ -1,5 +1,6 @@
 package io.queztl.runner.boot;
 
+import io.queztl.api.resource.NetworkInfo;
 import io.queztl.api.spec.CgroupLimits;
 import io.queztl.api.spec.Guest;
 import io.queztl.api.spec.ImageConfig;
@@ -8,12 +9,14 @@ import io.queztl.base.files.CacheFolder;
 import io.queztl.base.files.Home;
 import io.queztl.base.process.HostIo;
 import io.queztl.base.process.ShellText;
+import io.queztl.devices.net.Subnet;
 import io.queztl.guests.oci.Account;
 import io.queztl.guests.oci.ContainerStart;
 import io.queztl.guests.oci.ImageStore;
 import io.queztl.linux.Terminal;
 import io.queztl.runner.agent.GuestProgram;
 import io.queztl.runner.console.StdioMode;
+import io.queztl.vmm.config.Membership;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
@@ -59,6 +62,18 @@ public final class DeferredEntrypoint {
             udhcpc -q -n -f -t 5 -T 2 -i eth0 -s /dev/.queztl/dhcp </dev/null >/dev/null 2>&1
             """;
 
+    /**
+     * What the DHCP script would write; the agent sets the address. Arguments: it and the gateway.
+     */
+    private static final String DEFAULT_NETWORK =
+            """
+            echo %s >/dev/.queztl/address-eth0
+            if is_own /etc/resolv.conf && [ -f /etc/resolv.conf ]; then
+                read -r line </etc/resolv.conf
+                { case $line in search*) echo "$line" ;; esac; echo nameserver %s; } >/etc/resolv.conf
+            fi
+            """;
+
     private final Guest.Image image;
     private final VmSpec spec;
     private final boolean detached;
@@ -69,8 +84,20 @@ public final class DeferredEntrypoint {
     /** The size of the terminal that the agent creates and carries, if there is one. */
     private final Terminal.@Nullable Size carried;
 
-    /** Describes the command of a run. */
-    public DeferredEntrypoint(Guest.Image image, VmSpec spec, StdioMode stdio) {
+    /** The guest's address, if that is in the default network. */
+    private final @Nullable Integer address;
+
+    /**
+     * Describes the command of a run.
+     *
+     * @param address the one that the VM has got in its first named network; null without any
+     */
+    public DeferredEntrypoint(
+            Guest.Image image, VmSpec spec, StdioMode stdio, @Nullable Integer address) {
+        this.address =
+                address != null && spec.networks().getFirst().network().equals(Membership.DEFAULT)
+                        ? address
+                        : null;
         this.image = image;
         this.spec = spec;
         detached = stdio.detached();
@@ -96,6 +123,17 @@ public final class DeferredEntrypoint {
         boolean reads = carried != null || terminal == null && spec.interactive();
         String setup = setup(home, config);
         String settings = image.surroundings().commandSettings(CgroupLimits.of(spec), detached);
+        if (address != null) {
+            settings +=
+                    "a"
+                            + Integer.toUnsignedString(address)
+                            + ":"
+                            + Subnet.parse(NetworkInfo.DEFAULT.subnet()).bits()
+                            + ":"
+                            + Integer.toUnsignedString(
+                                    Subnet.address(NetworkInfo.DEFAULT.gateway()))
+                            + ",";
+        }
         if (setup.isEmpty()) {
             return new GuestProgram(
                     argv,
@@ -145,7 +183,11 @@ public final class DeferredEntrypoint {
         }
         boolean joins = !spec.networks().isEmpty();
         if (joins) {
-            script.append(ADDRESS);
+            script.append(
+                    address == null
+                            ? ADDRESS
+                            : DEFAULT_NETWORK.formatted(
+                                    Subnet.text(address), NetworkInfo.DEFAULT.gateway()));
         }
         String hostName = image.hostName();
         if (joins || hostName != null) {
@@ -153,7 +195,12 @@ public final class DeferredEntrypoint {
             script.append("set_name ").append(ShellText.quoted(name)).append('\n');
         }
         String containerSetup =
-                ContainerScript.of(home, image.surroundings(), config.volumes(), spec.devices());
+                ContainerScript.of(
+                        home,
+                        image.surroundings(),
+                        config.volumes(),
+                        spec.devices(),
+                        spec.maximum());
         if (!script.isEmpty()
                 || !containerSetup.isEmpty()
                 || image.changes().workingFolder() != null) {

@@ -83,8 +83,13 @@ public record GuestDevices(
         if ((piped || prebooted) && !agent) {
             all.add(new AgentConfig());
         }
-        if (spec.mostMemory() > spec.memoryBytes()) {
-            all.add(new BalloonConfig(spec.mostMemory() - spec.memoryBytes()));
+        if (spec.hasOwnBalloon()) {
+            // That of an elastic guest only reports free pages.
+            all.add(
+                    new BalloonConfig(
+                            spec.maximum().elastic() == null
+                                    ? spec.mostMemory() - spec.memoryBytes()
+                                    : 0));
         }
         // A pre-booted stock guest receives its command through the agent, too.
         boolean carried = piped || prebooted && spec.guest() instanceof Guest.Stock;

@@ -222,9 +222,14 @@ public final class ImageGuest {
             return root;
         }
         String persist = image.persist();
-        return persist == null
-                ? files.rootDisk(file)
-                : RootDisk.persistent(file, ImageFormat.RAW, persist, home);
+        DiskConfig disk =
+                persist == null
+                        ? files.rootDisk(file)
+                        : RootDisk.persistent(file, ImageFormat.RAW, persist, home);
+        if (spec.maximum().elastic() instanceof VmSpec.Elastic elastic) {
+            RootDisk.grow(disk, elastic.diskBytes());
+        }
+        return disk;
     }
 
     /** Fails early: a kernel without an init would panic, after a page of messages. */
@@ -264,7 +269,12 @@ public final class ImageGuest {
                 hostName == null ? HOST_NAME : hostName,
                 streams,
                 image.surroundings().commandSettings(CgroupLimits.of(spec), stdio.detached()),
-                ContainerScript.of(home, image.surroundings(), config.volumes(), spec.devices()));
+                ContainerScript.of(
+                        home,
+                        image.surroundings(),
+                        config.volumes(),
+                        spec.devices(),
+                        spec.maximum()));
     }
 
     /** Passes the host name to an image's own init; systemd has its own parameter for it. */

@@ -44,7 +44,9 @@ public final class Preboot {
 
     /** Whether the machine has no option that rules out a cached guest of any kind. */
     static boolean isPlainMachine(VmSpec spec) {
-        return spec.inspection().isNone() && spec.maximum().isNone() && !spec.isScaled();
+        return spec.inspection().isNone()
+                && (spec.maximum().isNone() || spec.maximum().elastic() != null)
+                && !spec.isScaled();
     }
 
     /** Whether Debian boots with Queztl's initramfs instead of the one on its disk. */

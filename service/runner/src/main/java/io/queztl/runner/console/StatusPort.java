@@ -32,6 +32,8 @@ public final class StatusPort extends OutputStream implements Snapshottable<Stat
     private @Nullable String failure;
     private OptionalInt status = OptionalInt.empty();
     private boolean outOfMemory;
+    private boolean newKill;
+    private Runnable onKill = () -> {};
 
     /** An event that the guest reports once, and its callbacks; guarded by the port. */
     private static final class Event {
@@ -75,12 +77,16 @@ public final class StatusPort extends OutputStream implements Snapshottable<Stat
         Runnable second = ready.due();
         Runnable third = prepared.due();
         Runnable fourth = started.due();
+        Runnable kill = newKill ? onKill : () -> {};
+        outOfMemory |= newKill;
+        newKill = false;
         Runnable last = ended.due();
         return () -> {
             first.run();
             second.run();
             third.run();
             fourth.run();
+            kill.run();
             last.run();
         };
     }
@@ -96,7 +102,7 @@ public final class StatusPort extends OutputStream implements Snapshottable<Stat
         ready.seen |= text.contains(ready.text);
         listening.seen |= text.contains(listening.text);
         prepared.seen |= text.contains(prepared.text);
-        outOfMemory |= text.strip().equals("oom");
+        newKill |= text.strip().equals("oom");
         Matcher m = STATUS.matcher(text);
         if (status.isEmpty() && m.find()) {
             status = OptionalInt.of(Integer.parseInt(m.group(1)) & 0xff);
@@ -163,7 +169,20 @@ public final class StatusPort extends OutputStream implements Snapshottable<Stat
         return status;
     }
 
-    /** Whether the command was killed for lack of memory; reported just before its status. */
+    /** Sets what runs, on the port's thread, for each report of a kill for lack of memory. */
+    public synchronized void onOutOfMemory(Runnable action) {
+        onKill = action;
+    }
+
+    /** Reports a kill for lack of memory, as the guest would. */
+    public void reportOutOfMemory() {
+        synchronized (this) {
+            newKill = true;
+        }
+        receive(new byte[0], 0, 0).run();
+    }
+
+    /** Whether a process of the command was killed for lack of memory. */
     public synchronized boolean isOutOfMemory() {
         return outOfMemory;
     }

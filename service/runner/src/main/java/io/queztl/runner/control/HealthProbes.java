@@ -3,6 +3,7 @@ package io.queztl.runner.control;
 import io.queztl.api.control.ControlException;
 import io.queztl.api.spec.HealthCheck;
 import io.queztl.api.spec.ProcessSettings;
+import io.queztl.linux.ProcessTree;
 import io.queztl.machine.time.Clock;
 import io.queztl.runner.agent.AgentSession;
 import io.queztl.runner.agent.GuestAgent;
@@ -11,6 +12,7 @@ import io.queztl.runner.agent.HostDelay;
 import io.queztl.store.vm.Health;
 import io.queztl.store.vm.VmLock;
 import io.queztl.vmm.builder.VirtualMachine;
+import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.time.Instant;
 import java.util.List;
@@ -33,18 +35,21 @@ public final class HealthProbes implements AutoCloseable {
     private static final long POLL_MILLIS = 250;
 
     /**
-     * Checks are written for a native CPU. With less time than this, every check of a healthy guest
-     * might time out, and a guest that is still starting might be called unhealthy.
+     * Checks are written for a native CPU. So while the guest is busy, a check gets at least this
+     * long, and failures do not count during {@link #MIN_START_MILLIS}.
      */
     private static final long MIN_TIMEOUT_MILLIS = 10_000;
 
     private static final long MIN_START_MILLIS = 60_000;
 
     /**
-     * The pause is at least this many times a check's duration, so that slow checks do not starve
+     * The pause is at least this many times a check's CPU time, so that slow checks do not starve
      * the guest.
      */
     private static final int PAUSE_FACTOR = 3;
+
+    /** A guest that has computed for more than this part of the time is busy. */
+    private static final double BUSY = 0.25;
 
     /** How long {@link #close} waits for a check in progress. */
     private static final long END_MILLIS = 2_000;
@@ -120,7 +125,7 @@ public final class HealthProbes implements AutoCloseable {
                 Thread.sleep(POLL_MILLIS);
             }
             long start = guestTime();
-            long startMillis = Math.max(check.startMillis(), MIN_START_MILLIS);
+
             Health last = lock == null ? null : lock.vm().health();
             health = last == null ? Health.UNKNOWN : last;
             long took = 0;
@@ -129,11 +134,14 @@ public final class HealthProbes implements AutoCloseable {
                         since(start) < check.startMillis()
                                 && health.status() == Health.Status.STARTING;
                 long interval = early ? check.startIntervalMillis() : check.intervalMillis();
+                Load pause = new Load();
                 sleep(Math.max(interval, PAUSE_FACTOR * took));
-                boolean starts = since(start) < startMillis;
-                long begin = guestTime();
+                boolean starts =
+                        since(start) < check.startMillis()
+                                || since(start) < MIN_START_MILLIS && pause.isBusy();
+                Load own = new Load();
                 Health.Probe probe = probe();
-                took = since(begin);
+                took = own.millis();
                 if (probe != null && !machine.ended()) {
                     health = health.after(probe, check.retries(), starts);
                     if (lock != null) {
@@ -145,6 +153,34 @@ public final class HealthProbes implements AutoCloseable {
             Thread.currentThread().interrupt();
         } catch (ExecutionException e) {
             throw new IllegalStateException(e);
+        }
+    }
+
+    /**
+     * Measures from its creation how long the VM has computed, or has waited for the host's CPUs.
+     */
+    private static final class Load {
+        private final long start = System.nanoTime();
+        private final long cpu = cpuNanos();
+        private final long delay = HostDelay.nanos();
+
+        private static long cpuNanos() {
+            try {
+                return ProcessTree.cpuNanos(ProcessHandle.current().pid());
+            } catch (IOException e) {
+                return System.nanoTime(); // always busy
+            }
+        }
+
+        /** The CPU time, or the elapsed time if that is less. */
+        long millis() {
+            return TimeUnit.NANOSECONDS.toMillis(
+                    Math.min(cpuNanos() - cpu, System.nanoTime() - start));
+        }
+
+        boolean isBusy() {
+            return cpuNanos() - cpu + HostDelay.nanos() - delay
+                    > BUSY * (System.nanoTime() - start);
         }
     }
 
@@ -173,15 +209,25 @@ public final class HealthProbes implements AutoCloseable {
     /** Runs the check once; null if the guest ended or rebooted before the check finished. */
     private Health.@Nullable Probe probe() throws InterruptedException {
         Instant start = Instant.now();
-        long timeoutMillis = Math.max(check.timeoutMillis(), MIN_TIMEOUT_MILLIS);
+        long timeoutMillis = check.timeoutMillis();
         BoundedBytes output = new BoundedBytes(MAX_OUTPUT);
         int status = -1;
         String reason = "";
         try (AgentSession session = agent.start(program(), output, output)) {
             long begin = guestTime();
             OptionalInt ended = OptionalInt.empty();
-            while (ended.isEmpty() && since(begin) < timeoutMillis && agent.isReady()) {
+            for (long limit = timeoutMillis;
+                    ended.isEmpty() && since(begin) < limit && agent.isReady(); ) {
+                Load load = new Load();
                 ended = session.await(POLL_MILLIS);
+                if (load.isBusy()) {
+                    limit =
+                            Math.max(
+                                    limit,
+                                    Math.min(
+                                            since(begin) + timeoutMillis + POLL_MILLIS,
+                                            MIN_TIMEOUT_MILLIS));
+                }
             }
             if (ended.isPresent()) {
                 status = ended.getAsInt();

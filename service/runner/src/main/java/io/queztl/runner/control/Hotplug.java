@@ -2,6 +2,7 @@ package io.queztl.runner.control;
 
 import io.queztl.api.control.ControlException;
 import io.queztl.api.control.Operation;
+import io.queztl.api.spec.CgroupLimits;
 import io.queztl.api.spec.VmSpec;
 import io.queztl.devices.virtio.balloon.VirtioBalloon;
 import io.queztl.runner.agent.AgentSession;
@@ -16,7 +17,8 @@ import java.util.OptionalInt;
 
 /**
  * Adds and removes vCPUs and memory of a running guest. The machine is built with the maximum of
- * both: the guest's kernel takes CPUs online and offline, and a balloon holds the spare memory.
+ * both: the guest's kernel takes CPUs online and offline, and a balloon holds the spare memory. An
+ * elastic guest plugs memory instead, when it receives its new {@link CgroupLimits}.
  */
 final class Hotplug {
     /** Linux has an {@code online} file for every CPU except the first. */
@@ -34,7 +36,10 @@ final class Hotplug {
 
     private final VirtualMachine machine;
     private final VmConfig config;
-    private final VmSpec spec;
+
+    /** Changes only for an elastic guest. */
+    private VmSpec spec;
+
     private int cpus;
     private long memoryBytes;
 
@@ -62,7 +67,7 @@ final class Hotplug {
 
     /** Asks the balloon, since a restored VM may have been resized before its snapshot. */
     private long memoryBytes() {
-        return spec.mostMemory() > spec.memoryBytes()
+        return spec.mostMemory() > spec.memoryBytes() && spec.maximum().elastic() == null
                 ? config.memoryBytes() - machine.devices(VirtioBalloon.class).getFirst().target()
                 : memoryBytes;
     }
@@ -74,7 +79,8 @@ final class Hotplug {
      */
     synchronized void memory(long bytes) throws ControlException {
         long now = memoryBytes();
-        if (bytes == now) {
+        boolean elastic = spec.maximum().elastic() != null;
+        if (bytes == now && !elastic) {
             return;
         }
         long maximum = config.memoryBytes();
@@ -94,7 +100,11 @@ final class Hotplug {
                                     MemorySize.format(bytes),
                                     MemorySize.format(VmConfig.LEAST_MEMORY)));
         }
-        balloons.getFirst().target(maximum - bytes);
+        if (elastic) {
+            spec = spec.resized(null, bytes);
+        } else {
+            balloons.getFirst().target(maximum - bytes);
+        }
         memoryBytes = bytes;
     }
 
@@ -134,11 +144,28 @@ final class Hotplug {
         }
         synchronized (this) {
             cpus = (int) count;
+            if (spec.maximum().elastic() != null) {
+                spec = spec.resized(cpus, null);
+            }
         }
     }
 
     /** Returns the spec, changed to start with the guest's current vCPUs and memory. */
     synchronized VmSpec withCurrentSize(VmSpec stored) {
-        return stored.with(cpus, memoryBytes());
+        return stored.toBuilder()
+                .cpus(cpus)
+                .memoryBytes(memoryBytes())
+                .maximum(spec.maximum())
+                .build();
+    }
+
+    /** Whether this many vCPUs are online. */
+    synchronized boolean hasOnline(long count) {
+        return count == cpus && spec.bootCpus() == spec.cpus();
+    }
+
+    /** The limits that the container is to see. */
+    synchronized CgroupLimits limits(long cpuPercent) {
+        return CgroupLimits.of(spec, memoryBytes(), cpuPercent);
     }
 }

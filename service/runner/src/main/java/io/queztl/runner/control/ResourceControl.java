@@ -2,7 +2,6 @@ package io.queztl.runner.control;
 
 import io.queztl.api.control.ControlException;
 import io.queztl.api.control.Operation;
-import io.queztl.api.spec.CgroupLimits;
 import io.queztl.api.spec.VmSpec;
 import io.queztl.devices.virtio.balloon.BalloonStatistics;
 import io.queztl.devices.virtio.balloon.VirtioBalloon;
@@ -65,14 +64,22 @@ public final class ResourceControl {
     }
 
     private void showLimits() {
-        vm.showLimits(() ->
-                CgroupLimits.of(
-                        vm.settings(), size().memoryBytes(), machine.limits().cpuPercent()));
+        vm.showLimits(() -> hotplug.limits(machine.limits().cpuPercent()));
     }
 
     /** The current and the maximum vCPUs and memory. */
     public Operation.SizeState size() {
         return hotplug.state();
+    }
+
+    /** Returns a spec of this VM, with the size that an elastic guest has been given since. */
+    public VmSpec withElasticSize(VmSpec spec) {
+        return spec.maximum().elastic() == null ? spec : hotplug.withCurrentSize(spec);
+    }
+
+    /** The memory that an elastic guest is limited to; 0 if only its machine limits it. */
+    public long elasticLimit() {
+        return hotplug.limits(0).elasticBytes();
     }
 
     /** Takes over the size that the guest had before a migration. */
@@ -97,7 +104,7 @@ public final class ResourceControl {
         if (memoryBytes != null) {
             hotplug.memory(memoryBytes);
         }
-        if (cpus != null && cpus != hotplug.state().cpus()) {
+        if (cpus != null && !hotplug.hasOnline(cpus)) {
             hotplug.cpus(cpus, vm.agent());
         }
         if (cpus != null || memoryBytes != null) {

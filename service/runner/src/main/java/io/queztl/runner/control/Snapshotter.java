@@ -37,6 +37,7 @@ import java.util.Iterator;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.locks.ReentrantLock;
+import java.util.function.UnaryOperator;
 import org.jspecify.annotations.Nullable;
 
 /** Takes snapshots of the VM that this process runs. */
@@ -47,6 +48,7 @@ public final class Snapshotter {
     private final @Nullable Path vmFolder;
 
     private final VmSpec spec;
+    private final UnaryOperator<VmSpec> resized;
     private final boolean piped;
     private final VmConfig config;
     private final VirtualMachine machine;
@@ -74,6 +76,7 @@ public final class Snapshotter {
             Home home,
             @Nullable Path vmFolder,
             VmSpec spec,
+            UnaryOperator<VmSpec> resized,
             boolean piped,
             VmConfig config,
             VirtualMachine machine,
@@ -83,6 +86,7 @@ public final class Snapshotter {
         this.home = home;
         this.vmFolder = vmFolder;
         this.spec = spec;
+        this.resized = resized;
         this.piped = piped;
         this.config = config;
         this.machine = machine;
@@ -238,8 +242,9 @@ public final class Snapshotter {
                             files.linux());
         }
         VmSpec same =
-                spec.with(null, booted, devices())
-                        .with((int) cpus, spec.memoryBytes())
+                resized.apply(
+                                spec.with(null, booted, devices())
+                                        .with((int) cpus, spec.memoryBytes()))
                         .with(machine.limits())
                         .with(spec.inspection().ofMachine());
         Instant now = Instant.now().truncatedTo(ChronoUnit.SECONDS);
@@ -281,7 +286,7 @@ public final class Snapshotter {
         Iterator<VirtioNet> cards = machine.devices(VirtioNet.class).iterator();
         List<DeviceConfig> devices = new ArrayList<>();
         // The runner adds a balloon for hot-pluggable memory, and adds it again at a restore.
-        boolean balloon = spec.mostMemory() == spec.memoryBytes();
+        boolean balloon = !spec.hasOwnBalloon();
         for (DeviceConfig device : config.devices()) {
             if (device instanceof BalloonConfig && !balloon) {
                 continue;

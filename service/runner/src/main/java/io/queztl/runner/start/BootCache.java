@@ -119,6 +119,10 @@ public final class BootCache {
         if (ProcessSettings.of(spec.guest()).privileged()) {
             kinds.add("privileged");
         }
+        if (spec.maximum().elastic() instanceof VmSpec.Elastic elastic) {
+            kinds.add(spec.bootCpus() + " of " + spec.mostCpus() + " up to " + spec.mostMemory());
+            kinds.add(image == null ? "" : Long.toString(elastic.diskBytes()));
+        }
         String disk = image == null ? "" : ImageGuest.stored(home, image).digest() + "\n";
         return disk
                 + "%s%s%s%n%s with %s%nunpacked %b, restarts %b, %d vCPUs %s under %s, %d bytes%n"

@@ -33,7 +33,10 @@ public final class EntrypointCache implements VmSource {
         SelectedAccelerator accelerator = context.factory().accelerator();
         // The VM without anything that is specific to this run.
         VmSpec generic =
-                PoolKey.vm(image.image(), spec.cpus(), spec.memoryBytes(), List.of(), Map.of());
+                PoolKey.vm(image.image(), spec.cpus(), spec.memoryBytes(), List.of(), Map.of())
+                        .toBuilder()
+                        .maximum(spec.maximum())
+                        .build();
         BootCache cache = BootCache.atEntrypoint(home, generic, accelerator.cpuKey());
         if (cache == null) {
             return null;

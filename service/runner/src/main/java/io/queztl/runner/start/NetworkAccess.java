@@ -9,14 +9,17 @@ import io.queztl.store.network.NetworkJoiner;
 import io.queztl.vmm.builder.NetworkFinder;
 import io.queztl.vmm.config.Membership;
 import java.io.IOException;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.function.Supplier;
-import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /** Connects one VM to the named networks of its node. */
 public final class NetworkAccess implements NetworkFinder {
+    private static final int SHORT_ID = 12;
+
     private final NetworkJoiner joiner;
+    private final @Nullable String vmId;
     private final Supplier<List<String>> names;
 
     /**
@@ -28,20 +31,22 @@ public final class NetworkAccess implements NetworkFinder {
     public NetworkAccess(Home home, @Nullable String vmId, Supplier<List<String>> names) {
         joiner = new NetworkJoiner(home, vmId);
         this.names = names;
+        this.vmId = vmId;
     }
 
     @Override
     public Endpoint join(Membership membership) throws IOException {
-        Endpoint endpoint =
-                joiner.join(
-                        membership.network(),
-                        membership.address(),
-                        Stream.concat(
-                                        names.get().stream()
-                                                .filter(name ->
-                                                        NetworkMember.NAME.matcher(name).matches()),
-                                        membership.aliases().stream())
-                                .toList());
+        List<String> all = new ArrayList<>();
+        for (String name : names.get()) {
+            // Links and 'docker inspect' find a container of the default network by its short id.
+            if (membership.network().equals(Membership.DEFAULT)
+                    ? vmId != null && name.length() == SHORT_ID && vmId.startsWith(name)
+                    : NetworkMember.NAME.matcher(name).matches()) {
+                all.add(name);
+            }
+        }
+        all.addAll(membership.aliases());
+        Endpoint endpoint = joiner.join(membership.network(), membership.address(), all);
         endpoint.link(membership.links());
         return endpoint;
     }

@@ -50,9 +50,11 @@ public final class StandbySource implements VmSource {
         VmSpec spec = context.spec();
         Guest.Image image = (Guest.Image) spec.guest();
         try {
+            Integer address = generic.vm().networks().join(context.networks(), spec.networks());
             VmConfig config = connect(generic, context, image);
             GuestProgram command =
-                    new DeferredEntrypoint(image, spec, context.stdio()).program(context.home());
+                    new DeferredEntrypoint(image, spec, context.stdio(), address)
+                            .program(context.home());
             return generic.awaiting(config, new GuestHandoff(null, command, saveTo));
         } catch (IOException | RuntimeException e) {
             generic.vm().close();
@@ -60,12 +62,12 @@ public final class StandbySource implements VmSource {
         }
     }
 
-    /** Joins the requested networks and publishes the requested ports. */
+    /** Publishes the requested ports, and returns the machine with them and its networks. */
     private static VmConfig connect(BuiltVm generic, StartContext context, Guest.Image image) {
         VmSpec spec = context.spec();
         VmNetworks networks = generic.vm().networks();
         List<Membership> memberships = spec.networks();
-        networks.join(context.networks(), memberships);
+
         List<DeviceConfig> devices = new ArrayList<>(generic.config().devices());
         devices.replaceAll(each -> each instanceof NetConfig net ? net.in(memberships) : each);
         PublishedPorts.publish(devices, PublishedPorts.of(spec.devices()));

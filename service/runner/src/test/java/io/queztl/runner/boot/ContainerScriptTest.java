@@ -3,6 +3,7 @@ package io.queztl.runner.boot;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.queztl.api.spec.ContainerSetup;
+import io.queztl.api.spec.VmSpec;
 import io.queztl.base.files.Home;
 import io.queztl.vmm.config.NetConfig;
 import java.nio.file.Path;
@@ -25,7 +26,13 @@ class ContainerScriptTest {
         ContainerSetup setup =
                 new ContainerSetup(false, List.of(), null, List.of(entry), List.of());
         NetConfig net = Objects.requireNonNull(NetConfig.parse(network, () -> Path.of("")));
-        assertThat(ContainerScript.of(new Home(Map.of()), setup, List.of(), List.of(net)))
-                .startsWith("add_host '%s pc'".formatted(address));
+        assertThat(
+                        ContainerScript.of(
+                                new Home(Map.of()),
+                                setup,
+                                List.of(),
+                                List.of(net),
+                                VmSpec.Maximum.NONE))
+                .startsWith("add_host '%s\tpc'".formatted(address));
     }
 }

@@ -241,6 +241,10 @@ public final class NetworkStore {
      * @return null if there is none
      */
     public @Nullable NetworkInfo find(String nameOrId) {
+        if (nameOrId.equals(NetworkInfo.DEFAULT.name())
+                || nameOrId.length() >= 12 && NetworkInfo.DEFAULT.id().startsWith(nameOrId)) {
+            return NetworkInfo.DEFAULT;
+        }
         NetworkInfo named = NAME.matcher(nameOrId).matches() ? read(nameOrId) : null;
         if (named != null) {
             return named;
@@ -280,6 +284,12 @@ public final class NetworkStore {
      * @throws CommandException if a VM is in it, or it is the cluster's
      */
     public void remove(NetworkInfo network) {
+        if (network.id().equals(NetworkInfo.DEFAULT.id())) {
+            throw new CommandException(
+                    ErrorCode.CONFLICT,
+                    "network '%s' is the default network of containers, and cannot be deleted."
+                            .formatted(network.name()));
+        }
         if (network.spansCluster()) {
             throw new CommandException(
                     ErrorCode.CONFLICT,

@@ -81,6 +81,13 @@ public final class Pool {
         }
     }
 
+    /** Whether a pool of pre-booted VMs exists that can run this VM. */
+    public static boolean exists(Home home, VmSpec vm) {
+        return any(home)
+                && PoolKey.kind(home, vm) instanceof String kind
+                && Files.isDirectory(root(home).resolve(name(kind)));
+    }
+
     private static PrivateFolder open(Path root) {
         try {
             return PrivateFolder.open(root, LOCK);

@@ -118,7 +118,7 @@ public final class PoolKey {
                         && spec.cpuModel().equals(plain.cpuModel())
                         && pooled(spec.devices()).equals(plain.devices())
                         && spec.inspection().isNone()
-                        && spec.maximum().equals(VmSpec.Maximum.NONE)
+                        && (spec.maximum().isNone() || spec.maximum().elastic() != null)
                         && !spec.isScaled()
                         && !spec.restarts();
         if (!fits) {
@@ -127,6 +127,9 @@ public final class PoolKey {
         List<String> parts = context(home);
         parts.add(ImageReference.parse(image.image()).toString());
         parts.add(spec.cpus() + " " + spec.memoryBytes() + " " + spec.accelerator());
+        if (!spec.maximum().isNone()) {
+            parts.add("elastic"); // no pool has such VMs
+        }
         for (ShareConfig share : plain.devices(ShareConfig.class)) {
             parts.add(share + " " + spec.mounts().get(share.tag()));
         }

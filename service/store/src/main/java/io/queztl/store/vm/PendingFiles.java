@@ -102,6 +102,12 @@ public final class PendingFiles {
         }
     }
 
+    /** Opens one of the pending archives. */
+    public static InputStream open(StoredVm vm, Archive archive) throws IOException {
+        return Channels.newInputStream(
+                FileChannel.open(vm.folder().resolve(DISK)).position(archive.start() * BLOCK));
+    }
+
     /** Returns a spec whose guest unpacks the pending archives. */
     public static VmSpec addTo(VmSpec spec, StoredVm vm) throws IOException {
         List<Archive> archives = list(vm);

@@ -50,7 +50,8 @@ public final class VmLock implements AutoCloseable {
     private static final Set<Path> HELD = new HashSet<>();
 
     private volatile StoredVm vm;
-    private VmRun begun;
+    private volatile VmRun begun;
+    private long nextOomNanos = System.nanoTime();
     private boolean started;
     private @Nullable Integer endStatus;
 
@@ -411,6 +412,23 @@ public final class VmLock implements AutoCloseable {
         }
     }
 
+    /** Records a kill for lack of memory; at most one event a second, since guests report them. */
+    public synchronized void outOfMemory() {
+        if (!started || endStatus != null || System.nanoTime() - nextOomNanos < 0) {
+            return;
+        }
+        nextOomNanos = System.nanoTime() + TimeUnit.SECONDS.toNanos(1);
+        if (begun.oomKilled() == null) {
+            begun = begun.withOomKill();
+            try {
+                vm.run(begun);
+            } catch (IOException e) {
+                DebugLog.ended(VmLock.class, "the record of an OOM kill", e);
+            }
+        }
+        VmStore.of(vm).journal().note("oom", vm, null);
+    }
+
     /**
      * Records that the guest has ended.
      *
@@ -418,7 +436,7 @@ public final class VmLock implements AutoCloseable {
      * @param outcome how it ended, in two or three words
      * @param commanded whether the status is that of the guest's command
      */
-    public void ended(int status, String outcome, boolean commanded) {
+    public synchronized void ended(int status, String outcome, boolean commanded) {
         endStatus = status;
         try {
             vm.ended(begun.ended(status, outcome, commanded));

@@ -15,6 +15,8 @@ import org.jspecify.annotations.Nullable;
  * @param status the exit status, as {@code queztl run} would have returned it
  * @param outcome how the machine ended, in two or three words
  * @param commanded whether the status is that of the guest's command
+ * @param oomKilled true if any process of the guest's command was killed for lack of memory; else
+ *     null
  */
 public record VmRun(
         long number,
@@ -24,7 +26,8 @@ public record VmRun(
         @Nullable Instant ended,
         @Nullable Integer status,
         @Nullable String outcome,
-        boolean commanded) {
+        boolean commanded,
+        @Nullable Boolean oomKilled) {
     /** The outcome if the guest's kernel killed the command for lack of memory. */
     public static final String OUT_OF_MEMORY = "out of memory";
 
@@ -32,7 +35,7 @@ public record VmRun(
     public static final String HOST_SHUTDOWN = "host shut down";
 
     /** The status that Docker and shells report for a killed process. */
-    private static final int KILLED = 137;
+    public static final int KILLED = 137;
 
     private static final String KILLED_OUTCOME = "its process was killed";
 
@@ -64,13 +67,22 @@ public record VmRun(
                 null,
                 null,
                 null,
-                false);
+                false,
+                null);
     }
 
     /** Returns this run, continued by this process after a migration. */
     VmRun continued() {
         return new VmRun(
-                number, failures, ProcessHandle.current().pid(), started, null, null, null, false);
+                number,
+                failures,
+                ProcessHandle.current().pid(),
+                started,
+                null,
+                null,
+                null,
+                false,
+                oomKilled);
     }
 
     /** Returns this run, ended now. */
@@ -83,7 +95,13 @@ public record VmRun(
                 Instant.now(),
                 with,
                 how,
-                byCommand);
+                byCommand,
+                oomKilled);
+    }
+
+    /** Returns this run after a kill for lack of memory. */
+    VmRun withOomKill() {
+        return new VmRun(number, failures, pid, started, ended, status, outcome, commanded, true);
     }
 
     /** Returns this run as killed, unless its process recorded an end. */

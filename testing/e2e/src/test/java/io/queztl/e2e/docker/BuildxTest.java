@@ -195,6 +195,24 @@ class BuildxTest extends DockerFixture {
     }
 
     @Test
+    void output_givesTheFilesToTheClient_andLeavesNoImage() throws Exception {
+        String large = "x".repeat(300_000);
+        write("files/deep/large", large);
+        write("files/empty", "");
+        Files.createSymbolicLink(context.resolve("files/link"), Path.of("deep/large"));
+        write("Dockerfile", "FROM scratch\nCOPY files /\n");
+        String images = done("images", "-q");
+        Path out = folder.resolve("out");
+        done("build", "-o", out.toString(), ".");
+        assertThat(out.toFile().list()).containsExactlyInAnyOrder("deep", "empty", "link");
+        assertThat(out.resolve("link")).isSymbolicLink().hasContent(large);
+        done("build", "-o", "type=tar,dest=" + out + ".tar", ".");
+        assertThat(Tool.run("tar", "tf", out + ".tar"))
+                .isEqualTo("deep/\ndeep/large\nempty\nlink\n");
+        assertThat(done("images", "-q")).isEqualTo(images);
+    }
+
+    @Test
     void inlineCache_drawsAWarning() throws Exception {
         write("Dockerfile", "FROM IMAGE\nENV A=1\n");
         Queztl.Result inline = docker("", "build", "--cache-to=type=inline", ".");
@@ -211,7 +229,6 @@ class BuildxTest extends DockerFixture {
             {"build .", "line 2: RUN failed: secret key: not found"},
             {"build -f missing .", "stat none: file does not exist"},
             {"build -f none .", "Cannot locate specified Dockerfile: none"},
-            {"build -o out .", "--output type=local is not supported"},
             {"build --check .", "--check are not supported"},
             {"build --platform linux/arm64 .", "use linux/amd64"},
             {"builder prune -f --filter until=1h", "only as a whole"}

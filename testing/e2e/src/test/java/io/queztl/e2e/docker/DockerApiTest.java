@@ -203,7 +203,7 @@ class DockerApiTest extends DockerFixture {
                         "--label",
                         "of=test",
                         "--log-driver",
-                        "nosuch",
+                        "syslog",
                         "-v",
                         "/v",
                         "--mac-address",
@@ -241,7 +241,7 @@ class DockerApiTest extends DockerFixture {
         assertThat(run.err().lines())
                 .singleElement()
                 .asString()
-                .startsWith("WARNING: --log-driver nosuch");
+                .startsWith("WARNING: --log-driver syslog");
         assertThat(done("volume", "ls", "-q")).isEmpty();
         String until = Instant.now().plusSeconds(1).toString();
         assertThat(

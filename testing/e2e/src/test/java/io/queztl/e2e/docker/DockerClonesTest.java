@@ -31,7 +31,8 @@ class DockerClonesTest extends DockerFixture {
         assertThat(inspect(name, "{{.HostConfig.RestartPolicy}}")).isEqualTo("{on-failure 2}");
         done("start", name);
         assertThat(done("exec", name, "cat", "/file")).isEqualTo("before\n");
-        assertThat(docker("", "update", "-m", "2g", name).err()).contains("stop it first");
+        done("update", "-m", "2g", name);
+        assertThat(inspect(name, "{{.HostConfig.Memory}}")).isEqualTo("2214592512");
         done("rename", name, "renamed");
         done("kill", "renamed");
         assertThat(done("logs", "renamed")).contains("up\n");

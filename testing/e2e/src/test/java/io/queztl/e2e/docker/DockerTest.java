@@ -279,7 +279,8 @@ class DockerTest extends DockerFixture {
                                 .results()
                                 .map(MatchResult::group))
                 .contains("127.0.0.1", "10.77.0.1")
-                .allMatch(address -> address.matches("127\\..*|10\\.77\\.0\\..*"));
+                .allMatch(
+                        address -> address.matches("127\\..*|10\\.77\\.0\\..*|10\\.87\\.0\\.[02]"));
         for (String place : List.of("queztl", "queztl/docker-engine")) {
             assertThat(
                             PosixFilePermissions.toString(

@@ -45,7 +45,7 @@ class ProcessOneTest extends DockerFixture {
         assertThat(
                         inBox(
                                 "until [ -s /seen ]; do sleep .1; done; head -1 /seen; echo job >/proc/1/fd/1; cat /proc/1/task/1/children /proc/self/cgroup /sys/fs/cgroup/cpu.max /sys/fs/cgroup/memory.max"))
-                .isEqualTo("sleep\n0::/\nmax 100000\n1073741824\n");
+                .isEqualTo("sleep\n0::/\nmax 100000\nmax\n");
         assertThat(done("top", "box")).containsPattern("root +1 +0 .* sleep 1000");
         assertThat(stopBox()).isEqualTo("143");
         assertThat(done("logs", "box")).isEqualTo("job\n");

@@ -63,7 +63,9 @@ class SystemContainerTest extends DockerFixture {
                     part.toString());
             Files.move(part, files);
         }
-        Files.writeString(CONTEXT.resolve("Dockerfile"), "FROM scratch\nADD files.tar /\n");
+        Files.writeString(
+                CONTEXT.resolve("Dockerfile"),
+                "FROM scratch\nADD files.tar /\nVOLUME /var/lib/docker\n");
         done("build", "-t", image, CONTEXT.toString());
     }
 

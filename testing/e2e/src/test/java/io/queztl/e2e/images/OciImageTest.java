@@ -553,7 +553,7 @@ class OciImageTest {
                             /tmp:
                             yes
                             123
-                            10.9.9.9 db
+                            10.9.9.9\tdb
                             1M-blocks
                             9
                             7

@@ -51,7 +51,7 @@ public final class StoredCode {
 
     /**
      * Names the archives that may suit the VM: those of the same features, whose kernel has the
-     * same entry point.
+     * same entry point. Linux patches most of its pages differently for one vCPU and for several.
      *
      * @return null if the VM has no 64-bit kernel, or not yet
      */
@@ -59,11 +59,12 @@ public final class StoredCode {
         long entry = first.msrs.lstar;
         return entry == 0
                 ? null
-                : "host %s\nguest %s\nentry %s\n"
+                : "host %s\nguest %s\nentry %s%s\n"
                         .formatted(
                                 HostCode.describeHost(),
                                 first.cpuid.features(),
-                                Long.toHexString(entry));
+                                Long.toHexString(entry),
+                                shared.smp ? " for several vCPUs" : "");
     }
 
     /** Uses an archive from now on; no vCPU may have run. */

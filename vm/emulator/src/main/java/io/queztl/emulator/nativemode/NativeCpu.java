@@ -162,7 +162,8 @@ public final class NativeCpu implements AutoCloseable {
         if (stage.dirtyLogging() || stage.hasAbsentPages()) {
             return false;
         }
-        if (!ram.live() && (always || missedNanos > (ram.bytes() >> 20) * MIB_NANOS)) {
+        if (!ram.live()
+                && (always || missedNanos > (c.shared.memory.bootBytes() >> 20) * MIB_NANOS)) {
             ram.requestSettling();
         }
         return ram.live();

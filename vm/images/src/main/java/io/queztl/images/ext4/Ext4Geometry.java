@@ -75,7 +75,7 @@ final class Ext4Geometry {
     }
 
     /** Whether a group has a copy of the superblock: 0, 1 and the powers of 3, 5 and 7. */
-    boolean hasSuperblock(int group) {
+    static boolean hasSuperblock(int group) {
         return group < 2 || isPower(group, 3) || isPower(group, 5) || isPower(group, 7);
     }
 

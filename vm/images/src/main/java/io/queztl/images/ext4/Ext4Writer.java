@@ -166,7 +166,7 @@ public final class Ext4Writer {
         byte[] descriptors = descriptors();
         for (int g = 0; g < geometry.groups; g++) {
             writeBitmaps(g);
-            if (geometry.hasSuperblock(g)) {
+            if (Ext4Geometry.hasSuperblock(g)) {
                 long at = geometry.first(g) * BLOCK;
                 at(at + (g == 0 ? Ext4Layout.SUPERBLOCK_AT : 0), superblock(g, label));
                 at(at + BLOCK, ByteBuffer.wrap(descriptors));
@@ -485,13 +485,17 @@ public final class Ext4Writer {
             d.putShort(Ext4Layout.G_DIRECTORIES, (short) directories[g]);
             d.putShort(Ext4Layout.G_FLAGS, (short) flags);
             d.putShort(Ext4Layout.G_UNUSED_INODES, (short) unused);
-            int sum = crc16(0xffff, id.array(), 16);
-            sum = crc16(sum, buffer(4).putInt(g).array(), 4);
-            sum = crc16(sum, d.array(), Ext4Layout.G_CHECKSUM);
-            d.putShort(Ext4Layout.G_CHECKSUM, (short) sum);
-            all.put(d.array());
+            all.put(withChecksum(d, id.array(), g));
         }
         return all.array();
+    }
+
+    /** Completes the descriptor of a group. */
+    static byte[] withChecksum(ByteBuffer descriptor, byte[] uuid, int group) {
+        int sum = crc16(0xffff, uuid, 16);
+        sum = crc16(sum, buffer(4).putInt(group).array(), 4);
+        sum = crc16(sum, descriptor.array(), Ext4Layout.G_CHECKSUM);
+        return descriptor.putShort(Ext4Layout.G_CHECKSUM, (short) sum).array();
     }
 
     /** CRC-16 with the polynomial 0x8005, bits reversed. */

@@ -3,6 +3,11 @@ package io.queztl.images.ext4;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.queztl.images.disk.DiskImage;
+import io.queztl.images.disk.ImageFormat;
+import io.queztl.images.disk.ImageOptions;
+import io.queztl.images.disk.Images;
+import io.queztl.images.partition.DiskSlice;
 import io.queztl.images.tree.FileNode;
 import io.queztl.images.tree.FileTree;
 import io.queztl.images.tree.Spool;
@@ -56,6 +61,22 @@ class Ext4WriterTest {
         assertThat(Ext4Tools.debugfs(image, "show_super_stats -h"))
                 .contains("queztl", ID.toString(), "has_journal", "clean");
         assertThat(Files.size(image)).isEqualTo(64 << 20);
+    }
+
+    @Test
+    void grownFileSystem_isCleanAndKeepsItsFiles() throws Exception {
+        tree.file("file", 0644, "hello\n".getBytes(StandardCharsets.US_ASCII));
+        Path image = write(200 << 20);
+        for (long gibibytes : new long[] {1, 20, 50, 10}) {
+            try (DiskImage disk = Images.open(image, ImageFormat.RAW, ImageOptions.WRITABLE)) {
+                long before = disk.size();
+                Ext4Growth.grow(disk, gibibytes << 30);
+                assertThat(Ext4Superblock.read(DiskSlice.of(disk)).blocks() * Ext4Geometry.BLOCK)
+                        .isEqualTo(Math.max(before, gibibytes << 30));
+            }
+            Ext4Tools.check(image);
+        }
+        assertThat(Ext4Tools.debugfs(image, "cat file")).contains("hello");
     }
 
     @Test

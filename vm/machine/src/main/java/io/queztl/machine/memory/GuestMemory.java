@@ -46,6 +46,7 @@ public final class GuestMemory implements AutoCloseable {
     private final List<RamRegion> regions;
     private final SecondStage secondStage;
     private final long ramBytes;
+    private volatile long bootBytes;
     private volatile @Nullable Pins pins;
     private volatile CodeWatcher codeWatcher = page -> {};
     private volatile MappingWatcher mappingWatcher = (start, length) -> {};
@@ -82,6 +83,7 @@ public final class GuestMemory implements AutoCloseable {
             throw new IllegalArgumentException("ROM of " + romBytes + " bytes");
         }
         ramBytes = bytes;
+        bootBytes = bytes;
         long all = bytes + romBytes;
         file = Mmap.available() ? new RamFile(backing, all, reserved(all), arena) : null;
         ram = file == null ? arena.allocate(all, SecondStage.PAGE_SIZE) : file.ram();
@@ -113,6 +115,16 @@ public final class GuestMemory implements AutoCloseable {
     /** Bytes of RAM, without ROM. */
     public long ramBytes() {
         return ramBytes;
+    }
+
+    /** Bytes of RAM that the guest has when it boots; it may plug the rest later. */
+    public long bootBytes() {
+        return bootBytes;
+    }
+
+    /** Sets {@link #bootBytes}; before a kernel is loaded. */
+    public void bootBytes(long bytes) {
+        bootBytes = Math.min(bytes, ramBytes);
     }
 
     /** The ROM, which the guest cannot write; empty if there is none. */

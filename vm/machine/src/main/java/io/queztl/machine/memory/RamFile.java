@@ -120,6 +120,21 @@ public final class RamFile implements AutoCloseable {
         return file.open();
     }
 
+    /** Returns how many bytes the file holds from an offset on; 0 once it is closed. */
+    public synchronized long dataBytes(long from) {
+        long sum = 0;
+        if (!closed) {
+            try (HostFile own = file.open()) {
+                for (long at = own.nextData(from), hole;
+                        at >= 0 && (hole = own.nextHole(at)) > at;
+                        at = own.nextData(hole)) {
+                    sum += hole - at;
+                }
+            }
+        }
+        return sum;
+    }
+
     /** Gives whole pages back to the host; they read as zero. */
     synchronized void discard(long offset, long bytes) {
         long end = offset + bytes;

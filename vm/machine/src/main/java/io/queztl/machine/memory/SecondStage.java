@@ -3,6 +3,8 @@ package io.queztl.machine.memory;
 import java.lang.invoke.MethodHandles;
 import java.lang.invoke.VarHandle;
 import java.util.Arrays;
+import java.util.Objects;
+import java.util.concurrent.atomic.AtomicReferenceArray;
 import java.util.function.LongConsumer;
 import org.jspecify.annotations.Nullable;
 
@@ -48,8 +50,19 @@ public final class SecondStage {
     /** Pages that share a byte of {@link #summary}: 2 MiB. */
     private static final int GROUP = 512;
 
-    private final int[] frames;
-    private final byte[] bits;
+    private final int pages;
+
+    /**
+     * By group, so that RAM which the guest never uses costs next to nothing: the frame of its
+     * first page if the others follow that, or -1. A group that is mapped otherwise has {@link
+     * #frames}.
+     */
+    private final int[] firstFrames;
+
+    private final int[] @Nullable [] frames;
+
+    /** By group; null until a page of it gets a bit. */
+    private final AtomicReferenceArray<byte @Nullable []> bits;
 
     /**
      * {@link #DIRTY} and {@link #TOUCHED} for each group with such a page, so that a scan skips the
@@ -63,25 +76,53 @@ public final class SecondStage {
     private volatile @Nullable PageSource source;
 
     SecondStage(int pages) {
-        frames = new int[pages];
-        bits = new byte[pages];
-        summary = new byte[Math.ceilDiv(pages, GROUP)];
-        Arrays.fill(frames, -1);
+        this.pages = pages;
+        int groups = Math.ceilDiv(pages, GROUP);
+        firstFrames = new int[groups];
+        frames = new int[groups][];
+        bits = new AtomicReferenceArray<>(groups);
+        summary = new byte[groups];
+        Arrays.fill(firstFrames, -1);
     }
 
     /** Sets what is behind pages: memory from {@code ramOffset} on, or nothing if it is -1. */
     void map(long guestPhysical, long bytes, long ramOffset, boolean readOnly) {
         generation++;
         int first = (int) (guestPhysical / PAGE_SIZE);
-        for (int i = 0; i < bytes / PAGE_SIZE; i++) {
-            frames[first + i] = ramOffset < 0 ? -1 : (int) (ramOffset / PAGE_SIZE) + i;
-            long page = guestPhysical + (long) i * PAGE_SIZE;
-            if (readOnly) {
-                set(page, READ_ONLY);
-            } else {
-                clear(page, READ_ONLY);
+        int end = first + (int) (bytes / PAGE_SIZE);
+        for (int page = first; page < end; ) {
+            int group = page / GROUP;
+            int frame = ramOffset < 0 ? -1 : (int) (ramOffset / PAGE_SIZE) + page - first;
+            if (page % GROUP == 0
+                    && end - page >= GROUP
+                    && !readOnly
+                    && frames[group] == null
+                    && bits.get(group) == null) {
+                firstFrames[group] = frame;
+                page += GROUP;
+                continue;
             }
+            frames(group)[page % GROUP] = frame;
+            if (readOnly) {
+                set((long) page * PAGE_SIZE, READ_ONLY);
+            } else {
+                clear((long) page * PAGE_SIZE, READ_ONLY);
+            }
+            page++;
         }
+    }
+
+    private int[] frames(int group) {
+        int[] table = frames[group];
+        if (table == null) {
+            table = new int[GROUP];
+            for (int i = 0; i < GROUP; i++) {
+                table[i] = firstFrames[group] < 0 ? -1 : firstFrames[group] + i;
+            }
+            VarHandle.storeStoreFence(); // other vCPUs may be reading
+            frames[group] = table;
+        }
+        return table;
     }
 
     /**
@@ -93,13 +134,19 @@ public final class SecondStage {
      */
     public long ramPage(long guestPhysical) {
         long page = guestPhysical >>> 12;
-        if (page >= frames.length) {
+        if (page >= pages) {
             return -1;
         }
         if (source != null) {
             fetch(guestPhysical, 1);
         }
-        int frame = frames[(int) page];
+        int group = (int) page / GROUP;
+        int[] table = frames[group];
+        int first = firstFrames[group];
+        int frame =
+                table != null
+                        ? table[(int) page % GROUP]
+                        : first < 0 ? -1 : first + (int) page % GROUP;
         return frame < 0 ? -1 : (long) frame << 12;
     }
 
@@ -146,13 +193,18 @@ public final class SecondStage {
     /** The state bits of the page that holds {@code guestPhysical}; 0 where there is no RAM. */
     public int state(long guestPhysical) {
         long page = guestPhysical >>> 12;
-        return page >= bits.length ? 0 : (byte) BITS.getVolatile(bits, (int) page) & 0xff;
+        byte[] states = page >= pages ? null : bits.get((int) page / GROUP);
+        return states == null ? 0 : (byte) BITS.getVolatile(states, (int) page % GROUP) & 0xff;
     }
 
     /** Sets state bits of one page. */
     public void set(long guestPhysical, int mask) {
         int page = (int) (guestPhysical >>> 12);
-        BITS.getAndBitwiseOr(bits, page, (byte) mask);
+        if (bits.get(page / GROUP) == null) {
+            boolean _ = bits.compareAndSet(page / GROUP, null, new byte[GROUP]);
+        }
+        BITS.getAndBitwiseOr(
+                Objects.requireNonNull(bits.get(page / GROUP)), page % GROUP, (byte) mask);
         int written = mask & (DIRTY | TOUCHED);
         if (written != 0 && ((byte) BITS.getVolatile(summary, page / GROUP) & written) != written) {
             BITS.getAndBitwiseOr(summary, page / GROUP, (byte) written);
@@ -161,8 +213,11 @@ public final class SecondStage {
 
     /** Clears state bits of one page; returns the bits before. */
     public int clear(long guestPhysical, int mask) {
-        return (byte) BITS.getAndBitwiseAnd(bits, (int) (guestPhysical >>> 12), (byte) ~mask)
-                & 0xff;
+        int page = (int) (guestPhysical >>> 12);
+        byte[] states = bits.get(page / GROUP);
+        return states == null
+                ? 0
+                : (byte) BITS.getAndBitwiseAnd(states, page % GROUP, (byte) ~mask) & 0xff;
     }
 
     /** Whether writes must be recorded in {@link #DIRTY}, or {@link #TOUCHED}. */
@@ -210,11 +265,11 @@ public final class SecondStage {
     }
 
     private void take(int group, int mask, LongConsumer found) {
-        int end = Math.min(bits.length, (group + 1) * GROUP);
-        for (int page = group * GROUP; page < end; page++) {
-            if ((bits[page] & mask) != 0) {
-                BITS.getAndBitwiseAnd(bits, page, (byte) ~mask);
-                found.accept((long) page << 12);
+        byte[] states = Objects.requireNonNull(bits.get(group));
+        for (int i = 0; i < GROUP; i++) {
+            if ((states[i] & mask) != 0) {
+                BITS.getAndBitwiseAnd(states, i, (byte) ~mask);
+                found.accept((long) (group * GROUP + i) << 12);
             }
         }
     }

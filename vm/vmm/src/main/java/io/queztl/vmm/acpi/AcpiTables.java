@@ -55,6 +55,9 @@ public final class AcpiTables {
             tables.put("SRAT", table("SRAT", 3, NumaTables.srat(machine.topology(), memory)));
             tables.put("SLIT", table("SLIT", 1, NumaTables.slit(machine.nodes())));
         }
+        if (memory.bootBytes() < memory.ramBytes()) {
+            tables.put("SSDT", table("SSDT", 2, MemorySlots.aml(memory)));
+        }
         for (byte[] table : tables.values()) {
             addresses.add(at);
             at = put(memory, at, table);

@@ -12,6 +12,8 @@ final class Aml {
     private static final int STRING_PREFIX = 0x0d;
     private static final int METHOD_OP = 0x14;
     private static final int NOTIFY_OP = 0x86;
+    private static final int STORE_OP = 0x70;
+    private static final int RETURN_OP = 0xa4;
     private static final int SCOPE_OP = 0x10;
     private static final int BUFFER_OP = 0x11;
     private static final int PACKAGE_OP = 0x12;
@@ -36,10 +38,29 @@ final class Aml {
         return join(new byte[] {NAME_OP}, name(path), value);
     }
 
+    /** Method (name) { terms }. */
+    static byte[] method(String name, byte[]... terms) {
+        return block(new byte[] {METHOD_OP}, join(name(name), new byte[] {0}, join(terms)));
+    }
+
     /** Method (name) { Notify (device, value) }. */
-    static byte[] notifying(String method, String device, int value) {
-        byte[] notify = join(new byte[] {(byte) NOTIFY_OP}, name(device), integer(value));
-        return block(new byte[] {METHOD_OP}, join(name(method), new byte[] {0}, notify));
+    static byte[] notifying(String name, String device, int value) {
+        return method(name, notification(device, value));
+    }
+
+    /** Notify (device, value). */
+    static byte[] notification(String device, int value) {
+        return join(new byte[] {(byte) NOTIFY_OP}, name(device), integer(value));
+    }
+
+    /** Store (value, path). */
+    static byte[] store(byte[] value, String path) {
+        return join(new byte[] {STORE_OP}, value, name(path));
+    }
+
+    /** Return (value). */
+    static byte[] returning(byte[] value) {
+        return join(new byte[] {(byte) RETURN_OP}, value);
     }
 
     /** An integer constant, in its shortest encoding. */

@@ -36,8 +36,9 @@ public final class MemoryMap {
         map.add(new Entry(Layout.KERNEL_MINIMUM, lowRamEnd(memory) - Layout.KERNEL_MINIMUM, RAM));
         map.add(new Entry(Layout.ECAM, Layout.ECAM_BYTES, RESERVED));
         for (RamRegion region : memory.regions()) {
-            if (region.guestPhysical() >= Layout.HIGH_RAM_START) {
-                map.add(new Entry(region.guestPhysical(), region.bytes(), RAM));
+            long bytes = Math.min(region.bytes(), memory.bootBytes() - region.ramOffset());
+            if (region.guestPhysical() >= Layout.HIGH_RAM_START && bytes > 0) {
+                map.add(new Entry(region.guestPhysical(), bytes, RAM));
             }
         }
         return List.copyOf(map);
@@ -45,6 +46,6 @@ public final class MemoryMap {
 
     /** End of the RAM that starts at address 0. */
     public static long lowRamEnd(GuestMemory memory) {
-        return memory.regions().getFirst().bytes();
+        return Math.min(memory.regions().getFirst().bytes(), memory.bootBytes());
     }
 }

@@ -138,7 +138,7 @@ public final class MachineBuilder {
         OptionalDevices.check(config);
         AssignedDevices.check(config);
         HostMemory host = HostMemory.available();
-        if (accelerator.residentLimit(config.memoryBytes()) > host.bytes()) {
+        if (accelerator.residentLimit(config.bootMemory()) > host.bytes()) {
             throw new VmException(
                     VmException.Code.HOST,
                     "%s %dM of memory, so a guest of %s does not fit; give it less."
@@ -148,7 +148,7 @@ public final class MachineBuilder {
                                                     + " limited to"
                                             : "the host has",
                                     host.bytes() >> 20,
-                                    MemorySize.format(config.memoryBytes())));
+                                    MemorySize.format(config.bootMemory())));
         }
         int bits = model.identity().physicalBits();
         long most = Layout.pciMmio64(bits) - Layout.HIGH_RAM_START;
@@ -162,7 +162,7 @@ public final class MachineBuilder {
 
     /** What the user should know before a VM runs that passed the check; empty if nothing. */
     public static String warning(VmConfig config) {
-        return HostMemory.available().trouble(config.memoryBytes());
+        return HostMemory.available().trouble(config.bootMemory());
     }
 
     /**
@@ -208,6 +208,7 @@ public final class MachineBuilder {
         SavedMachine origin = saved;
         GuestMemory memory =
                 origin == null ? memory(firmware, new Backing.Fresh()) : memory(firmware, origin);
+        memory.bootBytes(config.bootMemory());
         Board board = new Board(config, accelerator, memory, finder, closer);
         board.incoming = incoming;
         for (GpuConfig gpu : config.devices(GpuConfig.class)) {

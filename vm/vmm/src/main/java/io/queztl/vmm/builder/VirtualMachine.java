@@ -523,6 +523,11 @@ public final class VirtualMachine implements AutoCloseable {
         return board.accelerated.distribution();
     }
 
+    /** The file that holds its RAM; null on hosts without such files. */
+    public @Nullable RamFile ramFile() {
+        return board.memory.file();
+    }
+
     /** The named networks that it is in. */
     public VmNetworks networks() {
         return board.networks;

@@ -153,13 +153,17 @@ public final class VmNetworks implements TargetNetworks {
      * the guest must request its address again.
      *
      * @param other finds these networks, and those that the VM joins later
+     * @return the guest's address in the first; null if there is none
      * @throws VmException if the VM cannot join them
      */
-    public synchronized void join(NetworkFinder other, List<Membership> wanted) {
+    public synchronized @Nullable Integer join(NetworkFinder other, List<Membership> wanted) {
+        Integer address = null;
         finder = other;
         try {
             if (!wanted.isEmpty()) {
-                interfaces.getFirst().join(finder.join(wanted.getFirst()));
+                Endpoint first = finder.join(wanted.getFirst());
+                address = first.self().address();
+                interfaces.getFirst().join(first);
             }
             if (!interfaces.isEmpty() && lacksGroup()) {
                 interfaces.getFirst().connect(finder.joinPorts());
@@ -168,6 +172,7 @@ public final class VmNetworks implements TargetNetworks {
             throw NetworkDevices.failed(e);
         }
         wanted.stream().skip(1).forEach(this::connect);
+        return address;
     }
 
     /**

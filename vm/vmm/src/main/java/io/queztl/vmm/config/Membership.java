@@ -16,6 +16,9 @@ import org.jspecify.annotations.Nullable;
  */
 public record Membership(
         String network, List<String> aliases, @Nullable String address, Map<String, String> links) {
+    /** The default network of containers, where only links give names to others. */
+    public static final String DEFAULT = "bridge";
+
     /** Checks names and address. */
     public Membership {
         aliases = List.copyOf(aliases);

@@ -25,6 +25,7 @@ import org.jspecify.annotations.Nullable;
  * @param devices disks and the like; those of a kind in the order of the guest's names for them
  * @param nodes number of NUMA nodes, each with the same share of vCPUs and RAM
  * @param timeScale how many seconds of the host one second of the guest takes
+ * @param spareBytes the part of the RAM that the guest does not boot with, and may plug later
  */
 public record VmConfig(
         int cpus,
@@ -39,7 +40,8 @@ public record VmConfig(
         boolean debugConsole,
         List<DeviceConfig> devices,
         int nodes,
-        int timeScale) {
+        int timeScale,
+        long spareBytes) {
     /** The most vCPUs a VM can have. */
     public static final int MAX_CPUS = Topology.MAX_APIC_ID;
 
@@ -143,6 +145,16 @@ public record VmConfig(
         return change(b -> b.memoryBytes = bytes);
     }
 
+    /** Returns a copy whose guest boots without this much of its memory. */
+    public VmConfig withSpareMemory(long bytes) {
+        return change(b -> b.spareBytes = bytes);
+    }
+
+    /** The memory that the guest boots with. */
+    public long bootMemory() {
+        return memoryBytes - spareBytes;
+    }
+
     /** Returns a copy with that many NUMA nodes; set the vCPUs and the memory first. */
     public VmConfig withNodes(int count) {
         return change(b -> b.nodes = count);
@@ -229,6 +241,7 @@ public record VmConfig(
         fields.devices = devices;
         fields.nodes = nodes;
         fields.timeScale = timeScale;
+        fields.spareBytes = spareBytes;
         change.accept(fields);
         return fields.config();
     }
@@ -248,6 +261,7 @@ public record VmConfig(
         private List<DeviceConfig> devices = List.of();
         private int nodes = 1;
         private int timeScale = 1;
+        private long spareBytes;
 
         Fields(@Nullable Path kernel, @Nullable FirmwareConfig firmware) {
             this.kernel = kernel;
@@ -268,7 +282,8 @@ public record VmConfig(
                     debugConsole,
                     devices,
                     nodes,
-                    timeScale);
+                    timeScale,
+                    spareBytes);
         }
     }
 }

@@ -12,6 +12,9 @@ final class NetworkAddresses {
     private static final int DNS = 3;
     private static final int GUEST = 15;
 
+    /** 127.0.0.11, where programs expect Docker's DNS server. An image's guest routes it to us. */
+    private static final IpAddress EMBEDDED_DNS = IpAddress.v4(0x7f00_000b);
+
     static final IpAddress LINK_LOCAL_GATEWAY = new IpAddress(0xfe80L << 48, GATEWAY);
     static final IpAddress ALL_NODES = new IpAddress(0xff02L << 48, 1);
 
@@ -117,7 +120,7 @@ final class NetworkAddresses {
     }
 
     boolean isDns(IpAddress a) {
-        return a.equals(dns) || a.equals(dnsV6());
+        return a.equals(dns) || a.equals(dnsV6()) || a.equals(EMBEDDED_DNS);
     }
 
     /** True for the addresses that we answer for. */
