@@ -26,7 +26,11 @@ final class LeaderCall {
     /** After this time the heartbeats are recent enough to tell that no majority answers. */
     private static final int MINORITY_MILLIS = 1000;
 
+    /** How long a change that gives up waits for the answers to its last requests. */
+    private static final int SETTLE_MILLIS = 1000;
+
     private final RaftNode node;
+    private final boolean change;
     private final Request request;
     private final BlockingQueue<Answer> answers = new LinkedBlockingQueue<>();
     private final Map<String, Thread> pending = new HashMap<>();
@@ -41,9 +45,18 @@ final class LeaderCall {
 
     private record Answer(String voter, @Nullable Update update, boolean lost) {}
 
-    LeaderCall(RaftNode node, Request request) {
+    private LeaderCall(RaftNode node, boolean change, Request request) {
         this.node = node;
+        this.change = change;
         this.request = request;
+    }
+
+    static LeaderCall read(RaftNode node, Request request) {
+        return new LeaderCall(node, false, request);
+    }
+
+    static LeaderCall change(RaftNode node, Request request) {
+        return new LeaderCall(node, true, request);
     }
 
     /**
@@ -59,7 +72,7 @@ final class LeaderCall {
                 Duration elapsed = Duration.ofNanos(System.nanoTime() - begun);
                 if (elapsed.compareTo(limit) > 0
                         || (elapsed.compareTo(node.scaled(MINORITY_MILLIS)) > 0 && inMinority())) {
-                    return null;
+                    return change ? settle() : null;
                 }
                 if (expected != null
                         && answered.isEmpty()
@@ -68,20 +81,42 @@ final class LeaderCall {
                 } else {
                     node.replica().ledger().state().roster().seats().keySet().forEach(this::ask);
                 }
-                if (answers.poll(POLL_MILLIS, TimeUnit.MILLISECONDS) instanceof Answer answer) {
-                    pending.remove(answer.voter());
-                    answered.put(answer.voter(), System.nanoTime());
-                    uncertain |= answer.lost();
-                    if (answer.update() != null) {
-                        node.replica().accept(answer.update());
-                        return answer.voter();
-                    }
+                if (nextAnswer() instanceof String leader) {
+                    return leader;
                 }
             }
         } finally {
             uncertain |= !pending.isEmpty();
             pending.values().forEach(Thread::interrupt);
         }
+    }
+
+    /**
+     * Waits for the requests in progress. Voters are asked again and again, so there may be one at
+     * any instant, and only its answer tells whether the change can still take effect.
+     */
+    private @Nullable String settle() throws InterruptedException {
+        long deadline = System.nanoTime() + node.scaled(SETTLE_MILLIS).toNanos();
+        while (!pending.isEmpty() && deadline - System.nanoTime() > 0) {
+            if (nextAnswer() instanceof String leader) {
+                return leader;
+            }
+        }
+        return null;
+    }
+
+    /** Waits briefly for an answer, and returns its sender if that is the leader. */
+    private @Nullable String nextAnswer() throws InterruptedException {
+        if (answers.poll(POLL_MILLIS, TimeUnit.MILLISECONDS) instanceof Answer answer) {
+            pending.remove(answer.voter());
+            answered.put(answer.voter(), System.nanoTime());
+            uncertain |= answer.lost();
+            if (answer.update() != null) {
+                node.replica().accept(answer.update());
+                return answer.voter();
+            }
+        }
+        return null;
     }
 
     /** Returns whether a voter may have acted on the request without answering. */
@@ -122,7 +157,7 @@ final class LeaderCall {
     }
 
     /** Returns the error for a call that no leader has answered. */
-    CommandException noQuorum(boolean change) {
+    CommandException noQuorum() {
         List<String> voters = voters();
         List<String> silent = silent(voters);
         String reason =

@@ -121,7 +121,7 @@ public final class RaftStore implements ClusterStore, AutoCloseable {
     public ClusterState latest() throws InterruptedException {
         LeaderCall call = readCall();
         if (run(call, node.scaled(QUORUM_MILLIS)) == null) {
-            throw call.noQuorum(false);
+            throw call.noQuorum();
         }
         return current();
     }
@@ -132,7 +132,7 @@ public final class RaftStore implements ClusterStore, AutoCloseable {
     }
 
     private LeaderCall readCall() {
-        return new LeaderCall(node, voter -> send(voter, null));
+        return LeaderCall.read(node, voter -> send(voter, null));
     }
 
     /** Commits an entry, or reads; through another member if only this one's link is broken. */
@@ -158,7 +158,7 @@ public final class RaftStore implements ClusterStore, AutoCloseable {
                 throw CommandException.usage(
                         "the change is larger than the cluster's limit of 1 MiB; shorten the VM's description.");
             }
-            LeaderCall call = new LeaderCall(node, voter -> send(voter, entry));
+            LeaderCall call = LeaderCall.change(node, voter -> send(voter, entry));
             boolean answered = run(call, node.scaled(QUORUM_MILLIS)) != null;
             Ledger ledger = replica.ledger();
             if (ledger.result(entry.id()) instanceof Ledger.Result result) {
@@ -168,7 +168,7 @@ public final class RaftStore implements ClusterStore, AutoCloseable {
                 return ledger.state();
             }
             if (!answered) {
-                throw call.noQuorum(true);
+                throw call.noQuorum();
             }
             // This member was so far behind that the leader cannot tell whether the entry is new.
             if (call.isUncertain()) {
