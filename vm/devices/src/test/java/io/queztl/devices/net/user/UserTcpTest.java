@@ -526,6 +526,9 @@ class UserTcpTest {
             awaitConnections(guest, 0);
             int first = (int) (40_000L * 77_777);
             int port = server.getLocalPort();
+            // On a slow host the guest has repeated its FIN. The reset follows the answers to that.
+            guest.send(segment(guest, 40_001, port, 1, 0x10));
+            guest.awaitIp(6, reset -> reset.u16(2) == 40_001);
             guest.send(segment(guest, 40_000, port, first + 1, 0x11)); // its end, lost and repeated
             TestGuest.Ip answer = guest.awaitIp(6);
             assertThat(answer.data().getShort(12) & 0x3f).isEqualTo(0x10);
