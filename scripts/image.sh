@@ -104,8 +104,7 @@ add_aot_cache() {
     # shellcheck disable=SC2016
     if quietly unshare --map-root-user --mount sh -c 'mount --rbind /dev "$0/dev" &&
             mount --rbind /proc "$0/proc" && exec chroot "$0" "$@"' "$root" \
-        /usr/bin/env -i "${environment[@]}" QUEZTL_AOT=/tmp/aot \
-        'QUEZTL_JAVA_OPTIONS=-XX:-AOTAdapterCaching -XX:-AOTStubCaching' /usr/bin/tini -s -- sh -c "$train"; then
+        /usr/bin/env -i "${environment[@]}" QUEZTL_AOT=/tmp/aot /usr/bin/tini -s -- sh -c "$train"; then
         install -m 644 "$root"/tmp/aot/*.aot "$root/$installed/queztl.aot"
     else
         say "the image gets no AOT cache, whose training needs user namespaces; each container builds its own."
