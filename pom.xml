@@ -57,7 +57,11 @@
          because it then resolves their dependencies to folders and not to jars. -->
     <queztl.built>false</queztl.built>
     <maven.main.skip>${queztl.built}</maven.main.skip>
-    <test.jvmArgs>-Xmx2g --sun-misc-unsafe-memory-access=allow -XX:+UseSerialGC --enable-native-access=ALL-UNNAMED,io.queztl.linux</test.jvmArgs>
+    <!-- Most test JVMs end before the optimizing compiler pays off; it adds a third to their CPU time. -->
+    <test.jit>-XX:TieredStopAtLevel=1</test.jit>
+    <!-- Maven tests a module only after those below it, so the slow ones set 2 to keep both cores busy. -->
+    <test.forks>1</test.forks>
+    <test.jvmArgs>${test.jit} -Xmx2g --sun-misc-unsafe-memory-access=allow -XX:+UseSerialGC --enable-native-access=ALL-UNNAMED,io.queztl.linux</test.jvmArgs>
   </properties>
 
   <dependencyManagement>
@@ -128,6 +132,7 @@
         <groupId>org.apache.maven.plugins</groupId><artifactId>maven-surefire-plugin</artifactId><version>3.6.1</version>
         <configuration>
           <argLine>${test.jvmArgs}</argLine>
+          <forkCount>${test.forks}</forkCount>
           <trimStackTrace>false</trimStackTrace>
           <!-- By this, the time limit finds the detached processes of a JVM's tests. -->
           <environmentVariables><TEST_JVM_ID>${project.basedir} ${maven.build.timestamp} ${surefire.forkNumber}</TEST_JVM_ID></environmentVariables>

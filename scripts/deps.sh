@@ -29,7 +29,6 @@ first bc bc
 first /usr/include/libelf.h libelf-dev
 first cpio cpio
 first docker-registry docker-registry
-first docker-compose docker-compose
 first debugfs e2fsprogs
 first sfdisk fdisk
 first isoinfo genisoimage
@@ -60,11 +59,12 @@ first /etc/OpenCL/vendors/pocl.icd pocl-opencl-icd
 first /usr/lib/python3/dist-packages/pyopencl python3-pyopencl
 first musl-gcc musl-tools
 first /usr/lib/python3/dist-packages/yaml python3-yaml
-first ceph-mon ceph-mon
-first ceph-osd ceph-osd
-first ceph-mgr ceph-mgr
-first rbd ceph-common
 rest /usr/include/gnu/stubs-32.h gcc-multilib
+rest docker-compose docker-compose
+rest ceph-mon ceph-mon
+rest ceph-osd ceph-osd
+rest ceph-mgr ceph-mgr
+rest rbd ceph-common
 rest debootstrap debootstrap
 rest mmdebstrap mmdebstrap
 rest time time

@@ -42,6 +42,18 @@ modules_of() {
     printf %s "$all" | cut -d / -f 2,3 | sort -u
 }
 
+# Starts the training of the AOT caches that end-to-end tests share, while the unit tests run. Otherwise
+# the first clusters would start without theirs. If this fails, the tests train them.
+train() (
+    export QUEZTL_AOT=$PWD/target/test-aot
+    XDG_RUNTIME_DIR=$(mktemp -d)
+    export XDG_RUNTIME_DIR XDG_DATA_HOME=$XDG_RUNTIME_DIR
+    timeout 600 ./queztl run --exec true || true
+    timeout 300 ./queztl cluster demo -n 1 || true
+    timeout 300 ./queztl cluster demo --down || true
+    rm -rf "$XDG_RUNTIME_DIR"
+)
+
 # Prints the slowest classes and the totals from Surefire's reports. Fails if there are none.
 summarize() {
     local reports
@@ -96,7 +108,9 @@ done
 
 packages=--$set
 modules=()
-[ "$set" != all ] || arguments+=(-Dqueztl.test.all=true -Dqueztl.debian13.groups=)
+[ "$set" != all ] || arguments+=(-Dqueztl.test.all=true -Dqueztl.debian13.groups= -Dtest.jit=)
+# CI edits no source, so what './dev check' has compiled is current.
+[ "${CI:-}" != true ] || arguments+=(-Dmaven.compiler.useIncrementalCompilation=false)
 if [ -n "$names" ]; then
     arguments+=("-Dtest=$names" -Dsurefire.failIfNoSpecifiedTests=false -Dqueztl.debian13.skip=true)
     mapfile -t modules < <(modules_of "$names")
@@ -124,7 +138,11 @@ $installed || [ "${CI:-}" != true ]
 
 rm -rf ./*/*/target/surefire-reports* target/test-package.tar.gz
 status=0
+if [ "$set" = first ] && [ -z "$names" ] && ! $own_modules && [ "${QUEZTL_AOT:-}" != off ]; then
+    train </dev/null >target/train.log 2>&1 &
+fi
 maven --fail-at-end test "${arguments[@]}" || status=$?
+wait
 if ! summarize && [ -n "$names" ] && [ $status -eq 0 ]; then
     refuse "no test matches '$names'."
 fi

@@ -21,6 +21,7 @@
     <dependency><groupId>org.junit.platform</groupId><artifactId>junit-platform-launcher</artifactId><scope>test</scope></dependency>
   </dependencies>
   <properties>
+    <test.jit></test.jit>
     <!-- scripts/test.sh chooses the set of tests by these. -->
     <queztl.e2e.groups></queztl.e2e.groups>
     <queztl.debian13.groups>drivers</queztl.debian13.groups>

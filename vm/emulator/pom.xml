@@ -4,6 +4,7 @@
   <parent><groupId>io.queztl</groupId><artifactId>queztl-parent</artifactId><version>0.1.0-SNAPSHOT</version><relativePath>../../pom.xml</relativePath></parent>
   <artifactId>queztl-emulator</artifactId>
   <name>Queztl emulator</name>
+  <properties><test.jit></test.jit></properties>
   <dependencies>
     <dependency><groupId>io.queztl</groupId><artifactId>queztl-machine</artifactId></dependency>
     <dependency><groupId>io.queztl</groupId><artifactId>queztl-linux</artifactId></dependency>

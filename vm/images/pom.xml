@@ -4,6 +4,7 @@
   <parent><groupId>io.queztl</groupId><artifactId>queztl-parent</artifactId><version>0.1.0-SNAPSHOT</version><relativePath>../../pom.xml</relativePath></parent>
   <artifactId>queztl-images</artifactId>
   <name>Queztl images</name>
+  <properties><test.forks>2</test.forks></properties>
   <dependencies>
     <dependency><groupId>io.queztl</groupId><artifactId>queztl-linux</artifactId></dependency>
     <dependency><groupId>io.airlift</groupId><artifactId>aircompressor-v3</artifactId></dependency>

@@ -3,7 +3,6 @@ package io.queztl.e2e.docker;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.sun.net.httpserver.HttpServer;
-import io.queztl.e2e.support.Journey;
 import io.queztl.e2e.support.Tool;
 import io.queztl.testkit.LongTest;
 import io.queztl.testkit.Prerequisites;
@@ -137,7 +136,6 @@ class DockerSharingTest extends DockerFixture {
     }
 
     @Test
-    @Journey("Compose")
     void composeProject_comesUpUnmodified_andLeavesOnlyItsFolder() throws Exception {
         Prerequisites.require(Files.exists(Tool.find("docker-compose")), "docker-compose");
         Prerequisites.require(Files.exists(Path.of("/usr/bin/curl")), "curl");

@@ -4,7 +4,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.sun.net.httpserver.HttpServer;
 import io.queztl.e2e.support.ExampleImages;
-import io.queztl.e2e.support.Journey;
 import io.queztl.e2e.support.OwnFolders;
 import io.queztl.e2e.support.OwnFoldersFixture;
 import io.queztl.e2e.support.Queztl;
@@ -49,7 +48,6 @@ class TestcontainersTest extends OwnFoldersFixture {
     }
 
     @Test
-    @Journey("Testcontainers")
     void container_isStartedReachedAndRemoved() throws Exception {
         HttpServer registry = ExampleImages.serve(Path.of("/bin/busybox"));
         String image = "127.0.0.1:%d/example:1".formatted(registry.getAddress().getPort());

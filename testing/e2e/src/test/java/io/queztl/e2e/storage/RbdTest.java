@@ -7,7 +7,6 @@ import io.queztl.Vm;
 import io.queztl.VmBuilder;
 import io.queztl.VmHost;
 import io.queztl.e2e.cluster.TestCluster;
-import io.queztl.e2e.support.Journey;
 import io.queztl.e2e.support.OwnFolders;
 import io.queztl.e2e.support.Queztl;
 import io.queztl.images.disk.Ceph;
@@ -149,7 +148,6 @@ class RbdTest {
     }
 
     @Test
-    @Journey("Ceph")
     void runningVm_isSnapshottedClonedAndGrown() throws Exception {
         String disk = "rbd:vms/data";
         String write = "echo %s | dd of=/dev/vda seek=%d conv=sync,fsync";
