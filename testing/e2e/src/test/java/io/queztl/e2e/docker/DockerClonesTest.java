@@ -32,7 +32,7 @@ class DockerClonesTest extends DockerFixture {
         done("start", name);
         assertThat(done("exec", name, "cat", "/file")).isEqualTo("before\n");
         done("update", "-m", "2g", name);
-        assertThat(inspect(name, "{{.HostConfig.Memory}}")).isEqualTo("2214592512");
+        assertThat(own.done("inspect", name)).contains("\"memoryBytes\" : 2214592512");
         done("rename", name, "renamed");
         done("kill", "renamed");
         assertThat(done("logs", "renamed")).contains("up\n");
