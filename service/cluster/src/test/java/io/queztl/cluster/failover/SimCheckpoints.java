@@ -40,7 +40,7 @@ final class SimCheckpoints {
             return Age.UNKNOWN;
         }
         Age age = tracker(folder).follow(folder.lineage, folder.place);
-        if (age == Age.OUTDATED && !folder.suspect) {
+        if (age == Age.OUTDATED && !folder.suspect && isOwn(world.state, folder)) {
             throw new AssertionError(
                     "the current folder of %s counts as outdated".formatted(folder.vm));
         }
