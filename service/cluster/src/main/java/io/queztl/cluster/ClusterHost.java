@@ -93,15 +93,34 @@ public final class ClusterHost implements AutoCloseable {
                 .invokeWithArguments(arguments == null ? List.of() : Arrays.asList(arguments));
     }
 
+    /** Follows joining and leaving. */
+    private final class Failovers implements FailoverService {
+        private FailoverService ofMember() {
+            if (parts().failovers() instanceof FailoverService service) {
+                return service;
+            }
+            throw MemberFile.notAMember();
+        }
+
+        @Override
+        public String order(String vm, boolean force, Consumer<String> progress)
+                throws InterruptedException {
+            return ofMember().order(vm, force, progress);
+        }
+
+        @Override
+        public void shutDown(boolean undo, Consumer<String> progress) throws InterruptedException {
+            ofMember().shutDown(undo, progress);
+        }
+    }
+
     /** Resumes the node's membership without waiting for a quorum, and opens the private socket. */
     public synchronized void start() throws IOException, InterruptedException {
         members.resume();
         RpcServer server = new RpcServer(local.home());
         server.add(Node.class, node);
         server.add(Invitations.class, members.invitations());
-        server.add(
-                FailoverService.class,
-                (vm, force, progress) -> parts().failovers().order(vm, force, progress));
+        server.add(FailoverService.class, new Failovers());
         listener = LocalListener.open(local.home(), server);
     }
 

@@ -22,18 +22,20 @@ import io.queztl.node.migration.LocalMigrations;
 import io.queztl.store.cluster.MemberFile;
 import java.util.ArrayList;
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 
 /**
  * What a daemon serves, with or without a cluster.
  *
  * @param node reaches every VM that this daemon's clients can see
+ * @param failovers null without a cluster
  * @param all what runs in the background
  */
 record Parts(
         Node node,
         MigrationService migrations,
         GroupService groups,
-        FailoverService failovers,
+        @Nullable FailoverService failovers,
         List<ClusterPart> all) {
     /** Returns those of a node that is in no cluster. */
     static Parts alone(LocalNode local) {
@@ -43,14 +45,7 @@ record Parts(
                         () -> {
                             throw MemberFile.notAMember();
                         });
-        return new Parts(
-                local,
-                migrations,
-                new NoGroups(),
-                (_, _, _) -> {
-                    throw MemberFile.notAMember();
-                },
-                List.of());
+        return new Parts(local, migrations, new NoGroups(), null, List.of());
     }
 
     /** Builds those of a member. */

@@ -46,7 +46,7 @@ public final class HostPower {
     }
 
     /** Whether restart policies and failover must start no VM on this node. */
-    static boolean isStopping(Home home) {
+    public static boolean isStopping(Home home) {
         try {
             return Files.readString(marker(home)).equals(bootId());
         } catch (IOException e) {

@@ -49,6 +49,7 @@ public final class ClusterCommands extends CommandGroup {
                 .addSubcommand(new DrainCommand(home, io))
                 .addSubcommand(new FailoverCommand(home, io))
                 .addSubcommand(new AddressCommand(home, io))
+                .addSubcommand(new ShutdownCommand(home, io))
                 .addSubcommand(new Leave(home, io))
                 .addSubcommand(new Recover(home, io))
                 .addSubcommand(new ServeCommand(home, io))

@@ -15,4 +15,13 @@ public interface FailoverService {
      * @return the VM's new node
      */
     String order(String vm, boolean force, Consumer<String> progress) throws InterruptedException;
+
+    /**
+     * Shuts down the guests of all nodes, and waits for their last checkpoints. A node starts and
+     * takes no VM until its host has booted again.
+     *
+     * @param undo end that at once instead
+     * @param progress receives lines for standard error
+     */
+    void shutDown(boolean undo, Consumer<String> progress) throws InterruptedException;
 }

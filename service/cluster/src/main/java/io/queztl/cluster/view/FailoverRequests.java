@@ -96,6 +96,11 @@ final class FailoverRequests implements FailoverService {
         return state.vms().getOrDefault(record.id(), record).node();
     }
 
+    @Override
+    public void shutDown(boolean undo, Consumer<String> progress) throws InterruptedException {
+        new ClusterShutdown(cluster).run(undo, progress);
+    }
+
     private @Nullable String obstacle(ClusterState state, VmRecord vm, boolean needed) {
         if (!needed) {
             return "its node '%s' answers; 'queztl migrate %s' loses nothing, and --force fails it over anyway"

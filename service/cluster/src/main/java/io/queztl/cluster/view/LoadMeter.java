@@ -8,6 +8,7 @@ import io.queztl.cluster.scheduler.Demand;
 import io.queztl.cluster.scheduler.NodeLoad;
 import io.queztl.cluster.state.VmRecord;
 import io.queztl.linux.UsableMemory;
+import io.queztl.node.HostPower;
 import io.queztl.store.vm.StoredVm;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -73,7 +74,7 @@ final class LoadMeter {
         NodeLoad load =
                 new NodeLoad(
                         cluster.self(),
-                        false,
+                        HostPower.isStopping(cluster.home()),
                         Files.isReadable(KVM) && Files.isWritable(KVM),
                         Runtime.getRuntime().availableProcessors(),
                         usable.totalBytes(),

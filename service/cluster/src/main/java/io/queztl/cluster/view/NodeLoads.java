@@ -41,6 +41,7 @@ public final class NodeLoads {
                                     .withDrained(
                                             member == null
                                                     || member.drained()
+                                                    || report.load().drained()
                                                     || cluster.health().apply(node)
                                                                     instanceof NodeHealth health
                                                             && health.problem() != null);

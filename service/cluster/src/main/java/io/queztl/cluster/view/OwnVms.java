@@ -13,6 +13,7 @@ import io.queztl.cluster.member.Cluster;
 import io.queztl.cluster.scheduler.Demand;
 import io.queztl.cluster.state.VmRecord;
 import io.queztl.cluster.storage.RootDisks;
+import io.queztl.node.HostPower;
 import io.queztl.node.LocalNode;
 import io.queztl.node.VmPresence;
 import io.queztl.node.VmRegistry;
@@ -83,6 +84,22 @@ final class OwnVms implements VmOwner {
                 LoadMeter.measure(cluster, running, starting),
                 List.copyOf(starting.keySet()),
                 running.stream().flatMap(vm -> Stream.ofNullable(vm.id())).toList());
+    }
+
+    @Override
+    public boolean stopGuests(Consumer<String> progress) throws IOException, InterruptedException {
+        Object lock = new Object();
+        return new HostPower(local)
+                .stop(line -> {
+                    synchronized (lock) {
+                        progress.accept(line);
+                    }
+                });
+    }
+
+    @Override
+    public void allowGuests() throws IOException {
+        new HostPower(local).start();
     }
 
     @Override

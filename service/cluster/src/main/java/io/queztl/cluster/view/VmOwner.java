@@ -78,4 +78,12 @@ public interface VmOwner {
             Consumer<String> progress,
             Consumer<String> started)
             throws IOException, InterruptedException;
+
+    /**
+     * Shuts this node's guests down, as {@code queztl host stop} does; false unless all have ended.
+     */
+    boolean stopGuests(Consumer<String> progress) throws IOException, InterruptedException;
+
+    /** Lets restart policies and failover start this node's VMs again. */
+    void allowGuests() throws IOException;
 }

@@ -138,6 +138,24 @@ class FailoverTest {
 
     @Test
     @LongTest
+    void shutdown_endsTheGuestsInOrder_andTheyStartAgain() throws Exception {
+        cluster.run("night", 3);
+        cluster.awaitCheckpoint(3, "night");
+        cluster.shell(3, "night", "echo unsynced >/mark");
+
+        cluster.on(2).done("cluster", "shutdown");
+
+        assertThat(cluster.on(1).done("ps", "-q")).isEmpty();
+        cluster.kill(3);
+        awaitScheduling("night", "waiting to fail over");
+        cluster.heal();
+        cluster.on(1).done("cluster", "shutdown", "--undo");
+        cluster.awaitRunning("night", 3);
+        assertThat(cluster.shell(3, "night", "busybox cat /mark")).isEqualTo("unsynced\n");
+    }
+
+    @Test
+    @LongTest
     void missingFolder_isRestored_andALossAboveTheBoundWaitsForAnOrder() throws Exception {
         cluster.run("safe", 3);
         cluster.shell(3, "safe", "echo kept >/mark; busybox sync");
