@@ -23,8 +23,9 @@ class LeaderCallTest {
         assertThat(call.isUncertain()).isTrue();
     }
 
+    /** A call this short asks only the expected leader, and so uses none of the node's parts. */
+    @SuppressWarnings("NullAway")
     private static LeaderCall declinedAfter(Duration delay, double timeScale) {
-        // A call this short asks only the expected leader, and so uses none of the node's parts.
         RaftNode node =
                 new RaftNode(
                         "id", "c", null, null, null, null, null, null, null, null, timeScale, null);
