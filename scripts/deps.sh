@@ -70,6 +70,7 @@ rest mmdebstrap mmdebstrap
 rest time time
 rest sqlite3 sqlite3
 rest perl perl
+rest openssl openssl
 rest fio fio
 rest grub-mkimage grub-common
 rest /usr/lib/grub/i386-pc/boot.img grub-pc-bin
