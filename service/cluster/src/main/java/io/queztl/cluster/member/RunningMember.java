@@ -275,12 +275,18 @@ final class RunningMember implements AutoCloseable {
         }
     }
 
-    /** Returns whether there are as many voters as the members that answer allow. */
+    /**
+     * Returns whether there are as many voters as the members that answer allow. A brief silence
+     * does not count: a member refuses a newcomer's calls until it has learned of it.
+     */
     boolean isSettled(ClusterState state) {
         List<String> voters = state.roster().seated(Seat.Phase.VOTING);
+        Duration brief = node.scaled(HEARTBEAT_MILLIS);
         long candidates =
                 state.members().keySet().stream()
-                        .filter(name -> voters.contains(name) || heartbeats.silence(name).isZero())
+                        .filter(name ->
+                                voters.contains(name)
+                                        || heartbeats.silence(name).compareTo(brief) < 0)
                         .count();
         return voters.size() == state.roster().seats().size()
                 && voters.size() == RaftStore.votersAmong((int) candidates);
