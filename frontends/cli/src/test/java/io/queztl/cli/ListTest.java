@@ -54,7 +54,7 @@ class ListTest extends CliFixture {
             delimiter = '|',
             value = {
                 "sh_                          | shell shutdown",
-                "help volume r_               | resize rm",
+                "help volume r_               | rename resize rm",
                 "logs _                       | web",
                 "logs --since 1m w_           | web",
                 "stop _                       | ''",

@@ -2,6 +2,7 @@ package io.queztl.docker.stream;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.queztl.linux.UsableMemory;
 import java.util.Map;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -14,8 +15,14 @@ class CgroupUsageTest {
                 .isEqualTo(new CgroupUsage(10, 20, 2, Map.of("inactive_file", 4L)));
     }
 
+    @Test
+    void containerWithoutALimit_hasTheHostsMemory() {
+        assertThat(CgroupUsage.parse("1\nmax\n3\n"))
+                .isEqualTo(new CgroupUsage(1, UsableMemory.measure().totalBytes(), 2, Map.of()));
+    }
+
     @ParameterizedTest
-    @ValueSource(strings = {"", "1\n2\n", "1\nmax\n3\n", "99999999999999999999\n2\n3\n"})
+    @ValueSource(strings = {"", "1\n2\n", "1\nmany\n3\n", "99999999999999999999\n2\n3\n"})
     void malformedTotals_giveNoUsage(String output) {
         assertThat(CgroupUsage.parse(output)).isNull();
     }
