@@ -215,8 +215,9 @@ public abstract class NodeContract {
         StopOptions graceful = StopOptions.graceful(StopOptions.Request.POWER_BUTTON, 1);
         assertFails(ErrorCode.CONFLICT, "has not ended", () -> node().stop("b", graceful));
         node().call("b", new Operation.Pause());
-        assertFails(ErrorCode.CONFLICT, "paused", () -> node().stop("b", graceful));
-        assertThat(node().stop("b", StopOptions.within(Integer.MAX_VALUE))).isTrue();
+        assertFails(ErrorCode.CONFLICT, "has not ended", () -> node().stop("b", graceful));
+        assertThat(node().get("b").state()).as("a stop resumes it").isEqualTo("running");
+        assertThat(node().stop("b", StopOptions.within(1))).isTrue();
         assertThat(node().await("b")).isEqualTo(new VmExit(0, "stopped", false));
         node().remove("b", false);
 

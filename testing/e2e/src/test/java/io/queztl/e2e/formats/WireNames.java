@@ -14,6 +14,7 @@ import io.queztl.api.spec.PlacementSpec;
 import io.queztl.api.spec.VmSpecJson;
 import io.queztl.cluster.checkpoint.CheckpointPeer;
 import io.queztl.cluster.content.ContentPeer;
+import io.queztl.cluster.content.DataPeer;
 import io.queztl.cluster.failover.LeaseService;
 import io.queztl.cluster.group.GroupPeer;
 import io.queztl.cluster.member.Admission;
@@ -68,6 +69,7 @@ final class WireNames {
                     Admission.class,
                     CheckpointPeer.class,
                     ContentPeer.class,
+                    DataPeer.class,
                     Engine.class,
                     FailoverService.class,
                     GpuLending.class,

@@ -86,7 +86,8 @@ class StoredByOldVersionTest {
         request(socket, "POST", "/containers/container/start");
         assertThat(request(socket, "POST", "/containers/container/wait"))
                 .contains("\"StatusCode\":0");
-        assertThat(request(socket, "GET", "/containers/container/logs?stdout=1"))
+        String frames = request(socket, "GET", "/containers/container/logs?stdout=1");
+        assertThat(frames.replaceAll("(?s)\\x01\\x00{6}.", ""))
                 .contains("built\ncontainer\ncontainer\n");
     }
 
