@@ -45,6 +45,7 @@ modules_of() {
 # Starts the training of the AOT caches that end-to-end tests share, while the unit tests run. Otherwise
 # the first clusters would start without theirs. If this fails, the tests train them.
 train() (
+    [ "${QUEZTL_AOT:-}" != off ] || return 0
     export QUEZTL_AOT=$PWD/target/test-aot
     XDG_RUNTIME_DIR=$(mktemp -d)
     export XDG_RUNTIME_DIR XDG_DATA_HOME=$XDG_RUNTIME_DIR
@@ -138,7 +139,7 @@ $installed || [ "${CI:-}" != true ]
 
 rm -rf ./*/*/target/surefire-reports* target/test-package.tar.gz
 status=0
-if [ "$set" = first ] && [ -z "$names" ] && ! $own_modules && [ "${QUEZTL_AOT:-}" != off ]; then
+if [ "$set" = first ] && [ -z "$names" ] && ! $own_modules; then
     train </dev/null >target/train.log 2>&1 &
 fi
 maven --fail-at-end test "${arguments[@]}" || status=$?
