@@ -6,7 +6,9 @@ import io.queztl.api.spec.PlacementSpec;
 import io.queztl.base.files.DataFolder;
 import io.queztl.cluster.replica.LedgerFile;
 import io.queztl.cluster.replica.LedgerFormat;
+import io.queztl.cluster.state.Change;
 import io.queztl.cluster.state.ClusterState;
+import io.queztl.cluster.state.MemberChange;
 import io.queztl.cluster.state.Setting;
 import io.queztl.cluster.state.Settings;
 import io.queztl.cluster.state.VmRecord;
@@ -74,8 +76,18 @@ class StoredClusterTest extends NodesFixture {
         Files.writeString(
                 member, Files.readString(member).replace("127.99.250.1", a.address.host()));
 
+        LedgerFormat format = new LedgerFormat(a.home, ClusterState.VERSION);
+        ClusterState stored = new LedgerFile(data.resolve("last"), format).read().state();
+
         // A newer node would record its version at once, which is a further change.
         a.start(version);
+        Change moved = new MemberChange.SetAddress("a", a.address);
+        if (version >= moved.version()) {
+            await(
+                    "the node's new address",
+                    () -> a.store().latest().member("a").address().equals(a.address));
+            stored = moved.apply(stored).at(stored.index() + 1);
+        }
         ClusterState state = a.store().latest();
 
         assertThat(state.members()).containsOnlyKeys("a");
@@ -83,8 +95,7 @@ class StoredClusterTest extends NodesFixture {
         assertThat(state.vms().values()).extracting(VmRecord::name).containsExactly("shop");
         assertThat(state.networks().named()).containsOnlyKeys("backend");
         assertThat(state.networks().vms()).hasSize(1);
-        LedgerFormat format = new LedgerFormat(a.home, ClusterState.VERSION);
-        assertThat(state).isEqualTo(new LedgerFile(data.resolve("last"), format).read().state());
+        assertThat(state).isEqualTo(stored);
 
         a.start();
         await("the restart", a.service()::isRunning);
