@@ -36,9 +36,10 @@ public final class ServiceLoop {
                     }
                     reported = "";
                 } catch (IOException | RuntimeException | VirtualMachineError | LinkageError e) {
-                    String failure = e.toString();
+                    // The name of a temporary file has another number in each attempt.
+                    String failure = e.toString().replaceAll("\\d{6,}", "");
                     if (!failure.equals(reported) && !Thread.currentThread().isInterrupted()) {
-                        log.accept("%s failed and is tried again: %s".formatted(what, failure));
+                        log.accept("%s failed and is tried again: %s".formatted(what, e));
                     }
                     reported = failure;
                     Thread.sleep(AFTER_FAILURE);

@@ -17,7 +17,7 @@ class ServiceLoopTest {
                 log::add,
                 () -> {
                     if (steps.incrementAndGet() < 3) {
-                        throw new IllegalStateException("broken");
+                        throw new IllegalStateException("broken: .part12345" + steps);
                     }
                     return false;
                 });
