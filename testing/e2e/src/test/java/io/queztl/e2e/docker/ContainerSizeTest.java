@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.queztl.testkit.LongTest;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Instant;
 import org.junit.jupiter.api.Test;
 
 /** What a container gets of the host, with and without limits. */
@@ -55,7 +56,9 @@ class ContainerSizeTest extends DockerFixture {
                                 "{{.State.Running}} {{.State.OOMKilled}} {{.HostConfig.Memory}}",
                                 "box"))
                 .isEqualTo("true true 67108864\n");
-        assertThat(done("events", "--since=1h", "--until=0s", "--format={{.Action}}").lines())
+        // The client would round a duration such as 0s down to a whole second, before the event.
+        String until = "--until=" + Instant.now().plusSeconds(1);
+        assertThat(done("events", "--since=1h", until, "--format={{.Action}}").lines())
                 .contains("oom");
         done("rm", "-f", "box");
     }
