@@ -164,18 +164,7 @@ class FailoverChaosTest {
     /** Runs the guest through all faults, stops it, and returns its last host. */
     private int endure(String disk) throws Exception {
         System.out.println("seed " + seed);
-        hosts.on(1).done("cluster", "init", "--name=n1", "--address", SeparateHosts.address(1));
-        for (int host = 2; host <= 3; host++) {
-            String token = hosts.on(1).done("cluster", "token").strip();
-            hosts.on(host)
-                    .done(
-                            "cluster",
-                            "join",
-                            token,
-                            "--name=n" + host,
-                            "--address",
-                            SeparateHosts.address(host));
-        }
+        hosts.formCluster();
         hosts.on(1).done("cluster", "config", "checkpoint-interval", INTERVAL_SECONDS + "");
         hosts.on(1)
                 .done(

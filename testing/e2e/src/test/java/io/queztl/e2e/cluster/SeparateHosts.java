@@ -253,6 +253,7 @@ final class SeparateHosts implements AutoCloseable {
         for (int host = 1; host <= 3; host++) {
             Path cache = Files.createDirectories(folder(host).resolve(".cache/queztl"));
             Tool.run("cp", "-RLp", stock.toString(), cache.toString());
+            Files.createDirectory(runtimeFolder(host));
             Tool.run("chmod", "700", folder(host).toString());
             Tool.run("chown", "-R", USER + ":" + USER, folder(host).toString());
         }
@@ -260,6 +261,29 @@ final class SeparateHosts implements AutoCloseable {
 
     private Path folder(int host) {
         return folder.resolve("host" + host);
+    }
+
+    private Path runtimeFolder(int host) {
+        return folder(host).resolve("run");
+    }
+
+    /** Forms a cluster of the nodes {@code n1} to {@code n3}. */
+    void formCluster() throws Exception {
+        on(1).done("cluster", "init", "--name=n1", "--address", address(1));
+        for (int host = 2; host <= 3; host++) {
+            String token = on(1).done("cluster", "token").strip();
+            on(host).done("cluster", "join", token, "--name=n" + host, "--address", address(host));
+        }
+    }
+
+    /** Kills a host's processes and empties its runtime folder. The next command boots it. */
+    void switchOff(int host) throws IOException, InterruptedException {
+        // A daemon and its link process start each other again.
+        for (List<ProcessHandle> left = processes(host); !left.isEmpty(); left = processes(host)) {
+            left.forEach(ProcessHandle::destroyForcibly);
+            Thread.sleep(100);
+        }
+        CacheFolder.delete(runtimeFolder(host).resolve("queztl"));
     }
 
     /** Runs commands on a host. */
@@ -280,7 +304,7 @@ final class SeparateHosts implements AutoCloseable {
                                         home,
                                         "PATH=/usr/bin:/bin",
                                         "HOME=" + home,
-                                        "XDG_RUNTIME_DIR=" + home,
+                                        "XDG_RUNTIME_DIR=" + runtimeFolder(host),
                                         "XDG_DATA_HOME=" + home,
                                         "QUEZTL_AOT=off",
                                         "QUEZTL_CLUSTER_TIME_SCALE=" + timeScale,
@@ -316,13 +340,7 @@ final class SeparateHosts implements AutoCloseable {
     public void close() throws IOException {
         try {
             for (int host = 1; host <= namespaces.size(); host++) {
-                // A daemon and its link process start each other again.
-                for (List<ProcessHandle> left = processes(host);
-                        !left.isEmpty();
-                        left = processes(host)) {
-                    left.forEach(ProcessHandle::destroyForcibly);
-                    Thread.sleep(100);
-                }
+                switchOff(host);
             }
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
