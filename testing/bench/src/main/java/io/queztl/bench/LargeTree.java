@@ -31,7 +31,7 @@ record LargeTree(Path root) {
                     DebianTree.Origin.DEBIAN_12);
 
     private static final List<String> SCRIPTS =
-            List.of("run", "items", "examples.mk", "nginx.conf", "shop.sql", "words.cc");
+            List.of("run", "items", "jobs", "examples.mk", "nginx.conf", "shop.sql", "words.cc");
 
     private static final String DISK = "disk.img";
 

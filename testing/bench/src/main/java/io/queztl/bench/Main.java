@@ -81,6 +81,10 @@ public final class Main {
             GpuItem.ALL.forEach(item -> System.out.println(item.name()));
             return;
         }
+        if (words.contains("--jobs")) {
+            Job.ALL.forEach(job -> System.out.printf("%-22s %s%n", job.name(), job.summary()));
+            return;
+        }
         boolean io = words.contains("--io");
         boolean rbd = words.contains("--rbd");
         if (!words.contains("--large")) {
@@ -115,6 +119,12 @@ public final class Main {
         if (options.dsm()) {
             warnIfBusy();
             return conclude(List.of(), DsmBench.run(options.repeats(), System.out));
+        }
+        if (options.jobs()) {
+            prepare();
+            JobReport report = new JobBench(options, folder).run(cache);
+            System.out.print(report.text());
+            return conclude(printed(report.problems()), report.figures());
         }
         if (options.gpu()) {
             warnIfBusy();

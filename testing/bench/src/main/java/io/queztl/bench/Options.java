@@ -29,6 +29,7 @@ import org.jspecify.annotations.Nullable;
  * @param migrate measure live migrations instead
  * @param gpu measure the GPU's simulator instead
  * @param dsm measure page faults between nodes instead
+ * @param jobs measure whole jobs through the docker client instead
  * @param soakMinutes how long to repeat the suite under Queztl; 0 to compare instead
  * @param verbose print what the guests print
  */
@@ -49,6 +50,7 @@ record Options(
         boolean migrate,
         boolean gpu,
         boolean dsm,
+        boolean jobs,
         int soakMinutes,
         boolean verbose) {
     static final String USAGE =
@@ -58,6 +60,8 @@ record Options(
             Runs the same kernel and programs under Queztl and under QEMU's TCG in turn and prints how
             many times faster Queztl is. Large programs also run on the host and under gVisor.
 
+              --jobs            whole jobs through the docker client, from the command to its end,
+                                beside podman and gVisor
               --large           only the large programs: compilers, runtimes and servers, each once
                                 from a cold start
               --small           only the small programs, which are warmed up, and the boots
@@ -110,6 +114,7 @@ record Options(
         boolean migrate = false;
         boolean gpu = false;
         boolean dsm = false;
+        boolean jobs = false;
         int soak = 0;
         boolean verbose = false;
         List<String> left = new ArrayList<>(arguments);
@@ -124,6 +129,7 @@ record Options(
                 case "--migrate" -> migrate = true;
                 case "--gpu" -> gpu = true;
                 case "--dsm" -> dsm = true;
+                case "--jobs" -> jobs = true;
                 case "--quick" -> quick = true;
                 case "--repeats" -> repeats = number(option, value(option, left));
                 case "--small" -> small = true;
@@ -138,11 +144,11 @@ record Options(
             }
         }
         boolean kinds =
-                Stream.of(io, rbd, restore, migrate, gpu, dsm, soak > 0)
+                Stream.of(io, rbd, restore, migrate, gpu, dsm, jobs, soak > 0)
                                 .filter(chosen -> chosen)
                                 .count()
                         > 1;
-        boolean programs = !(io || rbd || restore || migrate || gpu || dsm || exits);
+        boolean programs = !(io || rbd || restore || migrate || gpu || dsm || jobs || exits);
         if (!small && !large) {
             large = programs && !quick && soak == 0;
             small = true;
@@ -172,6 +178,7 @@ record Options(
                 migrate,
                 gpu,
                 dsm,
+                jobs,
                 soak,
                 verbose);
     }

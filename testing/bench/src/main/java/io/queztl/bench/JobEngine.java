@@ -1,0 +1,152 @@
+package io.queztl.bench;
+
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.attribute.PosixFilePermissions;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.TimeUnit;
+
+/** A server of Docker's API with stores of its own, and shell scripts that use it. */
+final class JobEngine implements AutoCloseable {
+    private static final Duration START_LIMIT = Duration.ofMinutes(2);
+    private static final Duration SCRIPT_LIMIT = Duration.ofMinutes(15);
+    private static final String REMOVE_CONTAINERS = "docker ps -aq | xargs -r docker rm -fv";
+
+    private final String name;
+    private final Path folder;
+    private final Path socket;
+    private final Process server;
+    private final String cleanUp;
+
+    private JobEngine(String name, Path folder, Path socket, ProcessBuilder start, String cleanUp)
+            throws IOException {
+        this.name = name;
+        this.folder = folder;
+        this.socket = socket;
+        this.cleanUp = cleanUp;
+        server = start.redirectErrorStream(true).redirectOutput(log().toFile()).start();
+    }
+
+    /** Starts the daemon of the checkout in the working directory. */
+    static JobEngine queztl(Path parent) throws IOException {
+        Path folder = folder(parent, "queztl");
+        ProcessBuilder daemon =
+                new ProcessBuilder(Path.of("queztl").toAbsolutePath().toString(), "daemon");
+        daemon.environment().put("XDG_DATA_HOME", folder.resolve("data").toString());
+        daemon.environment().put("XDG_RUNTIME_DIR", folder.toString());
+        return new JobEngine("queztl", folder, folder.resolve("queztl/docker-engine"), daemon, ":");
+    }
+
+    /** Starts the host's podman with its default runtime. */
+    static JobEngine podman(Path parent) throws IOException {
+        return podman("podman", folder(parent, "podman"), List.of());
+    }
+
+    /** Starts the host's podman with gVisor as its runtime. */
+    static JobEngine gvisor(Path parent, Peers peers) throws IOException {
+        List<String> runtime =
+                List.of(
+                        "--runtime=" + peers.runsc(),
+                        "--runtime-flag=network=none",
+                        "--runtime-flag=ignore-cgroups");
+        return podman("gvisor", folder(parent, "gvisor"), runtime);
+    }
+
+    private static JobEngine podman(String name, Path folder, List<String> runtime)
+            throws IOException {
+        Path socket = folder.resolve("socket");
+        List<String> line = new ArrayList<>(List.of("podman", "--cgroup-manager=cgroupfs"));
+        line.add("--root=" + folder.resolve("root"));
+        line.add("--runroot=" + folder.resolve("run"));
+        line.add("--tmpdir=" + folder.resolve("tmp"));
+        line.addAll(runtime);
+        line.addAll(List.of("system", "service", "--time=0", "unix://" + socket));
+        // Only podman can delete the files of images, which have other owners.
+        String cleanUp = "docker images -q | xargs -r docker rmi -f";
+        return new JobEngine(name, folder, socket, new ProcessBuilder(line), cleanUp);
+    }
+
+    private static Path folder(Path parent, String name) throws IOException {
+        return Files.createDirectory(
+                parent.resolve(name),
+                PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rwx------")));
+    }
+
+    private Path log() {
+        return folder.resolve("server.log");
+    }
+
+    String name() {
+        return name;
+    }
+
+    /** Waits until the server listens. */
+    void awaitSocket() throws IOException, InterruptedException {
+        long end = System.nanoTime() + START_LIMIT.toNanos();
+        while (!Files.exists(socket)) {
+            if (server.waitFor(100, TimeUnit.MILLISECONDS) || System.nanoTime() - end > 0) {
+                throw new IOException("its server did not start: " + Files.readString(log()));
+            }
+        }
+    }
+
+    /**
+     * Runs a script of bash whose {@code docker} reaches this engine.
+     *
+     * @return its standard output
+     * @throws IOException if it fails, with its standard error
+     */
+    String run(String script, Path directory, Map<String, String> variables)
+            throws IOException, InterruptedException {
+        Path out = folder.resolve("out");
+        Path err = folder.resolve("err");
+        ProcessBuilder shell =
+                new ProcessBuilder("bash", "-eo", "pipefail", "-c", script)
+                        .directory(directory.toFile())
+                        .redirectInput(Path.of("/dev/null").toFile())
+                        .redirectOutput(out.toFile())
+                        .redirectError(err.toFile());
+        shell.environment().keySet().removeIf(variable -> variable.startsWith("DOCKER_"));
+        shell.environment().putAll(variables);
+        shell.environment().put("DOCKER_HOST", "unix://" + socket);
+        shell.environment().put("DOCKER_CONFIG", folder.resolve("client").toString());
+        Process process = shell.start();
+        if (!process.waitFor(SCRIPT_LIMIT)) {
+            process.descendants().forEach(ProcessHandle::destroyForcibly);
+            process.destroyForcibly();
+            throw new IOException("no end after %d minutes".formatted(SCRIPT_LIMIT.toMinutes()));
+        }
+        if (process.exitValue() != 0) {
+            throw new IOException(
+                    "status %d: %s".formatted(process.exitValue(), Files.readString(err).strip()));
+        }
+        return Files.readString(out);
+    }
+
+    /** Removes all containers with their volumes. */
+    void removeContainers() throws IOException, InterruptedException {
+        run(REMOVE_CONTAINERS, folder, Map.of());
+    }
+
+    @Override
+    public void close() {
+        try {
+            if (server.isAlive()) {
+                removeContainers();
+                run(cleanUp, folder, Map.of());
+            }
+        } catch (IOException e) {
+            System.err.printf("bench: cannot clean up after %s: %s%n", name, e.getMessage());
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+        } finally {
+            server.destroy();
+            server.onExit().completeOnTimeout(server, 30, TimeUnit.SECONDS).join();
+            server.destroyForcibly();
+        }
+    }
+}

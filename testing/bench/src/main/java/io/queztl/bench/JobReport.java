@@ -1,0 +1,141 @@
+package io.queztl.bench;
+
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.LinkedHashMap;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.Set;
+import org.jspecify.annotations.Nullable;
+
+/** The times of whole jobs. Its ratios are Queztl's time divided by a peer's. */
+final class JobReport {
+    private static final String QUEZTL = "queztl";
+    private static final String PODMAN = "podman";
+
+    private final Set<Job> jobs = new LinkedHashSet<>();
+    private final Set<String> engines = new LinkedHashSet<>();
+    private final Map<Cell, List<Double>> seconds = new HashMap<>();
+    private final Map<Cell, String> outputs = new HashMap<>();
+    private final Map<Cell, String> failures = new HashMap<>();
+
+    private record Cell(String job, String engine) {}
+
+    /** Records a run that has succeeded. */
+    void add(Job job, String engine, double time, String output) {
+        Cell cell = cell(job, engine);
+        seconds.computeIfAbsent(cell, _ -> new ArrayList<>()).add(time);
+        if (!outputs.computeIfAbsent(cell, _ -> output).equals(output)) {
+            failures.putIfAbsent(cell, "its output differs between runs");
+        }
+    }
+
+    /** Records a run that has failed. */
+    void fail(Job job, String engine, String reason) {
+        failures.putIfAbsent(cell(job, engine), reason);
+    }
+
+    private Cell cell(Job job, String engine) {
+        jobs.add(job);
+        engines.add(engine);
+        return new Cell(job.name(), engine);
+    }
+
+    /** Returns why an engine's times do not count, or null. podman's output is the right one. */
+    private @Nullable String failure(String job, String engine) {
+        Cell cell = new Cell(job, engine);
+        if (failures.containsKey(cell)) {
+            return failures.get(cell);
+        }
+        String expected = outputs.get(new Cell(job, PODMAN));
+        return expected == null || expected.equals(outputs.get(cell))
+                ? null
+                : "its output differs from podman's";
+    }
+
+    /** Returns not a number if the times do not count. */
+    private double median(String job, String engine) {
+        List<Double> times = seconds.get(new Cell(job, engine));
+        return times == null || failure(job, engine) != null ? Double.NaN : Ratio.median(times);
+    }
+
+    /** Returns Queztl's failures. */
+    List<String> problems() {
+        return failures(QUEZTL);
+    }
+
+    private List<String> failures(String engine) {
+        List<String> lines = new ArrayList<>();
+        for (Job job : jobs) {
+            if (failure(job.name(), engine) instanceof String reason) {
+                lines.add("%s under %s: %s".formatted(job.name(), engine, reason));
+            }
+        }
+        return lines;
+    }
+
+    /** Returns the table of medians, the means, and the peers' failures. */
+    String text() {
+        List<String> peers = engines.stream().filter(name -> !name.equals(QUEZTL)).toList();
+        StringBuilder text = new StringBuilder("%-16s%10s".formatted("job, seconds", QUEZTL));
+        peers.forEach(peer -> text.append("%10s%10s".formatted(peer, "ratio")));
+        text.append("%14s\n".formatted("/ root disk"));
+        for (Job job : jobs) {
+            double own = median(job.name(), QUEZTL);
+            StringBuilder line = new StringBuilder("%-16s".formatted(job.name()));
+            line.append(number(own, 10));
+            for (String peer : peers) {
+                double other = median(job.name(), peer);
+                line.append(number(other, 10)).append(number(own / other, 10));
+            }
+            line.append(number(own / median(onRootDisk(job), QUEZTL), 14));
+            text.append(line.toString().stripTrailing()).append('\n');
+        }
+        for (String peer : peers) {
+            text.append(Ratio.summary("/ " + peer, ratios(peer)));
+            failures(peer).forEach(line -> text.append(line).append('\n'));
+        }
+        return text.toString();
+    }
+
+    private static String onRootDisk(Job job) {
+        return job.name().endsWith("-volume")
+                ? job.name().replace("-volume", "")
+                : job.name() + Job.ON_ROOT;
+    }
+
+    private static String number(double value, int width) {
+        return Double.isNaN(value)
+                ? " ".repeat(width)
+                : String.format(Locale.ROOT, "%" + width + ".2f", value);
+    }
+
+    private Map<String, Double> ratios(String peer) {
+        Map<String, Double> ratios = new LinkedHashMap<>();
+        for (Job job : jobs) {
+            double ratio = median(job.name(), QUEZTL) / median(job.name(), peer);
+            if (job.isTypical() && !Double.isNaN(ratio)) {
+                ratios.put(job.name(), ratio);
+            }
+        }
+        return ratios;
+    }
+
+    /** Returns the seconds of every run that counts, by job and engine. */
+    Map<String, Object> figures() {
+        Map<String, Object> byJob = new LinkedHashMap<>();
+        for (Job job : jobs) {
+            Map<String, Object> byEngine = new LinkedHashMap<>();
+            for (String engine : engines) {
+                if (failure(job.name(), engine) == null
+                        && seconds.get(new Cell(job.name(), engine)) instanceof List<Double> all) {
+                    byEngine.put(engine, all);
+                }
+            }
+            byJob.put(job.name(), byEngine);
+        }
+        return Map.of("jobs", byJob);
+    }
+}
