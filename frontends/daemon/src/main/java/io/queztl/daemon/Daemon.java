@@ -138,7 +138,8 @@ public final class Daemon implements DaemonService {
         Listeners listeners = new Listeners(server, http, options);
         Tasks tasks = new Tasks();
         StartQueue starts = new StartQueue(options.starts(), options.waiting());
-        LocalNode node = new LocalNode(home, new Launcher(home), starts, Supervision.NONE);
+        LocalNode node =
+                new LocalNode(home, new Launcher(home).withStandby(), starts, Supervision.NONE);
         DaemonPart part = new DaemonPart();
         ClusterHost cluster =
                 new ClusterHost(

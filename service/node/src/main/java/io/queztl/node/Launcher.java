@@ -3,6 +3,7 @@ package io.queztl.node;
 import io.queztl.api.LaunchEvent;
 import io.queztl.api.LaunchRequest;
 import io.queztl.api.VmDefinition;
+import io.queztl.api.spec.Guest;
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
 import io.queztl.base.files.CacheFolder;
@@ -10,8 +11,11 @@ import io.queztl.base.files.Home;
 import io.queztl.base.files.LockFile;
 import io.queztl.base.files.RuntimeFolder;
 import io.queztl.base.process.AotCache;
+import io.queztl.base.process.QueztlProgram;
 import io.queztl.linux.DescriptorSocket;
 import io.queztl.node.process.RunnerConnection;
+import io.queztl.node.process.StandbyRunner;
+import io.queztl.store.pool.PoolKey;
 import io.queztl.store.snapshot.RestoredState;
 import io.queztl.store.vm.LogMarks;
 import io.queztl.store.vm.MigrationFiles;
@@ -28,9 +32,9 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Starts detached VMs: sends a {@link LaunchRequest} to a pool worker, else to a new runner
- * process, and follows its {@link LaunchEvent}s until the guest's command runs. It neither creates
- * nor removes stored VMs.
+ * Starts detached VMs: sends a {@link LaunchRequest} to a pool worker, else to a standby or new
+ * runner process, and follows its {@link LaunchEvent}s until the guest's command runs. It neither
+ * creates nor removes stored VMs.
  *
  * <p>Every start returns the VM's name, passes whole lines for standard error to {@code progress},
  * and throws a {@link CommandException} if the VM or its command does not start. In the second case
@@ -40,22 +44,37 @@ public final class Launcher {
     /** A guest that hangs or is paused before its command counts as started after this time. */
     private static final Duration COMMAND_TIMEOUT = Duration.ofMinutes(10);
 
+    /** With the value {@code off}, {@link #withStandby} has no effect. */
+    private static final String STANDBY = "QUEZTL_STANDBY";
+
     private final Home home;
     private final @Nullable Long parent;
+    private final @Nullable StandbyRunner standby;
 
     /** Starts runners with the folders and the environment of {@code home}. */
     public Launcher(Home home) {
-        this(home, null);
+        this(home, null, null);
     }
 
-    private Launcher(Home home, @Nullable Long parent) {
+    private Launcher(Home home, @Nullable Long parent, @Nullable StandbyRunner standby) {
         this.home = home;
         this.parent = parent;
+        this.standby = standby;
     }
 
     /** Returns a launcher whose VMs end when the process {@code pid} does. */
     public Launcher withParent(long pid) {
-        return new Launcher(home, pid);
+        return new Launcher(home, pid, standby);
+    }
+
+    /**
+     * Returns a launcher that has a runner ready for the next container, for some minutes after
+     * each one. That runner ends with this process.
+     */
+    public Launcher withStandby() {
+        return "off".equals(home.environment().get(STANDBY)) || QueztlProgram.isTraining()
+                ? this
+                : new Launcher(home, parent, new StandbyRunner(home, QueztlProgram.Standby.START));
     }
 
     /** Starts a stored VM under its own name. */
@@ -123,14 +142,27 @@ public final class Launcher {
                 throw runner.crashed(log, logStart);
             }
             AotCache.make(home);
+            if (standbyFor(vm) instanceof StandbyRunner next) {
+                next.prepareWhenIdle();
+            }
             return name;
         }
+    }
+
+    private @Nullable StandbyRunner standbyFor(VmDefinition vm) {
+        return vm.spec().guest() instanceof Guest.Image && PoolKey.isAnywhere(vm.spec())
+                ? standby
+                : null;
     }
 
     private RunnerConnection connect(LaunchRequest request, Path log, boolean pristine) {
         DescriptorSocket worker = new PoolClient(home).offer(request, pristine);
         if (worker != null) {
             return RunnerConnection.toWorker(worker);
+        }
+        if (standbyFor(request.vm()) instanceof StandbyRunner runner
+                && runner.take() instanceof Process process) {
+            return RunnerConnection.toProcess(home, process, request);
         }
         try {
             return RunnerConnection.toNewProcess(home, request, log);

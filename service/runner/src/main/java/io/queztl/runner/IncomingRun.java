@@ -41,7 +41,7 @@ final class IncomingRun {
                         new IncomingMigration(home, lock, request, reporter::tookOverLog)) {
             // First, so that the source connects and prepares during the warm-up.
             reporter.listening(migration.port());
-            TargetWarmUp.briefly(home, launch.vm().spec());
+            WarmUp.briefly(home, launch.vm().spec());
             try {
                 return run(home, lock, migration, io, reporter);
             } catch (IOException | RuntimeException e) {

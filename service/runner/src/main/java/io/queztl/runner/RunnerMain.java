@@ -15,6 +15,7 @@ import io.queztl.base.process.QueztlProgram;
 import io.queztl.images.disk.Images;
 import io.queztl.linux.DescriptorSocket;
 import io.queztl.runner.gpu.GpuLender;
+import io.queztl.runner.migration.IncomingMigration;
 import io.queztl.runner.migration.MigrationControl;
 import io.queztl.runner.migration.SourceVm;
 import io.queztl.runner.nodes.NodeProcess;
@@ -73,15 +74,18 @@ public final class RunnerMain {
             Privileges.ofCommand(home);
             Images.setEnvironment(home.environment());
             VmRunner.prepare();
-            boolean standby = System.getProperty(QueztlProgram.STANDBY) != null;
-            if (standby) {
-                TargetWarmUp.untilInput(home, System.in);
+            String standby = System.getProperty(QueztlProgram.STANDBY);
+            if (standby != null) {
+                if (!standby.equals(QueztlProgram.Standby.START.name())) {
+                    IncomingMigration.warmUp();
+                }
+                WarmUp.untilInput(home, System.in);
             }
             request = LaunchJson.readRequest(System.in.readNBytes(MAX_REQUEST_BYTES), home);
             if (request.log() == null) {
                 throw new CommandException(ErrorCode.INTERNAL, "the launch request has no 'log'.");
             }
-            if (standby) {
+            if (standby != null) {
                 DescriptorSocket.replace(2, request.log());
             }
         } catch (IOException | RuntimeException e) {

@@ -18,7 +18,7 @@ public final class QueztlProgram {
     /** The system property of a run that the JVM records for the AOT cache. */
     public static final String TRAINING = "queztl.training";
 
-    /** The system property of a runner that is started before its migration is known. */
+    /** The system property of a runner that is started before its VM is known. */
     public static final String STANDBY = "queztl.standby";
 
     /** The system property of a runner that runs the kernels of another node's guest. */
@@ -64,6 +64,12 @@ public final class QueztlProgram {
                     "-D" + STANDBY + "=",
                     DAEMON_MODULE);
 
+    /** What a standby runner warms up for; the values of {@link #STANDBY}. */
+    public enum Standby {
+        MIGRATION,
+        START
+    }
+
     private QueztlProgram() {}
 
     /** Whether the JVM records this process for the AOT cache. */
@@ -97,10 +103,10 @@ public final class QueztlProgram {
         return builder;
     }
 
-    /** Returns a runner that warms up for a migration until it receives a launch request. */
-    public static ProcessBuilder standbyRunner(Home home) {
+    /** Returns a runner that warms up until it receives a launch request. */
+    public static ProcessBuilder standbyRunner(Home home, Standby purpose) {
         ProcessBuilder builder = runner(home);
-        builder.command().add(1, "-D" + STANDBY + "=true");
+        builder.command().add(1, "-D" + STANDBY + "=" + purpose);
         return builder;
     }
 

@@ -11,7 +11,9 @@ import io.queztl.api.spec.VmSpec;
 import io.queztl.base.CommandException;
 import io.queztl.base.files.Home;
 import io.queztl.base.process.AotCache;
+import io.queztl.base.process.QueztlProgram;
 import io.queztl.node.process.RunnerConnection;
+import io.queztl.node.process.StandbyRunner;
 import io.queztl.store.pool.PoolKey;
 import io.queztl.store.vm.MigrationFiles;
 import io.queztl.store.vm.StoredDefinition;
@@ -34,14 +36,14 @@ final class TargetLauncher {
     /** The checks that have passed. A host's CPU and memory do not change, and each costs a JVM. */
     private final Set<TargetCheck> passed = ConcurrentHashMap.newKeySet();
 
-    private final StandbyTarget standby;
+    private final StandbyRunner standby;
 
     TargetLauncher(Home home) {
         this.home = home;
-        standby = new StandbyTarget(home);
+        standby = new StandbyRunner(home, QueztlProgram.Standby.MIGRATION);
     }
 
-    StandbyTarget standby() {
+    StandbyRunner standby() {
         return standby;
     }
 

@@ -173,7 +173,7 @@ public final class PoolKey {
     }
 
     /** Whether the VM is independent of the working directory. */
-    private static boolean isAnywhere(VmSpec spec) {
+    public static boolean isAnywhere(VmSpec spec) {
         boolean guest =
                 switch (spec.guest()) {
                     case Guest.Saved _, Guest.Image _ -> true;

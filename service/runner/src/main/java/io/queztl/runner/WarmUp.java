@@ -10,7 +10,6 @@ import io.queztl.base.process.HostIo;
 import io.queztl.guests.stock.StockGuest;
 import io.queztl.runner.cpu.AcceleratorPolicy;
 import io.queztl.runner.cpu.HostKvm;
-import io.queztl.runner.migration.IncomingMigration;
 import io.queztl.store.pool.PoolKey;
 import io.queztl.vmm.config.VmException;
 import java.io.IOException;
@@ -18,10 +17,10 @@ import java.io.InputStream;
 import java.time.Duration;
 
 /**
- * Runs the code of TLS, devices and the software CPU before a migrating guest arrives, so that the
- * JVM has loaded and compiled it. For the runner's main thread.
+ * Runs the code of devices and the software CPU before a guest starts or arrives, so that the JVM
+ * has loaded and compiled it. For the runner's main thread.
  */
-final class TargetWarmUp {
+final class WarmUp {
     /** Each run of the stock guest shortens the first pauses of the real one, less and less. */
     private static final int REHEARSALS = 3;
 
@@ -29,11 +28,10 @@ final class TargetWarmUp {
 
     private static int rehearsed;
 
-    private TargetWarmUp() {}
+    private WarmUp() {}
 
     /** Warms up a standby runner, until that is done or its launch request has arrived. */
     static void untilInput(Home home, InputStream request) throws IOException {
-        IncomingMigration.warmUp();
         while (request.available() == 0 && rehearse(home, AcceleratorChoice.AUTO)) {
             rehearsed++;
         }
@@ -71,7 +69,7 @@ final class TargetWarmUp {
                     .run(ending -> ExitStatus.OK);
             return true;
         } catch (IOException | CommandException | VmException e) {
-            DebugLog.ended(TargetWarmUp.class, "the warm-up for a migration", e);
+            DebugLog.ended(WarmUp.class, "the warm-up of a runner", e);
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
         }

@@ -1,0 +1,130 @@
+package io.queztl.node.process;
+
+import io.queztl.base.DebugLog;
+import io.queztl.base.files.FileIdentity;
+import io.queztl.base.files.Home;
+import io.queztl.base.process.QueztlProgram;
+import java.io.File;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * A runner that is started before its VM is known. It saves a start or a migration the start of a
+ * JVM and its warm-up. It exits when its input is closed, so it never outlives this process.
+ * Thread-safe.
+ */
+public final class StandbyRunner implements AutoCloseable {
+    /** An unused runner takes about 150 MB. */
+    private static final Duration LIFE = Duration.ofMinutes(10);
+
+    private static final Duration BUSY_LIMIT = Duration.ofSeconds(15);
+
+    private final Home home;
+    private final QueztlProgram.Standby purpose;
+
+    // guarded by this
+    private @Nullable Process process;
+    private String program = "";
+    private long expires;
+    private boolean awaitingIdleCpu;
+    private boolean closed;
+
+    /** Starts no process yet. */
+    public StandbyRunner(Home home, QueztlProgram.Standby purpose) {
+        this.home = home;
+        this.purpose = purpose;
+    }
+
+    /** Starts a runner unless one is waiting, and keeps it for some minutes. */
+    public synchronized void prepare() {
+        expires = System.nanoTime() + LIFE.toNanos();
+        if (closed || process != null && process.isAlive()) {
+            return;
+        }
+        try {
+            program = FileIdentity.ofProgram();
+            Process started =
+                    QueztlProgram.standbyRunner(home, purpose)
+                            .directory(new File("/"))
+                            .redirectError(ProcessBuilder.Redirect.DISCARD)
+                            .start();
+            process = started;
+            Thread.startVirtualThread(() -> expire(started));
+        } catch (IOException e) {
+            // The next VM gets a runner of its own, whose start reports why that fails.
+            DebugLog.ended(StandbyRunner.class, "the start of a standby runner", e);
+        }
+    }
+
+    /** Returns at once, and calls {@link #prepare} when a CPU is idle, or after some seconds. */
+    public synchronized void prepareWhenIdle() {
+        if (!awaitingIdleCpu) {
+            awaitingIdleCpu = true;
+            Thread.startVirtualThread(this::awaitIdleCpu);
+        }
+    }
+
+    private void awaitIdleCpu() {
+        try {
+            IdleCpu.await(BUSY_LIMIT);
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+        }
+        synchronized (this) {
+            awaitingIdleCpu = false;
+            prepare();
+        }
+    }
+
+    /** Returns the waiting runner, which then belongs to the caller; null if there is none. */
+    public synchronized @Nullable Process take() {
+        if (process != null && !isCurrent()) {
+            end();
+        }
+        Process taken = release();
+        return taken != null && taken.isAlive() ? taken : null;
+    }
+
+    /** An upgrade replaces the jars from which the runner has yet to load classes. */
+    private boolean isCurrent() {
+        try {
+            return FileIdentity.ofProgram().equals(program);
+        } catch (IOException e) {
+            return false;
+        }
+    }
+
+    private @Nullable Process release() {
+        Process released = process;
+        process = null;
+        notifyAll();
+        return released;
+    }
+
+    private synchronized void expire(Process started) {
+        try {
+            while (process == started && expires - System.nanoTime() > 0) {
+                TimeUnit.NANOSECONDS.timedWait(this, expires - System.nanoTime());
+            }
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+        }
+        if (process == started) {
+            end();
+        }
+    }
+
+    private void end() {
+        if (release() instanceof Process unused) {
+            unused.destroyForcibly();
+        }
+    }
+
+    @Override
+    public synchronized void close() {
+        closed = true;
+        end();
+    }
+}
