@@ -304,8 +304,8 @@ public final class Vm implements AutoCloseable {
 
     /** Connects the VM to a named network, with aliases or a fixed address. */
     public void connect(Network network) {
-        Failures.run(
-                () -> host.nodeOf(vm().id()).networks().connect(vm().id(), network.membership()));
+        Failures.run(() ->
+                host.nodeOf(vm().id()).networks().connect(vm().id(), network.membership(), null));
     }
 
     /** Disconnects the VM from a named network. */

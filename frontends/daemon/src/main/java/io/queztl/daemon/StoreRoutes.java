@@ -96,7 +96,8 @@ final class StoreRoutes {
                         body.textOrNull("gateway"),
                         body.flag("internal"),
                         VmDefinitionJson.readLabels(body.get("labels")),
-                        body.textOrNull("bridge"));
+                        body.textOrNull("bridge"),
+                        null);
         body.finish();
         NetworkInfo network = node.networks().create(request);
         exchange.header("Location", "/v1/networks/" + network.name());
@@ -123,7 +124,7 @@ final class StoreRoutes {
         MemberErrors.parse("aliases", () -> new Membership(network, aliases, null));
         Membership membership =
                 MemberErrors.parse("address", () -> new Membership(network, aliases, address));
-        String assigned = node.networks().connect(vm, membership);
+        String assigned = node.networks().connect(vm, membership, null);
         exchange.json(200, assigned == null ? Map.of() : Map.of("address", assigned));
     }
 

@@ -6,14 +6,18 @@ import io.queztl.api.control.Operations;
 import io.queztl.api.resource.NetworkInfo;
 import io.queztl.api.resource.NetworkRequest;
 import io.queztl.api.resource.NetworkService;
+import io.queztl.api.spec.Guest;
 import io.queztl.api.spec.VmSpec;
 import io.queztl.api.spec.VmSpecJson;
 import io.queztl.base.CommandException;
 import io.queztl.base.files.Home;
+import io.queztl.devices.net.IpAddress;
+import io.queztl.devices.net.MacAddress;
 import io.queztl.devices.net.Subnet;
 import io.queztl.store.network.NetworkStore;
 import io.queztl.store.vm.StoredVm;
 import io.queztl.store.vm.VmLock;
+import io.queztl.vmm.config.EndpointSettings;
 import io.queztl.vmm.config.Membership;
 import java.util.HashSet;
 import java.util.List;
@@ -62,7 +66,11 @@ final class LocalNetworks implements NetworkService {
     @Override
     public List<Member> members(NetworkInfo network) {
         return networks.members(network).stream()
-                .map(member -> new Member(Subnet.text(member.address()), member.names()))
+                .map(member ->
+                        new Member(
+                                Subnet.text(member.address()),
+                                member.names(),
+                                member.ipv6() instanceof IpAddress ipv6 ? ipv6.text() : null))
                 .toList();
     }
 
@@ -101,14 +109,15 @@ final class LocalNetworks implements NetworkService {
     }
 
     @Override
-    public @Nullable String connect(String vm, Membership request) {
+    public @Nullable String connect(String vm, Membership request, @Nullable String mac) {
         Membership membership =
                 new Membership(
                         get(request.network()).name(),
                         request.aliases(),
                         request.address(),
-                        request.links());
-        if (changeIfStopped(vm, spec -> spec.withNetwork(membership))) {
+                        request.links(),
+                        request.settings());
+        if (changeIfStopped(vm, spec -> connected(spec, membership, mac))) {
             return null;
         }
         try (ControlClient client = vms.connect(vm)) {
@@ -118,9 +127,24 @@ final class LocalNetworks implements NetworkService {
                                     membership.network(),
                                     membership.aliases(),
                                     membership.address(),
-                                    membership.links()))
+                                    membership.links(),
+                                    membership.settings()))
                     .address();
         }
+    }
+
+    /**
+     * A MAC address and sysctls belong to an interface, so a container that boots gets one for
+     * them.
+     */
+    private static VmSpec connected(VmSpec spec, Membership added, @Nullable String mac) {
+        boolean own =
+                mac != null
+                        || added.settings() instanceof EndpointSettings settings
+                                && !settings.sysctls().isEmpty();
+        return own && spec.guest() instanceof Guest.Image
+                ? spec.withInterface(added, mac == null ? null : MacAddress.parse(mac))
+                : spec.withNetwork(added);
     }
 
     @Override

@@ -6,12 +6,14 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import io.queztl.api.resource.NetworkRequest;
 import io.queztl.api.resource.NetworkService;
 import io.queztl.api.spec.Restart;
+import io.queztl.api.spec.VmSpec;
 import io.queztl.api.spec.VmSpecJson;
 import io.queztl.base.files.Home;
 import io.queztl.store.vm.StoredVm;
 import io.queztl.store.vm.VmMetadata;
 import io.queztl.store.vm.VmStore;
 import io.queztl.vmm.config.AgentConfig;
+import io.queztl.vmm.config.EndpointSettings;
 import io.queztl.vmm.config.Membership;
 import io.queztl.vmm.config.NetConfig;
 import java.io.IOException;
@@ -31,6 +33,32 @@ class LocalNetworksTest {
     }
 
     @Test
+    void macAddressOrSysctl_givesAStoppedContainerAnInterface() throws IOException {
+        Home own =
+                new Home(
+                        Map.of(
+                                "XDG_DATA_HOME",
+                                home.toString(),
+                                "XDG_RUNTIME_DIR",
+                                home.toString()));
+        String spec = "{\"version\":1,\"guest\":{\"kind\":\"image\",\"image\":\"alpine\"}}";
+        StoredVm vm = VmStore.of(own).create(VmMetadata.now(Restart.NO), spec);
+        NetworkService networks = new LocalNode(own).networks();
+        List.of("a", "b", "c").forEach(name -> networks.create(NetworkRequest.named(name)));
+        EndpointSettings settings =
+                new EndpointSettings(null, List.of(), List.of("net.ipv4.conf.IFNAME.forwarding=1"));
+        Membership tuned = new Membership("c", List.of(), null, Map.of(), settings);
+        networks.connect(vm.id(), in("a"), null);
+        networks.connect(vm.id(), in("b"), "02:00:00:00:00:07");
+        networks.connect(vm.id(), tuned, null);
+        VmSpec stored = VmSpecJson.read(vm.description(), own);
+        assertThat(stored.devices(NetConfig.class))
+                .map(card -> String.valueOf(card.mac()))
+                .containsExactly("null", "02:00:00:00:00:07", "null");
+        assertThat(stored.networks()).containsExactly(in("a"), in("b"), tuned);
+    }
+
+    @Test
     void stoppedVm_isInItsNetworksAtTheNextStart() throws IOException {
         Map<String, String> environment =
                 Map.of("XDG_DATA_HOME", home.toString(), "XDG_RUNTIME_DIR", home.toString());
@@ -39,9 +67,9 @@ class LocalNetworksTest {
         for (String name : List.of("a", "b", "c")) {
             networks.create(NetworkRequest.named(name));
         }
-        assertThat(networks.connect(vm.id(), in("a"))).isNull();
-        assertThat(networks.connect(vm.id(), in("b"))).isNull();
-        assertThatThrownBy(() -> networks.connect(vm.id(), in("b")))
+        assertThat(networks.connect(vm.id(), in("a"), null)).isNull();
+        assertThat(networks.connect(vm.id(), in("b"), null)).isNull();
+        assertThatThrownBy(() -> networks.connect(vm.id(), in("b"), null))
                 .hasMessageContainingAll("'b'", "already");
         assertThat(VmSpecJson.read(vm.description(), new Home(environment)).devices())
                 .containsExactly(

@@ -15,6 +15,7 @@ import io.queztl.base.process.ShutdownHook;
 import io.queztl.machine.memory.RamFile;
 import io.queztl.runner.agent.GuestAgent;
 import io.queztl.runner.anchor.AnchorProcess;
+import io.queztl.runner.console.GuestEndpoints;
 import io.queztl.runner.console.GuestStreams;
 import io.queztl.runner.console.InitChannel;
 import io.queztl.runner.console.StatusPort;
@@ -235,11 +236,13 @@ final class GuestRun {
             built.status().onOutOfMemory(lock::outOfMemory);
         }
         streams.start(spec.guest().commanded(), built.status());
+        GuestEndpoints endpoints = new GuestEndpoints(vm, built.status());
+        endpoints.serve(spec, incoming == null && spec.guest() instanceof Guest.Saved);
         if (socket.name() instanceof String name) {
             if (screen != null) {
                 screen.start(name, incoming != null);
             }
-            socket.serve(controlService(probes));
+            socket.serve(controlService(probes, endpoints));
         }
     }
 
@@ -291,9 +294,10 @@ final class GuestRun {
         }
     }
 
-    private ControlServer.Handler controlService(@Nullable HealthProbes probes) {
+    private ControlServer.Handler controlService(
+            @Nullable HealthProbes probes, GuestEndpoints endpoints) {
         boolean restored = built.phase() == BuiltVm.Phase.TO_RESTORE;
-        InitChannel init = new InitChannel(vm, built.status(), restored, handedOff);
+        InitChannel init = new InitChannel(vm, built.status(), restored, endpoints, handedOff);
         if (stdio.io().terminal() != null && vm.peripherals().console() == null) {
             init.followWindow(stdio.io());
         }

@@ -95,7 +95,7 @@ public final class NetworkCommands extends CommandGroup {
         @Override
         public Integer call() {
             NetworkRequest request =
-                    new NetworkRequest(name, subnet, gateway, internal, labels, bridge);
+                    new NetworkRequest(name, subnet, gateway, internal, labels, bridge, null);
             io.lines().println(node.networks().create(request).name());
             return ExitStatus.OK;
         }
@@ -223,7 +223,7 @@ public final class NetworkCommands extends CommandGroup {
         public Integer call() {
             Membership membership =
                     new Membership(node.networks().get(network).name(), aliases, address);
-            String assigned = node.networks().connect(vm, membership);
+            String assigned = node.networks().connect(vm, membership, null);
             if (assigned != null) {
                 io.lines().println(assigned);
             }

@@ -141,16 +141,32 @@ final class ContainerNetwork {
                 joined.put(networks.get(key).name(), endpoints.object(key));
             }
         }
-        if (ofDefault.isSet("Aliases") || ofDefault.object("IPAMConfig").isSet("IPv4Address")) {
+        if (ofDefault.isSet("Aliases")
+                || ofDefault.object("IPAMConfig").isSet("IPv4Address")
+                || ofDefault.object("IPAMConfig").isSet("IPv6Address")) {
             warnings.accept(
-                    "--ip and --network-alias (EndpointsConfig) are not applied on the default"
+                    "--ip, --ip6 and --network-alias (EndpointsConfig) are not applied on the default"
                             + " network; name a network with --network.");
         }
         if (joined.isEmpty()) {
             List<String> links = new ArrayList<>(host.textOrTexts("Links"));
             links.addAll(ofDefault.textOrTexts("Links"));
             NetConfig card = DEFAULT_CARD;
-            if (joinsDefault || !links.isEmpty()) {
+            JsonObject applied =
+                    JsonObject.of(
+                            Map.of(
+                                    "IPAMConfig",
+                                    Map.of(
+                                            "LinkLocalIPs",
+                                            ofDefault
+                                                    .object("IPAMConfig")
+                                                    .textOrTexts("LinkLocalIPs")),
+                                    "DriverOpts",
+                                    ofDefault.strings("DriverOpts")));
+            if (joinsDefault
+                    || !links.isEmpty()
+                    || ofDefault.isSet("DriverOpts")
+                    || ofDefault.object("IPAMConfig").isSet("LinkLocalIPs")) {
                 List<String> named = new ArrayList<>(links);
                 for (String link : links) {
                     LegacyLink legacy = LegacyLink.of(link, others);
@@ -161,7 +177,7 @@ final class ContainerNetwork {
                         card.in(
                                 List.of(
                                         memberships.of(
-                                                NetworkInfo.DEFAULT, JsonObject.of(null), named)));
+                                                NetworkInfo.DEFAULT, applied, named, warnings)));
             }
             devices.add(addressed(card, ofDefault, true));
         }
@@ -174,7 +190,8 @@ final class ContainerNetwork {
                                             memberships.of(
                                                     network,
                                                     each.getValue(),
-                                                    host.textOrTexts("Links"))));
+                                                    host.textOrTexts("Links"),
+                                                    warnings)));
             devices.add(addressed(card, each.getValue(), devices.isEmpty()));
         }
         spec.devices(devices).publish(ports);
@@ -188,12 +205,6 @@ final class ContainerNetwork {
             throws DockerException {
         String text =
                 (first && !endpoint.isSet("MacAddress") ? config : endpoint).text("MacAddress");
-        try {
-            return text.isEmpty() ? card : card.of(MacAddress.parse(text));
-        } catch (IllegalArgumentException e) {
-            throw new DockerException(
-                    DockerException.BAD_REQUEST,
-                    "--mac-address (MacAddress): %s.".formatted(e.getMessage()));
-        }
+        return Memberships.mac(text) instanceof MacAddress mac ? card.of(mac) : card;
     }
 }

@@ -364,7 +364,8 @@ public final class Containers implements ImageUse {
                     || container.networks().stream()
                             .noneMatch(each ->
                                     each.network().equals(Membership.DEFAULT)
-                                            && each.links().isEmpty())) {
+                                            && each.links().isEmpty()
+                                            && each.settings() == null)) {
                 throw e;
             }
             networks.service().disconnect(container.id(), Membership.DEFAULT);

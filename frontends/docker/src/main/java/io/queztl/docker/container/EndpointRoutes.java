@@ -3,6 +3,7 @@ package io.queztl.docker.container;
 import io.queztl.api.resource.NetworkInfo;
 import io.queztl.api.resource.NetworkService;
 import io.queztl.base.json.JsonObject;
+import io.queztl.devices.net.MacAddress;
 import io.queztl.docker.cluster.Engines;
 import io.queztl.docker.http.DockerException;
 import io.queztl.docker.http.HttpExchange;
@@ -39,9 +40,11 @@ public final class EndpointRoutes {
 
     private Map<String, Object> describe(NetworkInfo network) throws IOException {
         Map<String, Object> endpoints = new LinkedHashMap<>();
+        List<NetworkService.Member> members = networks.service().members(network);
         for (Container each : containers.list()) {
-            String address = each.vm().running() ? networks.address(network, each.vm()) : "";
-            if (!address.isEmpty()) {
+            if (each.vm().running()
+                    && Networks.member(members, each.vm())
+                            instanceof NetworkService.Member member) {
                 endpoints.put(
                         each.id(),
                         Map.of(
@@ -52,9 +55,13 @@ public final class EndpointRoutes {
                                 "MacAddress",
                                 each.macAddress(network.name()),
                                 "IPv4Address",
-                                address + "/" + Networks.prefixLength(network),
+                                member.address() + "/" + Networks.prefixLength(network),
                                 "IPv6Address",
-                                ""));
+                                member.ipv6() == null
+                                        ? ""
+                                        : member.ipv6()
+                                                + "/"
+                                                + Networks.ipv6PrefixLength(network)));
             }
         }
         return endpoints;
@@ -69,13 +76,21 @@ public final class EndpointRoutes {
         NetworkInfo network = networks.get(exchange.name("id"));
         JsonObject body = new JsonObject(exchange.json());
         Engines.Located container = engines.get(body.text("Container"));
+        JsonObject endpoint = body.object("EndpointConfig");
+        MacAddress mac = Memberships.mac(endpoint.text("MacAddress"));
+        if (mac != null && container.state().running()) {
+            exchange.warn(
+                    "EndpointConfig.MacAddress is not applied: a running container cannot get another interface; stop it before you connect it.");
+            mac = null;
+        }
         service(container)
                 .connect(
                         container.state().id(),
                         new Memberships(containers.node().store())
-                                .of(network, body.object("EndpointConfig"), List.of()));
+                                .of(network, endpoint, List.of(), exchange::warn),
+                        mac == null ? null : mac.toString());
         if (containers.find(container.state().id()) instanceof Container here) {
-            here.saveEndpoint(network.name(), body.object("EndpointConfig"));
+            here.saveEndpoint(network.name(), endpoint);
         }
         networks.report(network, "connect", Map.of("container", container.state().id()));
         exchange.empty(200);

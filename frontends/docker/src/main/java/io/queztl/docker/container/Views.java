@@ -1,6 +1,7 @@
 package io.queztl.docker.container;
 
 import io.queztl.api.VmInfo;
+import io.queztl.api.resource.Ipv6Settings;
 import io.queztl.api.resource.NetworkInfo;
 import io.queztl.api.resource.NetworkService;
 import io.queztl.base.json.JsonObject;
@@ -190,19 +191,23 @@ public final class Views {
         }
         for (Membership each : container.networks()) {
             NetworkInfo network = networks.usable(each.network());
-            String address =
+            NetworkService.Member member =
                     network != null && container.vm().running()
-                            ? Networks.address(connected(network), container.vm())
-                            : "";
+                            ? Networks.member(connected(network), container.vm())
+                            : null;
+            String address = member == null ? "" : member.address();
             Map<String, @Nullable Object> endpoint =
                     endpoint(networks.id(each.network()), address, network);
+            if (member != null
+                    && member.ipv6() != null
+                    && network != null
+                    && network.ipv6() instanceof Ipv6Settings ipv6) {
+                endpoint.put("GlobalIPv6Address", member.ipv6());
+                endpoint.put("GlobalIPv6PrefixLen", Networks.ipv6PrefixLength(network));
+                endpoint.put("IPv6Gateway", ipv6.gateway());
+            }
             JsonObject requested = container.endpoint(each.network(), networks.id(each.network()));
-            String mac = container.macAddress(each.network());
-            endpoint.put(
-                    "MacAddress",
-                    requested.isSet("MacAddress") && mac.isEmpty()
-                            ? requested.text("MacAddress")
-                            : mac);
+            endpoint.put("MacAddress", container.macAddress(each.network()));
             endpoint.put("DriverOpts", requested.get("DriverOpts"));
             if (!each.network().equals(Membership.DEFAULT)) {
                 List<String> names = new ArrayList<>(List.of(container.vm().title()));

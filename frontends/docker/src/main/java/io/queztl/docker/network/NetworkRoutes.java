@@ -1,5 +1,6 @@
 package io.queztl.docker.network;
 
+import io.queztl.api.resource.Ipv6Settings;
 import io.queztl.api.resource.NetworkInfo;
 import io.queztl.api.resource.NetworkRequest;
 import io.queztl.base.json.JsonObject;
@@ -101,14 +102,18 @@ public final class NetworkRoutes {
                         network.name(), network.id(), network.created().toString(), BRIDGE, labels);
         members.put("Attachable", attachable);
         members.put("Internal", network.internal());
-        members.put(
-                "IPAM",
-                ipam(
-                        List.of(
-                                addresses(
-                                        network.subnet(),
-                                        network.gateway(),
-                                        AddressPool.of(network.labels())))));
+        List<Map<String, @Nullable Object>> config = new ArrayList<>();
+        config.add(
+                addresses(network.subnet(), network.gateway(), AddressPool.of(network.labels())));
+        if (network.ipv6() instanceof Ipv6Settings ipv6) {
+            members.put("EnableIPv6", true);
+            config.add(
+                    addresses(
+                            ipv6.subnet(),
+                            ipv6.gateway(),
+                            new AddressPool(ipv6.range(), Map.of())));
+        }
+        members.put("IPAM", ipam(config));
         return members;
     }
 
@@ -122,7 +127,7 @@ public final class NetworkRoutes {
 
     /** Compose takes an empty range, unlike a null, for a network that has changed. */
     private static Map<String, @Nullable Object> addresses(
-            String subnet, String gateway, AddressPool pool) {
+            @Nullable String subnet, @Nullable String gateway, AddressPool pool) {
         Map<String, @Nullable Object> members = new LinkedHashMap<>();
         members.put("Subnet", subnet);
         members.put("IPRange", pool.range());
@@ -208,16 +213,14 @@ public final class NetworkRoutes {
                     "network with name %s already exists".formatted(name));
         }
         List<JsonObject> addresses = new ArrayList<>();
+        List<JsonObject> ipv6 = new ArrayList<>();
         for (JsonObject each : body.object("IPAM").objects("Config")) {
-            // The warning about --ipv6 covers its subnet.
-            if (!body.flag("EnableIPv6") || !each.text("Subnet").contains(":")) {
-                addresses.add(each);
-            }
+            (each.text("Subnet").contains(":") ? ipv6 : addresses).add(each);
         }
         JsonObject first = addresses.isEmpty() ? new JsonObject(Map.of()) : addresses.getFirst();
-        if (addresses.size() > 1) {
+        if (addresses.size() > 1 || ipv6.size() > 1) {
             exchange.warn(
-                    "--subnet (IPAM.Config) is applied only once: a network has one subnet; create a network for each.");
+                    "--subnet (IPAM.Config) is applied only once: a network has one subnet of each family; create a network for each.");
         }
         AddressPool pool =
                 new AddressPool(orNull(first.text("IPRange")), first.strings("AuxiliaryAddresses"));
@@ -233,7 +236,9 @@ public final class NetworkRoutes {
                                         orNull(first.text("Subnet")),
                                         orNull(first.text("Gateway")),
                                         body.flag("Internal"),
-                                        labels));
+                                        labels,
+                                        null,
+                                        ipv6(exchange, body, ipv6)));
         networks.report(created, "create", Map.of());
         if (created.spansCluster() && !pool.isWhole()) {
             exchange.warn(
@@ -241,6 +246,24 @@ public final class NetworkRoutes {
         }
         exchange.json(
                 201, Map.of("Id", created.id(), "Warning", String.join("\n", exchange.warnings())));
+    }
+
+    /** An IPv6 subnet enables IPv6, too. */
+    private static @Nullable Ipv6Settings ipv6(
+            HttpExchange exchange, JsonObject body, List<JsonObject> subnets) {
+        if (subnets.isEmpty()) {
+            return body.flag("EnableIPv6") ? new Ipv6Settings(null, null, null) : null;
+        }
+        JsonObject first = subnets.getFirst();
+        if (first.isSet("AuxiliaryAddresses")) {
+            exchange.warn(
+                    "--aux-address (IPAM.Config) is not applied to an IPv6 subnet; keep addresses free with --ip-range.");
+        }
+        // Some versions of Docker show a gateway with its prefix, and clients send that back.
+        return new Ipv6Settings(
+                first.text("Subnet"),
+                orNull(first.text("Gateway").replaceFirst("/[0-9]+$", "")),
+                orNull(first.text("IPRange")));
     }
 
     private static @Nullable String orNull(String text) {

@@ -1,5 +1,6 @@
 package io.queztl.docker.network;
 
+import io.queztl.api.resource.Ipv6Settings;
 import io.queztl.api.resource.NetworkInfo;
 import io.queztl.api.resource.NetworkService;
 import io.queztl.base.CommandException;
@@ -72,19 +73,22 @@ public final class Networks {
 
     /** The address of a container in a network; empty if it is not connected now. */
     public String address(NetworkInfo network, StoredVm vm) {
-        return address(service.members(network), vm);
+        return member(service.members(network), vm) instanceof NetworkService.Member member
+                ? member.address()
+                : "";
     }
 
-    /** The address of a container among the members of a network; empty if it is not one. */
-    public static String address(List<NetworkService.Member> members, StoredVm vm) {
+    /** A container among the members of a network; null if it is not one. */
+    public static NetworkService.@Nullable Member member(
+            List<NetworkService.Member> members, StoredVm vm) {
         String name = vm.id().substring(0, 12);
         String title = vm.title().toLowerCase(Locale.ROOT);
         for (NetworkService.Member member : members) {
             if (member.names().contains(name) || member.names().contains(title)) {
-                return member.address();
+                return member;
             }
         }
-        return "";
+        return null;
     }
 
     /** Deletes the unused networks that have all of these labels. */
@@ -113,6 +117,11 @@ public final class Networks {
         } catch (CommandException e) {
             return false;
         }
+    }
+
+    /** The length of a network's IPv6 prefix, in bits; 0 without one. */
+    public static int ipv6PrefixLength(NetworkInfo network) {
+        return network.ipv6() instanceof Ipv6Settings ipv6 ? ipv6.parse().block().bits() : 0;
     }
 
     /** The length of a network's prefix, in bits. */

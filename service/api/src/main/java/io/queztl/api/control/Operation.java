@@ -4,6 +4,7 @@ import io.queztl.api.migration.MigrationStatus;
 import io.queztl.api.migration.RunnerDescription;
 import io.queztl.api.migration.SendRequest;
 import io.queztl.machine.node.NodeActivity;
+import io.queztl.vmm.config.EndpointSettings;
 import java.util.List;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
@@ -308,12 +309,14 @@ public sealed interface Operation<R extends Record> {
      * @param aliases further names by which the other members find it
      * @param address the requested address; null for any
      * @param links names that only this VM resolves, each mapped to a name in the network
+     * @param settings of a container's interface; null for none
      */
     record NetworkConnect(
             String network,
             List<String> aliases,
             @Nullable String address,
-            Map<String, String> links)
+            Map<String, String> links,
+            @Nullable EndpointSettings settings)
             implements Operation<NetworkPlace> {
         @Override
         public Class<NetworkPlace> result() {

@@ -19,6 +19,7 @@ import org.jspecify.annotations.Nullable;
  * @param labels set by its creator
  * @param scope {@link #CLUSTER} if it spans a cluster; null if it is local to one node
  * @param bridge for guests on TAP, the kernel's bridge on each node, joined by VXLAN; else null
+ * @param ipv6 null if it has IPv4 only
  */
 public record NetworkInfo(
         String id,
@@ -29,7 +30,8 @@ public record NetworkInfo(
         boolean internal,
         Map<String, String> labels,
         @Nullable String scope,
-        @Nullable String bridge) {
+        @Nullable String bridge,
+        @Nullable Ipv6Settings ipv6) {
     /** The scope of a network that spans a cluster. */
     public static final String CLUSTER = "cluster";
 
@@ -52,6 +54,20 @@ public record NetworkInfo(
         labels = Map.copyOf(labels);
     }
 
+    /** Creates a network with IPv4 only. */
+    public NetworkInfo(
+            String id,
+            String name,
+            Instant created,
+            String subnet,
+            String gateway,
+            boolean internal,
+            Map<String, String> labels,
+            @Nullable String scope,
+            @Nullable String bridge) {
+        this(id, name, created, subnet, gateway, internal, labels, scope, bridge, null);
+    }
+
     /** Creates a network that is local to one node. */
     public NetworkInfo(
             String id,
@@ -62,6 +78,21 @@ public record NetworkInfo(
             boolean internal,
             Map<String, String> labels) {
         this(id, name, created, subnet, gateway, internal, labels, null, null);
+    }
+
+    /** Returns this network as the cluster's, or as a local one. */
+    public NetworkInfo spanningCluster(boolean spans) {
+        return new NetworkInfo(
+                id,
+                name,
+                created,
+                subnet,
+                gateway,
+                internal,
+                labels,
+                spans ? CLUSTER : null,
+                bridge,
+                ipv6);
     }
 
     /** Whether it spans a cluster. */
@@ -90,6 +121,9 @@ public record NetworkInfo(
         }
         if (bridge != null) {
             members.put("bridge", bridge);
+        }
+        if (ipv6 != null) {
+            members.put("ipv6", RecordJson.PLAIN.write(ipv6));
         }
         return members;
     }

@@ -17,11 +17,17 @@ public interface NetworkService {
      *
      * @param address its IPv4 address there
      * @param names its host names there
+     * @param ipv6 its IPv6 address there, or null
      */
-    record Member(String address, List<String> names) {
+    record Member(String address, List<String> names, @Nullable String ipv6) {
         /** Copies the names. */
         public Member {
             names = List.copyOf(names);
+        }
+
+        /** Creates one with IPv4 only. */
+        public Member(String address, List<String> names) {
+            this(address, names, null);
         }
     }
 
@@ -73,9 +79,10 @@ public interface NetworkService {
      * Connects a running or stopped VM to a network. The connection also applies to later starts.
      *
      * @param vm its name or id
+     * @param mac for a new interface of a stopped container; null to use the first interface
      * @return its address in the network; null if it is not running
      */
-    @Nullable String connect(String vm, Membership membership);
+    @Nullable String connect(String vm, Membership membership, @Nullable String mac);
 
     /**
      * Disconnects a running or stopped VM from a network, which may have been deleted.

@@ -4,6 +4,7 @@ import static io.queztl.base.CommandException.usage;
 
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
+import io.queztl.devices.net.MacAddress;
 import io.queztl.vmm.config.BalloonConfig;
 import io.queztl.vmm.config.DeviceConfig;
 import io.queztl.vmm.config.DiskConfig;
@@ -386,6 +387,29 @@ public record VmSpec(
             }
         }
         return toBuilder().network(added).build();
+    }
+
+    /**
+     * Like {@link #withNetwork}, through an interface that leads to no other network.
+     *
+     * @param mac its address; null for the usual one
+     */
+    public VmSpec withInterface(Membership added, @Nullable MacAddress mac) {
+        VmSpec _ = withNetwork(added);
+        List<DeviceConfig> all = new ArrayList<>(devices);
+        int at = 0;
+        while (at < all.size()
+                && !(all.get(at) instanceof NetConfig net
+                        && net.link() instanceof NetConfig.UserLink user
+                        && user.networks().isEmpty())) {
+            at++;
+        }
+        if (at == all.size()) {
+            all.add(NetConfig.named(added.network()));
+        }
+        NetConfig card = ((NetConfig) all.get(at)).in(List.of(added));
+        all.set(at, mac == null ? card : card.of(mac));
+        return toBuilder().devices(all).build();
     }
 
     /**

@@ -183,12 +183,12 @@ public final class NetworkPart implements ClusterPart {
         }
 
         @Override
-        public @Nullable String connect(String vm, Membership request)
+        public @Nullable String connect(String vm, Membership request, @Nullable String mac)
                 throws IOException, InterruptedException {
             NetworkInfo network = local.get(request.network());
             StoredVm stored = registered(vm, network);
             if (stored == null) {
-                return local.connect(vm, request);
+                return local.connect(vm, request, mac);
             }
             // This refuses a VM that is connected already, before its address could change.
             VmSpecJson.read(stored.description(), cluster.home())
@@ -197,7 +197,7 @@ public final class NetworkPart implements ClusterPart {
                     new NetworkChange.Address(network.name(), request.address());
             commit(new NetworkChange.ReserveNetworking(stored.id(), List.of(address), List.of()));
             try {
-                return local.connect(vm, request);
+                return local.connect(vm, request, mac);
             } catch (CommandException e) {
                 commit(new NetworkChange.ReleaseAddress(stored.id(), network.name()));
                 throw e;

@@ -135,16 +135,6 @@ public final class NetworkPromotion {
     }
 
     private static NetworkChange creation(NetworkInfo network) {
-        return new NetworkChange.CreateNetwork(
-                new NetworkInfo(
-                        network.id(),
-                        network.name(),
-                        network.created(),
-                        network.subnet(),
-                        network.gateway(),
-                        network.internal(),
-                        network.labels(),
-                        NetworkInfo.CLUSTER,
-                        null));
+        return new NetworkChange.CreateNetwork(network.spanningCluster(true));
     }
 }

@@ -37,7 +37,7 @@ public interface NodeNetworks {
     boolean hasVm(String vm);
 
     /** See {@link NetworkService#connect}; for a VM of the node. */
-    @Nullable String connect(String vm, Membership membership)
+    @Nullable String connect(String vm, Membership membership, @Nullable String mac)
             throws IOException, InterruptedException;
 
     /** See {@link NetworkService#disconnect}; for a VM of the node. */

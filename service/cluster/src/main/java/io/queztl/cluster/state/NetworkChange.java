@@ -14,8 +14,16 @@ public sealed interface NetworkChange extends Change {
     /** The most networks of a cluster. */
     int MAX_NETWORKS = 256;
 
+    /** The state version since which nodes know IPv6, endpoint settings and names with spaces. */
+    int IPV6_VERSION = 3;
+
     /** Adds a network whose name and subnet no other has. */
     record CreateNetwork(NetworkInfo network) implements NetworkChange {
+        @Override
+        public int version() {
+            return network.ipv6() != null || network.name().contains(" ") ? IPV6_VERSION : 1;
+        }
+
         @Override
         public ClusterState apply(ClusterState state) {
             Networks now = Networks.of(state);

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.queztl.api.cluster.GroupPolicy;
 import io.queztl.api.cluster.NodeAddress;
+import io.queztl.api.resource.Ipv6Settings;
 import io.queztl.api.resource.NetworkInfo;
 import io.queztl.api.resource.NetworkRequest;
 import io.queztl.cluster.state.NetworkChange.Address;
@@ -55,6 +56,23 @@ class NetworkChangeTest {
     private void publish(String vm, @Nullable String node, int port, boolean udp) {
         Port request = new Port(node, node == null ? "0.0.0.0" : "127.0.0.1", port, 80, udp);
         state = new ReserveNetworking(vm, List.of(), List.of(request)).apply(state);
+    }
+
+    @Test
+    void networkThatOlderNodesCannotServe_needsANewerStateVersion() {
+        assertThat(new CreateNetwork(create("lab", "10.5.0.0/16")).version()).isOne();
+        assertThat(new CreateNetwork(create("my lab", "10.6.0.0/16")).version()).isEqualTo(3);
+        NetworkRequest dual =
+                new NetworkRequest(
+                        "dual",
+                        null,
+                        null,
+                        false,
+                        Map.of(),
+                        null,
+                        new Ipv6Settings(null, null, null));
+        assertThat(new CreateNetwork(NetworkSettings.of(dual, List.of(), true)).version())
+                .isEqualTo(3);
     }
 
     @Test

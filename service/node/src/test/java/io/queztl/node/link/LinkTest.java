@@ -3,6 +3,7 @@ package io.queztl.node.link;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.queztl.api.cluster.NodeAddress;
+import io.queztl.devices.net.IpAddress;
 import io.queztl.devices.net.NetworkMember;
 import io.queztl.devices.net.RollCall;
 import io.queztl.devices.net.Subnet;
@@ -30,7 +31,7 @@ class LinkTest extends LinkFixture {
         FakeGuest client = join(1, LAB, 3, "client");
         awaitRoute(client, web);
         assertThat(client.endpoint.lookUp("www.lab")).containsExactly(web.address());
-        assertThat(web.endpoint.nameOf(client.address())).isEqualTo("client.lab");
+        assertThat(web.endpoint.nameOf(IpAddress.v4(client.address()))).isEqualTo("client.lab");
         assertThat(RollCall.of(place(0, LAB).folder())).containsExactly(web.endpoint.self());
 
         ByteBuffer large =

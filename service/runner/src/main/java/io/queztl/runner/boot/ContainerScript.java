@@ -12,6 +12,7 @@ import io.queztl.store.network.NetworkStore;
 import io.queztl.store.vm.PendingFiles;
 import io.queztl.vmm.config.DeviceConfig;
 import io.queztl.vmm.config.DiskConfig;
+import io.queztl.vmm.config.Membership;
 import io.queztl.vmm.config.NetConfig;
 import io.queztl.vmm.config.ShareConfig;
 import java.io.FileInputStream;
@@ -74,6 +75,16 @@ final class ContainerScript {
             echo $(((sectors / 8 - %1$d) * 63 / 64)) >/sys/fs/ext4/vda/reserved_clusters
             """;
 
+    /** Waits for {@code GuestEndpoints}, and maps the host name to the first IPv6 address. */
+    private static final String ENDPOINTS =
+            """
+            mkfifo /dev/.queztl/configured
+            { echo asks >/dev/ttyS1; read -r -t 120 address failed || failed='the settings of its networks'; } <>/dev/.queztl/configured
+            rm /dev/.queztl/configured
+            [ -z "$failed" ] || refuse "$failed"
+            [ "$address" = - ] || ! is_own /etc/hosts || add_host "$address\t$(hostname)" 2>/dev/null
+            """;
+
     private final StringBuilder script = new StringBuilder();
 
     private ContainerScript() {}
@@ -103,6 +114,7 @@ final class ContainerScript {
                     limit.toString());
         }
         lines.unpack(setup.archives());
+        lines.script.append(hasEndpointSettings(home, devices) ? ENDPOINTS : "");
         for (ContainerSetup.Sysctl sysctl : setup.sysctls()) {
             String path = "/proc/sys/" + sysctl.name().replace('.', '/');
             lines.add("--sysctl " + sysctl.text(), "echo %s >%s", sysctl.value(), path);
@@ -133,6 +145,22 @@ final class ContainerScript {
             lines.readOnlyRoot(volumes);
         }
         return lines.script.toString();
+    }
+
+    private static boolean hasEndpointSettings(Home home, List<DeviceConfig> devices) {
+        for (DeviceConfig device : devices) {
+            if (device instanceof NetConfig net && net.link() instanceof NetConfig.UserLink user) {
+                for (Membership each : user.networks()) {
+                    if (each.settings() != null
+                            || NetworkStore.of(home).find(each.network())
+                                            instanceof NetworkInfo network
+                                    && network.ipv6() != null) {
+                        return true;
+                    }
+                }
+            }
+        }
+        return false;
     }
 
     /** Empty unless the guest asks the host's name servers. */

@@ -95,7 +95,9 @@ public final class DeferredEntrypoint {
     public DeferredEntrypoint(
             Guest.Image image, VmSpec spec, StdioMode stdio, @Nullable Integer address) {
         this.address =
-                address != null && spec.networks().getFirst().network().equals(Membership.DEFAULT)
+                address != null
+                                && spec.networks().getFirst().network().equals(Membership.DEFAULT)
+                                && spec.networks().getFirst().settings() == null
                         ? address
                         : null;
         this.image = image;

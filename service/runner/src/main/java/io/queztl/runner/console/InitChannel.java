@@ -27,6 +27,7 @@ public final class InitChannel {
     private final VirtualMachine machine;
     private final StatusPort port;
     private final boolean restored;
+    private final GuestEndpoints endpoints;
     private final CompletableFuture<Void> handedOff;
 
     /** The {@link #offset} at which the guest's date was right. */
@@ -43,11 +44,18 @@ public final class InitChannel {
             VirtualMachine machine,
             StatusPort port,
             boolean restored,
+            GuestEndpoints endpoints,
             CompletableFuture<Void> handedOff) {
+        this.endpoints = endpoints;
         this.handedOff = handedOff;
         this.machine = machine;
         this.port = port;
         this.restored = restored;
+    }
+
+    /** The requests that concern a container's interfaces. */
+    public GuestEndpoints endpoints() {
+        return endpoints;
     }
 
     /**

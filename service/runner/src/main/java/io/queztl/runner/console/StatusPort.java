@@ -2,7 +2,11 @@ package io.queztl.runner.console;
 
 import io.queztl.machine.state.Snapshottable;
 import java.io.OutputStream;
+import java.util.ArrayDeque;
 import java.util.OptionalInt;
+import java.util.Queue;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Future;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
@@ -10,10 +14,10 @@ import org.jspecify.annotations.Nullable;
 /**
  * The host's end of the guest's second serial port. Queztl's own init reports there, one line each:
  * that it listens to the {@link InitChannel} ({@code hears}), that the command is about to start
- * ({@code ready}), an out-of-memory kill ({@code oom}), and the command's exit status ({@code
- * status=N}). For a detached VM, the agent adds whether the command could be executed: {@code
- * started}, or {@code failed=N REASON}. The command's output goes to the first port, so it cannot
- * be mistaken for a status.
+ * ({@code ready}), an out-of-memory kill ({@code oom}), the lines of {@link GuestEndpoints}, and
+ * the command's exit status ({@code status=N}). For a detached VM, the agent adds whether the
+ * command could be executed: {@code started}, or {@code failed=N REASON}. The command's output goes
+ * to the first port, so it cannot be mistaken for a status.
  */
 public final class StatusPort extends OutputStream implements Snapshottable<StatusPortState> {
     private static final Pattern STATUS = Pattern.compile("status=([0-9]{1,3})(?![0-9])");
@@ -29,6 +33,8 @@ public final class StatusPort extends OutputStream implements Snapshottable<Stat
     private final Event prepared = new Event("prepared");
     private final Event ended = new Event("status=");
     private final Event started = new Event("started");
+    private final Event asking = new Event("asks");
+    private final Queue<CompletableFuture<Boolean>> configuring = new ArrayDeque<>();
     private @Nullable String failure;
     private OptionalInt status = OptionalInt.empty();
     private boolean outOfMemory;
@@ -75,6 +81,7 @@ public final class StatusPort extends OutputStream implements Snapshottable<Stat
         }
         Runnable first = listening.due();
         Runnable second = ready.due();
+        Runnable question = asking.due();
         Runnable third = prepared.due();
         Runnable fourth = started.due();
         Runnable kill = newKill ? onKill : () -> {};
@@ -84,6 +91,7 @@ public final class StatusPort extends OutputStream implements Snapshottable<Stat
         return () -> {
             first.run();
             second.run();
+            question.run();
             third.run();
             fourth.run();
             kill.run();
@@ -102,6 +110,11 @@ public final class StatusPort extends OutputStream implements Snapshottable<Stat
         ready.seen |= text.contains(ready.text);
         listening.seen |= text.contains(listening.text);
         prepared.seen |= text.contains(prepared.text);
+        asking.seen |= text.strip().equals(asking.text);
+        if (text.startsWith("configured")
+                && configuring.poll() instanceof CompletableFuture<Boolean> next) {
+            next.complete(text.strip().equals("configured"));
+        }
         newKill |= text.strip().equals("oom");
         Matcher m = STATUS.matcher(text);
         if (status.isEmpty() && m.find()) {
@@ -118,6 +131,18 @@ public final class StatusPort extends OutputStream implements Snapshottable<Stat
     /** Runs {@code action} once the guest listens: now, or on the port's thread. */
     public void whenListening(Runnable action) {
         when(listening, action);
+    }
+
+    /** Runs {@code action} once the guest asks for its endpoints: now, or on the port's thread. */
+    void whenAsking(Runnable action) {
+        when(asking, action);
+    }
+
+    /** Returns whether the guest will have applied the settings that are sent next. */
+    synchronized Future<Boolean> expectConfigured() {
+        CompletableFuture<Boolean> result = new CompletableFuture<>();
+        configuring.add(result);
+        return result;
     }
 
     /** Runs {@code action} once the guest's command starts: now, or on the port's thread. */

@@ -3,13 +3,23 @@ package io.queztl.runner.control;
 import io.queztl.api.control.ControlException;
 import io.queztl.api.control.Operation;
 import io.queztl.devices.net.Subnet;
+import io.queztl.runner.console.GuestEndpoints;
 import io.queztl.vmm.config.Membership;
 import io.queztl.vmm.config.VmException;
 import java.util.HashMap;
+import java.util.List;
 import java.util.Map;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.Future;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
+import org.jspecify.annotations.Nullable;
 
 /** Changes the networks of a running VM, and the host ports that its guest can reach. */
 final class NetworkControl {
+    /** How long a request waits for the guest; a slower one applies the change later. */
+    private static final int GUEST_SECONDS = 20;
+
     private final RunningVm vm;
 
     NetworkControl(RunningVm vm) {
@@ -21,7 +31,10 @@ final class NetworkControl {
      *
      * @throws ControlException if it cannot join
      */
-    Operation.NetworkPlace connect(Operation.NetworkConnect request) throws ControlException {
+    Operation.NetworkPlace connect(Operation.NetworkConnect request)
+            throws ControlException, InterruptedException {
+        int address;
+        Future<Boolean> applied = null;
         // The VM joins under its name, which must not change meanwhile.
         synchronized (vm) {
             try {
@@ -30,13 +43,38 @@ final class NetworkControl {
                                 request.network(),
                                 request.aliases(),
                                 request.address(),
-                                request.links());
-                int address = vm.machine().networks().connect(membership).self().address();
+                                request.links(),
+                                request.settings());
+                address = vm.machine().networks().connect(membership).self().address();
                 vm.persist(spec -> spec.withNetwork(membership));
-                return new Operation.NetworkPlace(Subnet.text(address));
+                if (membership.settings() != null || endpoints().hasAddresses()) {
+                    applied = endpoints().send(List.of(membership));
+                }
             } catch (VmException e) {
                 throw new ControlException(e);
             }
+        }
+        if (!await(applied)) {
+            disconnect(request.network());
+            throw new ControlException(
+                    "cannot connect to network '%s': the guest's kernel refuses an address or a sysctl of the endpoint."
+                            .formatted(request.network()));
+        }
+        return new Operation.NetworkPlace(Subnet.text(address));
+    }
+
+    private GuestEndpoints endpoints() {
+        return vm.init().endpoints();
+    }
+
+    /** False if the guest has reported a failure. */
+    private boolean await(@Nullable Future<Boolean> applied) throws InterruptedException {
+        try {
+            return applied == null
+                    || vm.machine().paused()
+                    || applied.get(GUEST_SECONDS, TimeUnit.SECONDS);
+        } catch (ExecutionException | TimeoutException e) {
+            return true;
         }
     }
 
@@ -45,15 +83,19 @@ final class NetworkControl {
      *
      * @throws ControlException if it is not connected to it
      */
-    void disconnect(String network) throws ControlException {
+    void disconnect(String network) throws ControlException, InterruptedException {
+        Future<Boolean> applied;
         synchronized (vm) {
             try {
+                boolean hadAddresses = endpoints().hasAddresses();
                 vm.machine().networks().disconnect(network);
                 vm.persist(spec -> spec.withoutNetwork(network));
+                applied = hadAddresses ? endpoints().send(List.of()) : null;
             } catch (VmException e) {
                 throw new ControlException(e);
             }
         }
+        boolean _ = await(applied);
     }
 
     /**

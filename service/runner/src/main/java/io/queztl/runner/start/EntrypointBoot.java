@@ -167,7 +167,7 @@ public final class EntrypointBoot {
     }
 
     private VmFactory newFactory() {
-        NetworkAccess networks = new NetworkAccess(home, null, List::of);
+        NetworkAccess networks = new NetworkAccess(home, null, List::of, false);
         return new VmFactory(home, spec, stdio, vmFolder, progress, accelerator, networks);
     }
 }

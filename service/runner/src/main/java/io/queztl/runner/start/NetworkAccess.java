@@ -3,14 +3,17 @@ package io.queztl.runner.start;
 import io.queztl.base.files.Home;
 import io.queztl.devices.net.Endpoint;
 import io.queztl.devices.net.EndpointState;
+import io.queztl.devices.net.ExtraAddresses;
 import io.queztl.devices.net.NetworkMember;
 import io.queztl.devices.net.PublishedPort;
 import io.queztl.store.network.NetworkJoiner;
 import io.queztl.vmm.builder.NetworkFinder;
+import io.queztl.vmm.config.EndpointSettings;
 import io.queztl.vmm.config.Membership;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Objects;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
@@ -21,17 +24,21 @@ public final class NetworkAccess implements NetworkFinder {
     private final NetworkJoiner joiner;
     private final @Nullable String vmId;
     private final Supplier<List<String>> names;
+    private final boolean container;
 
     /**
      * Creates the access for one VM.
      *
      * @param vmId null for a transient VM
      * @param names the VM's host names, read each time it joins a network; invalid ones are skipped
+     * @param container whether the guest takes endpoint settings and IPv6 addresses
      */
-    public NetworkAccess(Home home, @Nullable String vmId, Supplier<List<String>> names) {
+    public NetworkAccess(
+            Home home, @Nullable String vmId, Supplier<List<String>> names, boolean container) {
         joiner = new NetworkJoiner(home, vmId);
         this.names = names;
         this.vmId = vmId;
+        this.container = container;
     }
 
     @Override
@@ -46,7 +53,17 @@ public final class NetworkAccess implements NetworkFinder {
             }
         }
         all.addAll(membership.aliases());
-        Endpoint endpoint = joiner.join(membership.network(), membership.address(), all);
+        EndpointSettings settings = membership.settings();
+        if (settings != null && !container) {
+            throw new IOException(
+                    "cannot join network '%s': only a container with IPv6 enabled takes endpoint settings; leave them out"
+                            .formatted(membership.network()));
+        }
+        ExtraAddresses extra =
+                container
+                        ? Objects.requireNonNullElse(settings, EndpointSettings.NONE).addresses()
+                        : ExtraAddresses.NONE;
+        Endpoint endpoint = joiner.join(membership.network(), membership.address(), all, extra);
         endpoint.link(membership.links());
         return endpoint;
     }

@@ -5,6 +5,7 @@ import io.queztl.api.spec.VmSpec;
 import io.queztl.base.CommandException;
 import io.queztl.base.files.Home;
 import io.queztl.base.process.Progress;
+import io.queztl.runner.console.GuestEndpoints;
 import io.queztl.runner.console.StdioMode;
 import io.queztl.runner.control.ControlSocket;
 import io.queztl.runner.cpu.AcceleratorPolicy;
@@ -106,7 +107,11 @@ public final class StartContext implements AutoCloseable {
 
     /** Connects the VM to named networks, under the host names that it has when it joins. */
     NetworkAccess networks() {
-        return new NetworkAccess(home, lock == null ? null : lock.vm().id(), this::hostNames);
+        return new NetworkAccess(
+                home,
+                lock == null ? null : lock.vm().id(),
+                this::hostNames,
+                GuestEndpoints.areSupported(spec));
     }
 
     /** The names by which other VMs find this one, as they would with Docker. */

@@ -1,8 +1,10 @@
 package io.queztl.store.network;
 
+import io.queztl.api.resource.Ipv6Settings;
 import io.queztl.api.resource.NetworkInfo;
 import io.queztl.base.files.Home;
 import io.queztl.base.files.RuntimeFolder;
+import io.queztl.devices.net.Cidr;
 import io.queztl.devices.net.NamedNetwork;
 import io.queztl.devices.net.PortNetwork;
 import io.queztl.devices.net.Subnet;
@@ -27,14 +29,15 @@ public record NetworkFolders(Path root) {
     }
 
     /** A network as its members know it; see {@link NamedNetwork#others}. */
-    public NamedNetwork place(NetworkInfo network, List<Subnet> others) {
+    public NamedNetwork place(NetworkInfo network, List<Cidr> others) {
         return new NamedNetwork(
                 network.name(),
                 folder(network),
                 Subnet.parse(network.subnet()),
                 Subnet.address(network.gateway()),
                 network.internal(),
-                others);
+                others,
+                network.ipv6() instanceof Ipv6Settings ipv6 ? ipv6.parse() : null);
     }
 
     /** The network of a VM's published ports. */

@@ -4,6 +4,7 @@ import io.queztl.api.resource.NetworkInfo;
 import io.queztl.base.files.Home;
 import io.queztl.devices.net.Endpoint;
 import io.queztl.devices.net.EndpointState;
+import io.queztl.devices.net.ExtraAddresses;
 import io.queztl.devices.net.NamedNetwork;
 import io.queztl.devices.net.PortNetwork;
 import io.queztl.devices.net.PublishedPort;
@@ -39,7 +40,8 @@ public final class NetworkJoiner {
      *
      * @param address null for the reserved one, or any
      */
-    public Endpoint join(String name, @Nullable String address, List<String> names)
+    public Endpoint join(
+            String name, @Nullable String address, List<String> names, ExtraAddresses extra)
             throws IOException {
         NetworkInfo info = find(name);
         NamedNetwork network = store().place(info);
@@ -49,11 +51,12 @@ public final class NetworkJoiner {
                     network,
                     address,
                     names,
-                    AddressPool.of(info.labels()).within(network.subnet()));
+                    AddressPool.of(info.labels()).within(network.subnet()),
+                    extra);
         }
         String reserved = reservation(plan).addresses().get(info.name());
         if (reserved != null && (address == null || address.equals(reserved))) {
-            return Endpoint.join(network, reserved, names);
+            return Endpoint.join(network, reserved, names, any -> true, extra);
         }
         Integer slot = plan.slot();
         Subnet block = slot == null ? null : AddressBlocks.ofNode(network.subnet(), slot);
@@ -80,7 +83,7 @@ public final class NetworkJoiner {
             }
         }
         return Endpoint.join(
-                network, address, names, any -> block.contains(any) && !taken.contains(any));
+                network, address, names, any -> block.contains(any) && !taken.contains(any), extra);
     }
 
     /** Joins a network as the target of a migration. */

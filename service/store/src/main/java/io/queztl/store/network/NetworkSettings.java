@@ -2,18 +2,23 @@ package io.queztl.store.network;
 
 import static io.queztl.base.CommandException.usage;
 
+import io.queztl.api.resource.Ipv6Settings;
 import io.queztl.api.resource.NetworkInfo;
 import io.queztl.api.resource.NetworkRequest;
 import io.queztl.base.CommandException;
 import io.queztl.base.ErrorCode;
+import io.queztl.devices.net.IpAddress;
+import io.queztl.devices.net.Ipv6Subnet;
 import io.queztl.devices.net.PortNetwork;
 import io.queztl.devices.net.Subnet;
 import io.queztl.store.vm.VmFile;
+import java.nio.ByteBuffer;
 import java.security.SecureRandom;
 import java.time.Instant;
 import java.util.Collection;
 import java.util.HexFormat;
 import java.util.List;
+import java.util.Objects;
 import java.util.Set;
 import java.util.function.IntPredicate;
 import java.util.function.Supplier;
@@ -22,7 +27,7 @@ import org.jspecify.annotations.Nullable;
 
 /** Checks the request for a new network, of a node or of a cluster, and fills in its defaults. */
 public final class NetworkSettings {
-    static final Pattern NAME = Pattern.compile("[A-Za-z0-9][A-Za-z0-9_.-]{0,62}");
+    static final Pattern NAME = Pattern.compile("[A-Za-z0-9][A-Za-z0-9_. -]{0,62}(?<! )");
 
     /** Values of {@code --network} that have another meaning. */
     static final Set<String> RESERVED =
@@ -77,7 +82,8 @@ public final class NetworkSettings {
                         request.internal() || request.bridge() != null,
                         request.labels(),
                         cluster ? NetworkInfo.CLUSTER : null,
-                        request.bridge());
+                        request.bridge(),
+                        request.ipv6() instanceof Ipv6Settings ipv6 ? ipv6(ipv6, id) : null);
         checkUnique(network, existing);
         VmFile.checkSize(network, "the labels of the network");
         return network;
@@ -100,6 +106,14 @@ public final class NetworkSettings {
                         "subnet %s overlaps network '%s' (%s); choose another subnet."
                                 .formatted(subnet, other.name(), other.subnet()));
             }
+            if (network.ipv6() instanceof Ipv6Settings own
+                    && other.ipv6() instanceof Ipv6Settings theirs
+                    && own.parse().block().overlaps(theirs.parse().block())) {
+                throw new CommandException(
+                        ErrorCode.CONFLICT,
+                        "subnet %s overlaps network '%s' (%s); choose another subnet."
+                                .formatted(own.subnet(), other.name(), theirs.subnet()));
+            }
             if (network.bridge() != null && network.bridge().equals(other.bridge())) {
                 throw new CommandException(
                         ErrorCode.CONFLICT,
@@ -118,7 +132,7 @@ public final class NetworkSettings {
     static void checkName(String name) {
         if (!NAME.matcher(name).matches()) {
             throw usage(
-                    "invalid network name '%s'; use at most 63 letters, digits, '.', '_' and '-', starting with a letter or digit."
+                    "invalid network name '%s'; use at most 63 letters, digits, '.', '_', '-' and inner spaces, starting with a letter or digit."
                             .formatted(name));
         }
         if (RESERVED.contains(name)) {
@@ -169,6 +183,21 @@ public final class NetworkSettings {
                             .formatted(subnet, PortNetwork.SUBNET));
         }
         return subnet;
+    }
+
+    /** The default subnet is a unique local one (RFC 4193), with 40 bits of the network's id. */
+    private static Ipv6Settings ipv6(Ipv6Settings request, byte[] id) {
+        long random = 0xfdL << 56 | ByteBuffer.wrap(id).getLong() >>> 24 << 16;
+        String subnet =
+                Objects.requireNonNullElse(request.subnet(), new IpAddress(random, 0) + "/64");
+        Ipv6Subnet parsed =
+                parsed(
+                        new Ipv6Settings(subnet, request.gateway(), request.range())::parse,
+                        "IPv6 settings");
+        return new Ipv6Settings(
+                parsed.block().text(),
+                parsed.gateway().text(),
+                request.range() == null ? null : parsed.range().text());
     }
 
     private static int gateway(Subnet subnet, @Nullable String requested) {

@@ -1,5 +1,6 @@
 package io.queztl.store.network;
 
+import io.queztl.api.resource.Ipv6Settings;
 import io.queztl.api.resource.NetworkInfo;
 import io.queztl.api.resource.NetworkRequest;
 import io.queztl.base.CommandException;
@@ -7,6 +8,8 @@ import io.queztl.base.ErrorCode;
 import io.queztl.base.files.CacheFolder;
 import io.queztl.base.files.DataFolder;
 import io.queztl.base.files.Home;
+import io.queztl.devices.net.Cidr;
+import io.queztl.devices.net.Ipv6Subnet;
 import io.queztl.devices.net.NamedNetwork;
 import io.queztl.devices.net.NetworkMember;
 import io.queztl.devices.net.RollCall;
@@ -106,16 +109,7 @@ public final class NetworkStore {
     public void makeLocal(NetworkPlan plan) throws IOException {
         for (NetworkInfo each : plan.networks()) {
             if (each.bridge() == null && Files.notExists(file(each.name()))) {
-                VmFile.write(
-                        file(each.name()),
-                        new NetworkInfo(
-                                each.id(),
-                                each.name(),
-                                each.created(),
-                                each.subnet(),
-                                each.gateway(),
-                                each.internal(),
-                                each.labels()));
+                VmFile.write(file(each.name()), each.spanningCluster(false));
             }
         }
         DurableFiles.delete(NetworkPlan.file(home));
@@ -209,6 +203,9 @@ public final class NetworkStore {
     private NetworkInfo parse(String name) throws IOException {
         NetworkInfo network = VmFile.read(file(name), NetworkInfo.class);
         try {
+            if (network.ipv6() instanceof Ipv6Settings ipv6) {
+                Ipv6Subnet _ = ipv6.parse();
+            }
             if (network.name().equals(name)
                     && network.id().matches("[0-9a-f]{64}")
                     && Subnet.parse(network.subnet()).hosts(Subnet.address(network.gateway()))) {
@@ -336,11 +333,15 @@ public final class NetworkStore {
 
     /** The settings that a VM needs to join a network. */
     public NamedNetwork place(NetworkInfo network) {
-        List<Subnet> others =
-                list().stream()
-                        .filter(each -> !each.id().equals(network.id()))
-                        .map(each -> Subnet.parse(each.subnet()))
-                        .toList();
+        List<Cidr> others = new ArrayList<>();
+        for (NetworkInfo each : list()) {
+            if (!each.id().equals(network.id())) {
+                others.add(Cidr.parse(each.subnet()));
+                if (each.ipv6() instanceof Ipv6Settings ipv6) {
+                    others.add(ipv6.parse().block());
+                }
+            }
+        }
         return NetworkFolders.of(home).place(network, others);
     }
 

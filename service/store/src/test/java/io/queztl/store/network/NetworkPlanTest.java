@@ -9,6 +9,7 @@ import io.queztl.api.resource.NetworkRequest;
 import io.queztl.base.files.DataFolder;
 import io.queztl.base.files.Home;
 import io.queztl.devices.net.Endpoint;
+import io.queztl.devices.net.ExtraAddresses;
 import io.queztl.devices.net.Subnet;
 import io.queztl.store.cluster.MemberFile;
 import java.io.IOException;
@@ -58,13 +59,15 @@ class NetworkPlanTest {
     @Test
     void vms_getTheirReservedAddress_orOneOfTheNodesBlock() throws IOException {
         NetworkJoiner local = new NetworkJoiner(home(), null);
-        try (Endpoint other = local.join("lab", null, List.of());
-                Endpoint reserved = new NetworkJoiner(home(), VM).join("lab", null, List.of())) {
+        try (Endpoint other = local.join("lab", null, List.of(), ExtraAddresses.NONE);
+                Endpoint reserved =
+                        new NetworkJoiner(home(), VM)
+                                .join("lab", null, List.of(), ExtraAddresses.NONE)) {
             assertThat(Subnet.text(other.self().address())).isEqualTo("10.92.0.137");
             assertThat(Subnet.text(reserved.self().address())).isEqualTo("10.92.0.136");
         }
         for (String address : List.of("10.92.0.2", "10.92.0.136")) {
-            assertThatThrownBy(() -> local.join("lab", address, List.of()))
+            assertThatThrownBy(() -> local.join("lab", address, List.of(), ExtraAddresses.NONE))
                     .hasMessageContaining("a free address in 10.92.0.136/29");
         }
     }

@@ -3,6 +3,7 @@ package io.queztl.store.network;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.queztl.api.resource.Ipv6Settings;
 import io.queztl.api.resource.NetworkInfo;
 import io.queztl.api.resource.NetworkRequest;
 import io.queztl.base.CommandException;
@@ -29,6 +30,45 @@ class NetworkStoreTest {
     private static NetworkRequest request(
             String name, @Nullable String subnet, @Nullable String gateway) {
         return new NetworkRequest(name, subnet, gateway, true, Map.of("a", "b"));
+    }
+
+    private NetworkInfo dual(String name, @Nullable String subnet, @Nullable String gateway) {
+        return store().create(
+                        new NetworkRequest(
+                                name,
+                                null,
+                                null,
+                                false,
+                                Map.of(),
+                                null,
+                                new Ipv6Settings(subnet, gateway, null)));
+    }
+
+    @Test
+    void ipv6Subnet_isChecked_completed_andStored() {
+        dual("my lab", "FD00:0:0:1::5/64", null);
+        assertThat(store().get("my lab").ipv6())
+                .isEqualTo(new Ipv6Settings("fd00:0:0:1::/64", "fd00:0:0:1::1", null));
+        assertThat(String.valueOf(dual("any", null, null).ipv6()))
+                .containsPattern("subnet=fd[0-9a-f:]+::/64");
+        assertThatThrownBy(() -> dual("x", "fd00::/48", null))
+                .hasMessageContaining("overlaps network 'my lab'");
+        assertThatThrownBy(() -> dual("x ", null, null))
+                .hasMessageContaining("invalid network name");
+        assertThatThrownBy(() -> dual("x", "fd01::/64", "fd02::1"))
+                .hasMessageContaining("must be within");
+        for (String wrong :
+                List.of(
+                        "fd01::",
+                        "fd01::/127",
+                        "fd01:::/64",
+                        "::/64",
+                        "fe80::/64",
+                        "ff02::/64",
+                        "::ffff:1:2/112")) {
+            assertThatThrownBy(() -> dual("x", wrong, null))
+                    .hasMessageStartingWith("invalid IPv6 settings");
+        }
     }
 
     @Test

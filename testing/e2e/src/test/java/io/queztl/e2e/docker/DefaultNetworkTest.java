@@ -10,7 +10,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import org.junit.jupiter.api.Test;
 
-/** A web server in the default network, from its files before the start to its clients. */
+/** Web servers in the default network and in one with IPv6, and their clients. */
 class DefaultNetworkTest extends DockerFixture {
     @Test
     void server_getsItsFiles_andIsFoundByAddressAndLink() throws Exception {
@@ -61,5 +61,65 @@ class DefaultNetworkTest extends DockerFixture {
                 .as(linked.err())
                 .containsExactly("hello", "hello", "tcp://" + address + ":80 1", "1");
         done("rm", "-f", "web");
+    }
+
+    @Test
+    void serverInAnIpv6Network_hasItsEndpointSettings_andIsFoundByItsName() throws Exception {
+        done("network", "create", "--ipv6", "--subnet=fd00:51::/64", "my lab");
+        done("network", "create", "--ipv6", "late");
+        String endpoint =
+                "name=my lab,ip6=fd00:51::99,link-local-ip=169.254.8.8,driver-opt=com.docker.network.endpoint.sysctls=net.ipv4.conf.IFNAME.log_martians=1";
+        done(
+                "run",
+                "-d",
+                "--name=six",
+                "--network",
+                endpoint,
+                image,
+                "sh",
+                "-c",
+                "cat /proc/sys/net/ipv4/conf/eth0/log_martians >/index.html; exec httpd -f -h /");
+        assertThat(
+                        done(
+                                "inspect",
+                                "-f",
+                                "{{range .NetworkSettings.Networks}}{{.GlobalIPv6Address}}/{{.GlobalIPv6PrefixLen}} {{.IPv6Gateway}}{{end}}",
+                                "six"))
+                .isEqualTo("fd00:51::99/64 fd00:51::1\n");
+        assertThat(
+                        done(
+                                "network",
+                                "inspect",
+                                "-f",
+                                "{{.EnableIPv6}} {{range .Containers}}{{.IPv6Address}}{{end}}",
+                                "my lab"))
+                .isEqualTo("true fd00:51::99/64\n");
+
+        done("network", "connect", "late", "six");
+        String late =
+                done("inspect", "-f", "{{.NetworkSettings.Networks.late.GlobalIPv6Address}}", "six")
+                        .strip();
+        String client =
+                "for host in [fd00:51::99] 169.254.8.8 [%s]; do wget -qO- http://$host/; done; busybox nslookup -type=aaaa six. | grep -c 'fd00:51::99\\|%1$s'"
+                        .formatted(late);
+        Queztl.Result found =
+                docker(
+                        "",
+                        "run",
+                        "--rm",
+                        "--network=my lab",
+                        "--network=late",
+                        image,
+                        "sh",
+                        "-fc",
+                        client);
+        assertThat(found.out().lines()).as(found.err()).containsExactly("1", "1", "1", "2");
+
+        done("network", "disconnect", "late", "six");
+        assertThat(done("exec", "six", "busybox", "ip", "address"))
+                .contains("fd00:51::99/64")
+                .doesNotContain(late);
+        done("rm", "-f", "six");
+        done("network", "rm", "my lab", "late");
     }
 }

@@ -70,20 +70,17 @@ final class Connections {
     /**
      * Tracks a packet that the guest sends.
      *
-     * @param at the offset of the IPv4 header, which has been validated
+     * @param at the offset of the IP header, which has been validated
+     * @param remote the IPv4 address of the other member, also for IPv6
      * @return false if it belongs to a lost connection, which the caller must report to the guest
      */
-    boolean send(ByteBuffer packet, int at) {
+    boolean send(ByteBuffer packet, int at, int remote) {
         int flags = flags(packet, at);
         if ((flags & (SYN | FIN | RST)) == 0 && (flags == 0 || lost.isEmpty())) {
             return true;
         }
         int ports = ports(packet, at);
-        VmConnection connection =
-                new VmConnection(
-                        packet.getInt(at + AddressTranslation.DESTINATION),
-                        ports >>> 16,
-                        ports & 0xffff);
+        VmConnection connection = new VmConnection(remote, ports >>> 16, ports & 0xffff);
         if (lost.containsKey(connection)) {
             if ((flags & RST) == 0 && (flags & (SYN | ACK)) != SYN) {
                 lost.put(connection, true);
@@ -112,19 +109,15 @@ final class Connections {
     /**
      * Tracks a packet for the guest; returns false if it must not be delivered.
      *
-     * @param at the offset of the IPv4 header, which has been validated
+     * @param at the offset of the IP header, which has been validated
      */
-    boolean receive(ByteBuffer packet, int at) {
+    boolean receive(ByteBuffer packet, int at, int remote) {
         int flags = flags(packet, at);
         if ((flags & RST) == 0 && (flags == 0 || lost.isEmpty())) {
             return true;
         }
         int ports = ports(packet, at);
-        VmConnection connection =
-                new VmConnection(
-                        packet.getInt(at + AddressTranslation.SOURCE),
-                        ports & 0xffff,
-                        ports >>> 16);
+        VmConnection connection = new VmConnection(remote, ports & 0xffff, ports >>> 16);
         if (Boolean.FALSE.equals(lost.get(connection))) {
             return false;
         }
@@ -141,16 +134,24 @@ final class Connections {
 
     /** Those of a segment of TCP; 0 if it is none, or the later part of one. */
     private static int flags(ByteBuffer packet, int at) {
-        int flags = at + (packet.get(at) & 15) * 4 + FLAGS;
-        return packet.get(at + 9) == TCP
-                        && (packet.getShort(at + 6) & 0x1fff) == 0
-                        && flags < packet.limit()
-                ? packet.get(flags)
-                : 0;
+        int flags = transport(packet, at) + FLAGS;
+        boolean tcp =
+                isIpv6(packet, at)
+                        ? packet.get(at + 6) == TCP
+                        : packet.get(at + 9) == TCP && (packet.getShort(at + 6) & 0x1fff) == 0;
+        return tcp && flags < packet.limit() ? packet.get(flags) : 0;
+    }
+
+    private static boolean isIpv6(ByteBuffer packet, int at) {
+        return packet.get(at) >> 4 == 6;
+    }
+
+    private static int transport(ByteBuffer packet, int at) {
+        return at + (isIpv6(packet, at) ? 40 : (packet.get(at) & 15) * 4);
     }
 
     /** That of the sender, then that of the receiver. */
     private static int ports(ByteBuffer packet, int at) {
-        return packet.getInt(at + (packet.get(at) & 15) * 4);
+        return packet.getInt(transport(packet, at));
     }
 }

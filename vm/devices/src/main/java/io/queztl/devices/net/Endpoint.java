@@ -2,6 +2,7 @@ package io.queztl.devices.net;
 
 import io.queztl.devices.net.NetworkBackend.Offloads;
 import io.queztl.devices.net.NetworkBackend.Receiver;
+import io.queztl.linux.PrivateFolder;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
@@ -23,9 +24,9 @@ import org.jspecify.annotations.Nullable;
  * other member ({@link PortMesh}). Its listening socket is named after the address and serves as
  * the claim to it, so a process that dies releases the address.
  *
- * <p>Only IPv4 packets cross. The sending and the receiving VM's process both check each packet: it
- * must come from the sender's own address and must not impersonate the DHCP server. Members never
- * see each other's Ethernet addresses.
+ * <p>Only IPv4 packets cross, and others inside them ({@link Tunnel}). The sending and the
+ * receiving VM's process both check each packet: it must come from the sender's own address and
+ * must not impersonate the DHCP server. Members never see each other's Ethernet addresses.
  *
  * <p>The guest may be using another address, because it was restored from a snapshot or got one on
  * another network; that address is translated.
@@ -53,6 +54,7 @@ public final class Endpoint implements AutoCloseable {
     private final GuestPort guest = new GuestPort();
     private final OffloadFinisher finisher = new OffloadFinisher();
     private final Connections connections = new Connections();
+    private final Tunnel tunnel = new Tunnel();
     private final AtomicLong dropped = new AtomicLong();
     private final HeldPackets held = new HeldPackets(dropped::incrementAndGet);
     private final Roster<PortMesh.Peer> others;
@@ -98,7 +100,7 @@ public final class Endpoint implements AutoCloseable {
      */
     public static Endpoint join(NamedNetwork network, @Nullable String wanted, List<String> names)
             throws IOException {
-        return join(network, wanted, names, address -> true);
+        return join(network, wanted, names, address -> true, ExtraAddresses.NONE);
     }
 
     /** Joins a network in which only some addresses are {@code available} for a free choice. */
@@ -106,19 +108,49 @@ public final class Endpoint implements AutoCloseable {
             NamedNetwork network,
             @Nullable String wanted,
             List<String> names,
-            IntPredicate available)
+            IntPredicate available,
+            ExtraAddresses extra)
             throws IOException {
         try {
             // Reject invalid names before other members learn of them.
-            NetworkMember named = new NetworkMember(0, names);
+            NetworkMember _ = new NetworkMember(0, names);
             SwitchFolder folder = SwitchFolder.open(network.folder());
-            SwitchFolder.Port port =
-                    folder.join(PortMesh.MAX_PEERS, new AddressChoice(network, wanted, available));
-            NetworkMember self = new NetworkMember(Subnet.address(port.name()), named.names());
-            return new Endpoint(network, self, Notice.Kind.PRESENT, folder, port).started();
+            AddressChoice choice = new AddressChoice(network, wanted, available);
+            if (extra.isEmptyIn(network)) {
+                return join(folder, choice, names, extra, List.of());
+            }
+            // No socket claims these addresses, so members choose them one at a time.
+            return PrivateFolder.open(network.folder(), "extra-lock")
+                    .locked(() ->
+                            join(
+                                    folder,
+                                    choice,
+                                    names,
+                                    extra,
+                                    RollCall.withOtherNodes(network.folder())));
         } catch (IOException | IllegalArgumentException e) {
             throw cannotJoin(network, e);
         }
+    }
+
+    private static Endpoint join(
+            SwitchFolder folder,
+            AddressChoice choice,
+            List<String> names,
+            ExtraAddresses extra,
+            List<NetworkMember> others)
+            throws IOException {
+        NamedNetwork network = choice.network();
+        SwitchFolder.Port port = folder.join(PortMesh.MAX_PEERS, choice);
+        NetworkMember self;
+        try {
+            int address = Subnet.address(port.name());
+            self = new NetworkMember(address, names, extra.choose(network, address, others));
+        } catch (IOException | IllegalArgumentException e) {
+            folder.abandon(port);
+            throw e;
+        }
+        return new Endpoint(network, self, Notice.Kind.PRESENT, folder, port).started();
     }
 
     /**
@@ -128,7 +160,7 @@ public final class Endpoint implements AutoCloseable {
      */
     public static Endpoint standby(NamedNetwork network, EndpointState source) throws IOException {
         try {
-            NetworkMember self = new NetworkMember(source.address(), source.names());
+            NetworkMember self = NetworkMember.ofWords(source.address(), source.names());
             if (!network.isMember(self.address())) {
                 throw new IOException("the VM's address is not in " + network.subnet());
             }
@@ -138,7 +170,7 @@ public final class Endpoint implements AutoCloseable {
             Endpoint endpoint = new Endpoint(network, self, Notice.Kind.UNREACHABLE, folder, port);
             endpoint.link(source.links());
             Class<?>[] _ = {
-                AddressTranslation.class, InternetChecksum.class
+                AddressTranslation.class, InternetChecksum.class, Tunnel.class
             }; // loaded before the downtime
             return endpoint.started();
         } catch (IOException | IllegalArgumentException e) {
@@ -178,7 +210,7 @@ public final class Endpoint implements AutoCloseable {
     public void rename(String before, String name) {
         List<String> names = new ArrayList<>(self.names());
         names.replaceAll(each -> each.equalsIgnoreCase(before) ? name : each);
-        self = new NetworkMember(self.address(), names);
+        self = new NetworkMember(self.address(), names, self.extra());
         announce();
     }
 
@@ -213,19 +245,38 @@ public final class Endpoint implements AutoCloseable {
      * @param name also with the network's behind it
      */
     public List<Integer> lookUp(String name) {
+        return named(name).stream()
+                .map(each -> each.address() == self.address() ? inside : each.address())
+                .toList();
+    }
+
+    private List<NetworkMember> named(String name) {
         String wanted = lower(name);
         String suffix = "." + lower(network.name());
         if (wanted.endsWith(suffix)) {
             wanted = wanted.substring(0, wanted.length() - suffix.length());
         }
         wanted = links.getOrDefault(wanted, wanted);
-        List<Integer> found = new ArrayList<>();
+        List<NetworkMember> found = new ArrayList<>();
         if (self.names().contains(wanted)) {
-            found.add(inside);
+            found.add(self);
         }
         for (int address : others.named(wanted)) {
-            if (address != self.address()) {
-                found.add(address);
+            if (find(address) instanceof Roster.Claim<PortMesh.Peer> other) {
+                found.add(other.member());
+            }
+        }
+        return found;
+    }
+
+    /** Like {@link #lookUp}, for IPv6; empty if this VM has no such address to send from. */
+    public List<IpAddress> lookUpIpv6(String name) {
+        List<IpAddress> found = new ArrayList<>();
+        if (self.ipv6() != null) {
+            for (NetworkMember member : named(name)) {
+                if (member.ipv6() instanceof IpAddress address) {
+                    found.add(address);
+                }
             }
         }
         return found;
@@ -235,8 +286,8 @@ public final class Endpoint implements AutoCloseable {
      * Returns the first name of the member with this address, qualified by the network's name; null
      * if there is no such member.
      */
-    public @Nullable String nameOf(int address) {
-        NetworkMember member = address == inside ? self : null;
+    public @Nullable String nameOf(IpAddress address) {
+        NetworkMember member = isOwn(address) ? self : null;
         Roster.Claim<PortMesh.Peer> other = find(address);
         if (other != null) {
             member = other.member();
@@ -249,6 +300,20 @@ public final class Endpoint implements AutoCloseable {
     /** Whether another member has an address. */
     public boolean reaches(int address) {
         return find(address) != null;
+    }
+
+    /** Whether another member has an address of any kind. */
+    public boolean reaches(IpAddress address) {
+        return find(address) != null;
+    }
+
+    private Roster.@Nullable Claim<PortMesh.Peer> find(IpAddress address) {
+        return self.has(address) ? null : others.owner(address);
+    }
+
+    /** Whether the guest has an address. */
+    private boolean isOwn(IpAddress address) {
+        return address.isV4() && address.v4() == inside || self.extra().contains(address);
     }
 
     private Roster.@Nullable Claim<PortMesh.Peer> find(int address) {
@@ -320,7 +385,7 @@ public final class Endpoint implements AutoCloseable {
             dropped.incrementAndGet();
             return true;
         }
-        if (!connections.send(packet, at)) {
+        if (!connections.send(packet, at, destination)) {
             return false;
         }
         AddressTranslation.replace(packet, at, AddressTranslation.SOURCE, self.address());
@@ -332,6 +397,47 @@ public final class Endpoint implements AutoCloseable {
         } else {
             Roster.Claim<PortMesh.Peer> other = find(destination);
             if (other != null && other.isReachable()) {
+                send(other.holder(), packet);
+            } else {
+                dropped.incrementAndGet();
+            }
+        }
+        return true;
+    }
+
+    /**
+     * Whether a frame of the guest is IPv6, or has a link-local address: see {@link #sendExtra}.
+     */
+    public static boolean isExtra(ByteBuffer frame) {
+        return Tunnel.isNeeded(frame);
+    }
+
+    /**
+     * Takes a frame of the guest for which {@link #isExtra} holds.
+     *
+     * @return false, and it is as it was, if it is not for another member of this network, or
+     *     belongs to a connection that is lost
+     */
+    public boolean sendExtra(ByteBuffer frame) {
+        Roster.Claim<PortMesh.Peer> other = find(Tunnel.destination(frame));
+        if (other == null || Tunnel.isDiscovery(frame)) {
+            return false;
+        }
+        IpAddress source = Tunnel.source(frame);
+        if (!Tunnel.isConsistent(frame) || !isOwn(source) || !other.isReachable()) {
+            dropped.incrementAndGet();
+            return true;
+        }
+        int at = frame.position() + MeshPackets.NETWORK;
+        int to = other.member().address();
+        if (!connections.send(frame, at, to)) {
+            return false;
+        }
+        if (!self.has(source)) {
+            AddressTranslation.replace(frame, at, AddressTranslation.SOURCE, self.address());
+        }
+        synchronized (tunnel) {
+            if (tunnel.wrap(frame, self.address(), to) instanceof ByteBuffer packet) {
                 send(other.holder(), packet);
             } else {
                 dropped.incrementAndGet();
@@ -359,7 +465,7 @@ public final class Endpoint implements AutoCloseable {
         return new EndpointState(
                 network.name(),
                 now.address(),
-                now.names(),
+                now.words(),
                 links,
                 connections.open(),
                 connections.lost());
@@ -415,13 +521,29 @@ public final class Endpoint implements AutoCloseable {
 
     private void forward(ByteBuffer packet) {
         Roster.Claim<PortMesh.Peer> target = others.best(self.address());
-        if (target == null || isGroup(MeshPackets.destination(packet))) {
+        boolean extra = Tunnel.isNeeded(packet);
+        if (target == null || !extra && isGroup(MeshPackets.destination(packet))) {
             return;
         }
-        AddressTranslation.replace(
-                packet, MeshPackets.NETWORK, AddressTranslation.DESTINATION, self.address());
+        if (!extra || !self.has(Tunnel.destination(packet))) {
+            AddressTranslation.replace(
+                    packet, MeshPackets.NETWORK, AddressTranslation.DESTINATION, self.address());
+        }
+        if (!extra) {
+            forward(target.holder(), packet);
+        } else if (find(Tunnel.source(packet)) instanceof Roster.Claim<PortMesh.Peer> from) {
+            synchronized (tunnel) {
+                if (tunnel.wrap(packet, from.member().address(), self.address())
+                        instanceof ByteBuffer wrapped) {
+                    forward(target.holder(), wrapped);
+                }
+            }
+        }
+    }
+
+    private void forward(PortMesh.Peer target, ByteBuffer packet) {
         MeshPackets.type(packet, MeshPackets.FORWARDED);
-        mesh.sendUrgent(target.holder(), packet);
+        mesh.sendUrgent(target, packet);
         lastForwarded = System.nanoTime();
     }
 
@@ -494,15 +616,40 @@ public final class Endpoint implements AutoCloseable {
         long target = mac.getAsLong();
         if (isGroup(to)) {
             target = to >>> 28 == 0xe ? MULTICAST_MAC | to & 0x7f_ffff : ALL_STATIONS;
-        } else if (to != self.address() || target == 0 || !connections.receive(packet, at)) {
+        } else if (to != self.address() || target == 0) {
+            return false;
+        } else if (Tunnel.isWrapped(packet)) {
+            return takeExtra(packet, target);
+        } else if (!connections.receive(packet, at, MeshPackets.source(packet))) {
             return false;
         } else {
             AddressTranslation.replace(packet, at, AddressTranslation.DESTINATION, inside);
         }
+        MeshPackets.type(packet, MeshPackets.IPV4);
+        return finish(packet, target);
+    }
+
+    private boolean takeExtra(ByteBuffer packet, long target) {
+        Roster.Claim<PortMesh.Peer> sender = find(MeshPackets.source(packet));
+        ByteBuffer frame = Tunnel.unwrap(packet);
+        if (frame == null
+                || sender == null
+                || !sender.equals(find(Tunnel.source(frame)))
+                || !self.has(Tunnel.destination(frame))
+                || !connections.receive(frame, MeshPackets.NETWORK, sender.member().address())) {
+            return false;
+        }
+        if (!isOwn(Tunnel.destination(frame))) {
+            AddressTranslation.replace(
+                    frame, MeshPackets.NETWORK, AddressTranslation.DESTINATION, inside);
+        }
+        return finish(frame, target);
+    }
+
+    private boolean finish(ByteBuffer packet, long target) {
         int ethernet = packet.position() + MeshPackets.ETHERNET;
         packet.putLong(ethernet, target << 16 | gatewayMac >>> 32);
         packet.putInt(ethernet + 8, (int) gatewayMac);
-        MeshPackets.type(packet, MeshPackets.IPV4);
         return finisher.finish(packet, guestOffloads, toGuest);
     }
 

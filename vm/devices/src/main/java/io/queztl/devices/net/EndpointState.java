@@ -8,7 +8,7 @@ import java.util.Map;
  *
  * @param network the network's name
  * @param address by which the other members know the VM
- * @param names by which they find it
+ * @param names by which they find it, and its extra addresses ({@link NetworkMember#words})
  * @param links names by which this VM alone finds others
  * @param open its TCP connections with them
  * @param lost connections from before a restore that the guest still considers open

@@ -25,18 +25,19 @@ public final class Endpoints {
     }
 
     /** The addresses of the VMs with a name on any of the networks; empty if there are none. */
-    public List<Integer> lookUp(String name) {
-        List<Integer> found = new ArrayList<>();
+    public List<IpAddress> lookUp(String name) {
+        List<IpAddress> found = new ArrayList<>();
         for (Endpoint each : all) {
-            found.addAll(each.lookUp(name));
+            each.lookUp(name).forEach(address -> found.add(IpAddress.v4(address)));
+            found.addAll(each.lookUpIpv6(name));
         }
         return found;
     }
 
     /** Whether an address is one of these networks'. */
-    public boolean contains(int address) {
+    public boolean contains(IpAddress address) {
         for (Endpoint each : all) {
-            if (each.network().subnet().contains(address)) {
+            if (each.network().contains(address)) {
                 return true;
             }
         }
@@ -44,7 +45,7 @@ public final class Endpoints {
     }
 
     /** Returns the name of the member with this address on any of the networks, or null. */
-    public @Nullable String nameOf(int address) {
+    public @Nullable String nameOf(IpAddress address) {
         for (Endpoint each : all) {
             String name = each.nameOf(address);
             if (name != null) {

@@ -18,6 +18,9 @@ final class MeshPackets {
 
     static final short IPV4 = 0x0800;
 
+    /** Crosses only in the {@link Tunnel}. */
+    static final short IPV6 = (short) 0x86dd;
+
     /** A {@link Notice}; like 0x88b5, it is free for local experiments (IEEE 802, 9.2.4). */
     static final short NOTICE = (short) 0x88b6;
 

@@ -2,6 +2,7 @@ package io.queztl.devices.net;
 
 import java.nio.file.Path;
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A network between VMs of one user, as each of them has to know it.
@@ -12,6 +13,7 @@ import java.util.List;
  * @param gateway one of them, by which each member reaches its own gateway
  * @param internal nothing outside can be reached
  * @param others addresses of other networks of this kind, which are nowhere else either
+ * @param ipv6 null if it has IPv4 only
  */
 public record NamedNetwork(
         String name,
@@ -19,10 +21,34 @@ public record NamedNetwork(
         Subnet subnet,
         int gateway,
         boolean internal,
-        List<Subnet> others) {
+        List<Cidr> others,
+        @Nullable Ipv6Subnet ipv6) {
     /** Copies the list. */
     public NamedNetwork {
         others = List.copyOf(others);
+    }
+
+    /** Creates one with IPv4 only. */
+    public NamedNetwork(
+            String name,
+            Path folder,
+            Subnet subnet,
+            int gateway,
+            boolean internal,
+            List<Cidr> others) {
+        this(name, folder, subnet, gateway, internal, others, null);
+    }
+
+    /** Whether an address is in one of its subnets. */
+    public boolean contains(IpAddress address) {
+        return address.isV4()
+                ? subnet.contains(address.v4())
+                : ipv6 != null && ipv6.block().contains(address);
+    }
+
+    /** Whether a member can have an address beside its IPv4 address. */
+    boolean isExtra(IpAddress address) {
+        return address.isLinkLocal() || ipv6 != null && ipv6.isMember(address);
     }
 
     /** Whether a member can have an address. */

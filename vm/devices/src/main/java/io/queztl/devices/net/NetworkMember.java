@@ -2,6 +2,8 @@ package io.queztl.devices.net;
 
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
+import java.util.ArrayList;
+import java.util.HexFormat;
 import java.util.List;
 import java.util.Locale;
 import java.util.regex.Pattern;
@@ -13,11 +15,16 @@ import org.jspecify.annotations.Nullable;
  *
  * @param address that no other has
  * @param names by which the others find it, in small letters; its own name first
+ * @param extra its IPv6 and link-local addresses
  */
-public record NetworkMember(int address, List<String> names) {
+public record NetworkMember(int address, List<String> names, List<IpAddress> extra) {
     /** What a VM can be called there. */
     public static final Pattern NAME = Pattern.compile("[A-Za-z0-9_][A-Za-z0-9_.-]{0,252}");
 
+    /** An extra address is transmitted as a name, which earlier versions pass on unchanged. */
+    private static final String EXTRA = "_address.";
+
+    private static final Pattern EXTRA_WORD = Pattern.compile("_address\\.[0-9a-f]{32}");
     private static final int MAX_NAMES = 64;
     private static final int ETHER_TYPE = 0x88b5;
     private static final int TYPE_AT = NetworkBackend.HEADER_BYTES + 12;
@@ -30,19 +37,65 @@ public record NetworkMember(int address, List<String> names) {
      */
     public NetworkMember {
         names = names.stream().map(name -> name.toLowerCase(Locale.ROOT)).distinct().toList();
-        if (names.size() > MAX_NAMES) {
+        extra = List.copyOf(extra);
+        if (names.size() + extra.size() > MAX_NAMES) {
             throw new IllegalArgumentException("a VM has more than %d names".formatted(MAX_NAMES));
         }
         for (String name : names) {
-            if (!NAME.matcher(name).matches()) {
+            if (!NAME.matcher(name).matches() || EXTRA_WORD.matcher(name).matches()) {
                 throw new IllegalArgumentException("invalid network alias '%s'".formatted(name));
             }
         }
     }
 
+    /** Creates one without extra addresses. */
+    public NetworkMember(int address, List<String> names) {
+        this(address, names, List.of());
+    }
+
+    /** Reads {@link #words}. */
+    static NetworkMember ofWords(int address, List<String> words) {
+        List<String> names = new ArrayList<>();
+        List<IpAddress> extra = new ArrayList<>();
+        for (String word : words) {
+            if (EXTRA_WORD.matcher(word).matches()) {
+                extra.add(
+                        IpAddress.v6(
+                                ByteBuffer.wrap(
+                                        HexFormat.of().parseHex(word.substring(EXTRA.length()))),
+                                0));
+            } else {
+                names.add(word);
+            }
+        }
+        return new NetworkMember(address, names, extra);
+    }
+
+    /** Its names and extra addresses, as they are transmitted. */
+    List<String> words() {
+        List<String> words = new ArrayList<>(names);
+        for (IpAddress each : extra) {
+            words.add(
+                    EXTRA
+                            + HexFormat.of().toHexDigits(each.high())
+                            + HexFormat.of().toHexDigits(each.low()));
+        }
+        return words;
+    }
+
+    /** Its address in the network's IPv6 subnet, or null. */
+    public @Nullable IpAddress ipv6() {
+        return extra.isEmpty() || extra.getFirst().isLinkLocal() ? null : extra.getFirst();
+    }
+
+    /** Whether an address is one of its own. */
+    boolean has(IpAddress any) {
+        return any.isV4() && any.v4() == address || extra.contains(any);
+    }
+
     /** What it says. */
     ByteBuffer introduction() {
-        byte[] text = String.join(" ", names).getBytes(StandardCharsets.US_ASCII);
+        byte[] text = String.join(" ", words()).getBytes(StandardCharsets.US_ASCII);
         ByteBuffer frame = ByteBuffer.allocate(AT + Integer.BYTES + text.length);
         return frame.putShort(TYPE_AT, (short) ETHER_TYPE)
                 .putInt(AT, address)
@@ -67,7 +120,7 @@ public record NetworkMember(int address, List<String> names) {
         byte[] text = new byte[bytes];
         packet.get(start + AT + Integer.BYTES, text);
         String names = new String(text, StandardCharsets.ISO_8859_1);
-        return new NetworkMember(
+        return ofWords(
                 packet.getInt(start + AT), names.isEmpty() ? List.of() : List.of(names.split(" ")));
     }
 }

@@ -38,7 +38,7 @@ record Notice(Kind kind, NetworkMember member) {
     }
 
     ByteBuffer encode() {
-        byte[] text = String.join(" ", member.names()).getBytes(StandardCharsets.US_ASCII);
+        byte[] text = String.join(" ", member.words()).getBytes(StandardCharsets.US_ASCII);
         return ByteBuffer.allocate(NAMES + text.length)
                 .putShort(MeshPackets.TYPE, MeshPackets.NOTICE)
                 .put(MeshPackets.NETWORK, (byte) kind.ordinal())
@@ -70,7 +70,7 @@ record Notice(Kind kind, NetworkMember member) {
         String names = new String(text, StandardCharsets.ISO_8859_1);
         return new Notice(
                 KINDS.get(kind),
-                new NetworkMember(
+                NetworkMember.ofWords(
                         packet.getInt(start + ADDRESS),
                         names.isEmpty() ? List.of() : List.of(names.split(" "))));
     }

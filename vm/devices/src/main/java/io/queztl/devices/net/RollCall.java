@@ -32,6 +32,15 @@ public final class RollCall {
      * @param folder of the network; it need not be there
      */
     public static List<NetworkMember> of(Path folder) throws IOException {
+        return call(folder, false);
+    }
+
+    /** Like {@link #of}, with the members on other nodes that this node's link knows. */
+    static List<NetworkMember> withOtherNodes(Path folder) throws IOException {
+        return call(folder, true);
+    }
+
+    private static List<NetworkMember> call(Path folder, boolean otherNodes) throws IOException {
         if (!Files.isDirectory(folder)) {
             return List.of();
         }
@@ -46,11 +55,14 @@ public final class RollCall {
                 if (!Character.isDigit(each.getKey().charAt(0))) {
                     continue; // the link, or the target of a migration
                 }
-                NetworkMember member = new RollCall(each.getValue()).answer(end);
+                Notice notice = new RollCall(each.getValue()).next(end);
                 members.add(
-                        member == null
+                        notice == null
                                 ? new NetworkMember(Subnet.address(each.getKey()), List.of())
-                                : member);
+                                : notice.member());
+            }
+            if (otherNodes && channels.get(Uplink.PORT) instanceof SocketChannel link) {
+                new RollCall(link).addClaims(members, end);
             }
         } finally {
             for (SocketChannel each : channels.values()) {
@@ -69,8 +81,16 @@ public final class RollCall {
         }
     }
 
-    /** What it says of itself; null if it says nothing in time. */
-    private @Nullable NetworkMember answer(long end) {
+    private void addClaims(List<NetworkMember> members, long end) {
+        while (next(end) instanceof Notice notice && notice.kind() != Notice.Kind.COMPLETE) {
+            if (notice.kind().compareTo(Notice.Kind.UNREACHABLE) <= 0) {
+                members.add(notice.member());
+            }
+        }
+    }
+
+    /** What it says next; null if it says nothing in time. */
+    private @Nullable Notice next(long end) {
         try {
             while (System.nanoTime() - end < 0) {
                 if (hello.hasRemaining()) {
@@ -82,7 +102,7 @@ public final class RollCall {
                 }
                 ByteBuffer packet = stream.next();
                 if (packet != null) {
-                    return NetworkMember.of(packet);
+                    return Notice.of(packet);
                 }
                 Thread.sleep(STEP_MILLIS);
             }

@@ -41,6 +41,9 @@ final class Roster<H> {
     /** Each list is immutable and not empty, with the best claim first. */
     private final Map<Integer, List<Claim<H>>> claims = new ConcurrentHashMap<>();
 
+    /** The member that has each extra address. */
+    private final Map<IpAddress, Integer> owners = new ConcurrentHashMap<>();
+
     Roster(NamedNetwork network) {
         this.network = network;
     }
@@ -73,7 +76,8 @@ final class Roster<H> {
     }
 
     private void replace(H holder, int address, @Nullable Notice notice) {
-        List<Claim<H>> now = new ArrayList<>(of(address));
+        List<Claim<H>> before = of(address);
+        List<Claim<H>> now = new ArrayList<>(before);
         now.removeIf(claim -> claim.holder().equals(holder));
         if (notice != null) {
             now.addFirst(new Claim<>(holder, notice));
@@ -84,6 +88,27 @@ final class Roster<H> {
         } else {
             claims.put(address, List.copyOf(now));
         }
+        List<IpAddress> extra = now.isEmpty() ? List.of() : now.getFirst().member().extra();
+        for (IpAddress each : extra) {
+            if (network.isExtra(each)) {
+                owners.put(each, address);
+            }
+        }
+        if (!before.isEmpty()) {
+            for (IpAddress each : before.getFirst().member().extra()) {
+                if (!extra.contains(each)) {
+                    owners.remove(each, address);
+                }
+            }
+        }
+    }
+
+    /** The best claim of the member that has an address of any kind, or null. */
+    @Nullable Claim<H> owner(IpAddress address) {
+        if (address.isV4() && network.isMember(address.v4())) {
+            return best(address.v4());
+        }
+        return owners.get(address) instanceof Integer member ? best(member) : null;
     }
 
     /** The claims to an address, the best first. */

@@ -153,6 +153,12 @@ final class SwitchFolder {
         });
     }
 
+    /** Removes a port that has not been used, with its connections. */
+    void abandon(Port port) throws IOException {
+        leave(port);
+        close(port.peers());
+    }
+
     /** Closes a port's socket, and removes it unless another has replaced it. */
     void leave(Port port) {
         if (!port.server().isOpen()) {

@@ -31,6 +31,9 @@ public final class Uplink implements AutoCloseable {
     /** The most bytes of a packet or notice. */
     public static final int MAX_BYTES = NetworkBackend.MAX_PACKET_BYTES;
 
+    /** The name of its socket in a network's folder. */
+    static final String PORT = "link";
+
     /** What may wait for one VM. */
     private static final int VM_BYTES = 8 << 20;
 
@@ -85,7 +88,7 @@ public final class Uplink implements AutoCloseable {
         this.nodes = nodes;
         roster = new Roster<>(network);
         SwitchFolder folder = SwitchFolder.open(network.folder());
-        SwitchFolder.Port port = folder.join(PortMesh.MAX_PEERS + 1, taken -> "link");
+        SwitchFolder.Port port = folder.join(PortMesh.MAX_PEERS + 1, taken -> PORT);
         mesh = new PortMesh(folder, port, Endpoint.HELLO, "queztl-uplink", new Vms());
     }
 

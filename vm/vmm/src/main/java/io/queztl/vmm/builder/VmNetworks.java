@@ -143,6 +143,22 @@ public final class VmNetworks implements TargetNetworks {
         return clusterPorts;
     }
 
+    /** Returns the interface by which the guest is in a network, or null. */
+    public synchronized @Nullable UserNetwork interfaceOf(String network) {
+        Endpoint endpoint = find(network);
+        for (UserNetwork each : interfaces) {
+            if (endpoint != null && each.networks().contains(endpoint)) {
+                return each;
+            }
+        }
+        return null;
+    }
+
+    /** Returns the networks of the user-mode interfaces. */
+    public synchronized List<UserNetwork> interfaces() {
+        return List.copyOf(interfaces);
+    }
+
     /** Those that it is in now. */
     public List<Endpoint> all() {
         return endpoints.all();

@@ -1,6 +1,8 @@
 package io.queztl.devices.net.user;
 
+import io.queztl.devices.net.Cidr;
 import io.queztl.devices.net.Endpoints;
+import io.queztl.devices.net.IpAddress;
 import java.net.InetSocketAddress;
 import java.net.NetworkInterface;
 import java.net.SocketException;
@@ -151,8 +153,7 @@ final class AccessPolicy {
      * @param named the user has named the address itself
      */
     private boolean leadsOut(IpAddress to, boolean named) {
-        boolean ofVms = to.isV4() && networks.contains(to.v4());
-        if (ofVms || addresses.onLink(to) || to.isMulticast()) {
+        if (networks.contains(to) || addresses.onLink(to) || to.isMulticast()) {
             return false;
         }
         if (named || contained(allowed, to)) {

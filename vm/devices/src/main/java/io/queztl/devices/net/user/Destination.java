@@ -1,5 +1,7 @@
 package io.queztl.devices.net.user;
 
+import io.queztl.devices.net.Cidr;
+import io.queztl.devices.net.IpAddress;
 import java.util.Locale;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;

@@ -1,6 +1,7 @@
 package io.queztl.devices.net.user;
 
 import io.queztl.devices.net.Endpoints;
+import io.queztl.devices.net.IpAddress;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
@@ -169,9 +170,9 @@ final class DnsForwarder {
             return;
         }
         IpAddress reversed = question.reverse();
-        if (reversed != null && networks.contains(reversed.v4())) {
+        if (reversed != null && networks.contains(reversed)) {
             int at = FrameWriter.payload(flow.guest().isV4()) + FrameWriter.UDP_HEADER;
-            String name = networks.nameOf(reversed.v4());
+            String name = networks.nameOf(reversed);
             int length = question.answer(message, writer.buffer, at, name);
             writer.sendUdp(p.sourceMac, flow, length, true);
             return;
@@ -203,8 +204,8 @@ final class DnsForwarder {
     }
 
     private @Nullable List<IpAddress> lookUp(String name) {
-        List<Integer> members = networks.lookUp(name);
-        return members.isEmpty() ? fromHosts(name) : members.stream().map(IpAddress::v4).toList();
+        List<IpAddress> members = networks.lookUp(name);
+        return members.isEmpty() ? fromHosts(name) : members;
     }
 
     /** Whether a name is one of the guest's own networks, or of a place that it may go to. */

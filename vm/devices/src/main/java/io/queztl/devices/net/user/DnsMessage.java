@@ -1,9 +1,11 @@
 package io.queztl.devices.net.user;
 
+import io.queztl.devices.net.IpAddress;
 import java.io.ByteArrayOutputStream;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
+import java.util.HexFormat;
 import java.util.List;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
@@ -45,6 +47,10 @@ record DnsMessage(@Nullable String name, int type, int end) {
                     "([0-9]{1,3})\\.([0-9]{1,3})\\.([0-9]{1,3})\\.([0-9]{1,3})\\.in-addr\\.arpa",
                     Pattern.CASE_INSENSITIVE);
 
+    /** The same for IPv6 (RFC 3596, 2.5), its digits backwards. */
+    private static final Pattern REVERSE_V6 =
+            Pattern.compile("((?:[0-9a-f]\\.){32})ip6\\.arpa", Pattern.CASE_INSENSITIVE);
+
     /** Reads a query that starts at the buffer's start; null if it is none. */
     static @Nullable DnsMessage query(ByteBuffer b) {
         int bytes = b.limit();
@@ -74,9 +80,15 @@ record DnsMessage(@Nullable String name, int type, int end) {
         return new DnsMessage(name.toString(), b.getShort(i + 1) & 0xffff, i + 5);
     }
 
-    /** The IPv4 address whose name is asked for; null if none is. */
+    /** The address whose name is asked for; null if none is. */
     @Nullable IpAddress reverse() {
-        Matcher match = REVERSE.matcher(name == null || type != POINTER ? "" : name);
+        String asked = name == null || type != POINTER ? "" : name;
+        Matcher digits = REVERSE_V6.matcher(asked);
+        if (digits.matches()) {
+            String hex = new StringBuilder(digits.group(1).replace(".", "")).reverse().toString();
+            return IpAddress.v6(ByteBuffer.wrap(HexFormat.of().parseHex(hex)), 0);
+        }
+        Matcher match = REVERSE.matcher(asked);
         if (!match.matches()) {
             return null;
         }

@@ -1,5 +1,7 @@
 package io.queztl.devices.net.user;
 
+import io.queztl.devices.net.IpAddress;
+
 /**
  * A pair of endpoints, as the guest sees them.
  *

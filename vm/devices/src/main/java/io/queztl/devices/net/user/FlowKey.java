@@ -1,5 +1,6 @@
 package io.queztl.devices.net.user;
 
+import io.queztl.devices.net.IpAddress;
 import java.io.DataInput;
 import java.io.DataOutput;
 import java.io.IOException;

@@ -1,5 +1,6 @@
 package io.queztl.devices.net.user;
 
+import io.queztl.devices.net.IpAddress;
 import io.queztl.devices.net.NetworkBackend;
 import java.nio.ByteBuffer;
 import org.jspecify.annotations.Nullable;

@@ -1,5 +1,6 @@
 package io.queztl.devices.net.user;
 
+import io.queztl.devices.net.IpAddress;
 import io.queztl.devices.net.PublishedPort;
 import io.queztl.linux.PortSharing;
 import java.io.IOException;

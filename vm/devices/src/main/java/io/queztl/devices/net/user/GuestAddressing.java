@@ -1,5 +1,6 @@
 package io.queztl.devices.net.user;
 
+import io.queztl.devices.net.Cidr;
 import java.util.List;
 import java.util.Map;
 

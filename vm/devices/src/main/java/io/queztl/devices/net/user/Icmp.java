@@ -1,6 +1,7 @@
 package io.queztl.devices.net.user;
 
 import io.queztl.devices.net.InternetChecksum;
+import io.queztl.devices.net.IpAddress;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.concurrent.Executor;

@@ -2,6 +2,7 @@ package io.queztl.devices.net.user;
 
 import io.queztl.devices.net.Endpoint;
 import io.queztl.devices.net.Endpoints;
+import io.queztl.devices.net.IpAddress;
 import io.queztl.devices.net.NetworkBackend;
 import io.queztl.devices.net.NetworkBackend.Offloads;
 import io.queztl.devices.net.NetworkBackend.Receiver;
@@ -70,6 +71,7 @@ final class NamedNetworks {
     }
 
     void add(Endpoint endpoint) {
+        addresses.add(endpoint);
         Receiver to = receiver;
         if (to != null) {
             start(endpoint, to);
@@ -110,11 +112,9 @@ final class NamedNetworks {
 
     /** Whether another VM has an address. */
     boolean reaches(IpAddress address) {
-        if (address.isV4()) {
-            for (Endpoint each : all) {
-                if (each.reaches(address.v4())) {
-                    return true;
-                }
+        for (Endpoint each : all) {
+            if (each.reaches(address)) {
+                return true;
             }
         }
         return false;
@@ -159,6 +159,13 @@ final class NamedNetworks {
      */
     boolean send(ByteBuffer packet) {
         List<Endpoint> networks = all;
+        if (!networks.isEmpty() && Endpoint.isExtra(packet)) {
+            for (int i = 0; i < networks.size(); i++) {
+                if (networks.get(i).sendExtra(packet)) {
+                    return true;
+                }
+            }
+        }
         int at = packet.position() + NETWORK;
         if (networks.isEmpty()
                 || packet.limit() - at < IPV4_HEADER

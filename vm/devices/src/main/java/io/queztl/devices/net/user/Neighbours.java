@@ -1,5 +1,6 @@
 package io.queztl.devices.net.user;
 
+import io.queztl.devices.net.IpAddress;
 import java.nio.ByteBuffer;
 import java.util.List;
 import java.util.function.Predicate;
@@ -132,7 +133,8 @@ final class Neighbours implements TcpTable.GuestLookup {
             advertise();
         } else if (type == NEIGHBOUR_SOLICITATION && p.bytes >= 24) {
             IpAddress target = IpAddress.v6(p.data, p.at + 8);
-            if (addresses.isOurs(target)) {
+            if (addresses.isOurs(target)
+                    || !p.source.equals(IpAddress.ANY_V6) && others.test(target)) {
                 answer(p, target);
             }
         }

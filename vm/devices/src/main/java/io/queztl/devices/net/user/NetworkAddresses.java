@@ -1,6 +1,12 @@
 package io.queztl.devices.net.user;
 
+import io.queztl.devices.net.Cidr;
+import io.queztl.devices.net.Endpoint;
+import io.queztl.devices.net.IpAddress;
+import io.queztl.devices.net.Ipv6Subnet;
 import io.queztl.devices.net.NamedNetwork;
+import java.util.HashSet;
+import java.util.Set;
 
 /** The addresses of the guest's network: those that we are, and those that the guest may have. */
 final class NetworkAddresses {
@@ -23,6 +29,10 @@ final class NetworkAddresses {
     private IpAddress dns;
     private IpAddress given;
     private IpAddress guest;
+
+    // Never reduced: after a migration, connections to the outside outlast the endpoints.
+    private final Set<IpAddress> extra = new HashSet<>();
+    private final Set<IpAddress> extraGateways = new HashSet<>();
 
     private NetworkAddresses(Cidr subnet, IpAddress gateway, IpAddress dns, IpAddress guest) {
         this.subnet = subnet;
@@ -64,6 +74,14 @@ final class NetworkAddresses {
         dns = other.dns;
         given = other.given;
         guest = other.guest;
+    }
+
+    /** Adds the guest's extra addresses in a named network, and the IPv6 gateway there. */
+    void add(Endpoint endpoint) {
+        extra.addAll(endpoint.self().extra());
+        if (endpoint.network().ipv6() instanceof Ipv6Subnet ipv6) {
+            extraGateways.add(ipv6.gateway());
+        }
     }
 
     Cidr subnet() {
@@ -116,7 +134,10 @@ final class NetworkAddresses {
     }
 
     boolean isGateway(IpAddress a) {
-        return a.equals(gateway) || a.equals(gatewayV6()) || a.equals(LINK_LOCAL_GATEWAY);
+        return a.equals(gateway)
+                || a.equals(gatewayV6())
+                || a.equals(LINK_LOCAL_GATEWAY)
+                || !a.isV4() && extraGateways.contains(a);
     }
 
     boolean isDns(IpAddress a) {
@@ -134,9 +155,10 @@ final class NetworkAddresses {
             return false;
         }
         if (a.isV4()) {
-            return subnet.contains(a) && !a.equals(subnet.base()) && !a.equals(broadcast());
+            return subnet.contains(a) && !a.equals(subnet.base()) && !a.equals(broadcast())
+                    || extra.contains(a);
         }
-        return PREFIX.contains(a) || a.isLinkLocalV6();
+        return PREFIX.contains(a) || a.isLinkLocalV6() || extra.contains(a);
     }
 
     /** True if an address is on the guest's link. */

@@ -1,6 +1,7 @@
 package io.queztl.devices.net.user;
 
 import io.queztl.devices.net.InternetChecksum;
+import io.queztl.devices.net.IpAddress;
 
 /** What the checksums of TCP, UDP and ICMPv6 cover besides their packets. */
 final class PseudoHeader {

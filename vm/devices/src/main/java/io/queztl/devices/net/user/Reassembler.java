@@ -1,5 +1,6 @@
 package io.queztl.devices.net.user;
 
+import io.queztl.devices.net.IpAddress;
 import java.nio.ByteBuffer;
 import java.util.BitSet;
 import java.util.Iterator;

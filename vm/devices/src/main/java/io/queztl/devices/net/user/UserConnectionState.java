@@ -1,5 +1,6 @@
 package io.queztl.devices.net.user;
 
+import io.queztl.devices.net.IpAddress;
 import org.jspecify.annotations.Nullable;
 
 /**

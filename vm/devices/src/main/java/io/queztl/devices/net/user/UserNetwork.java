@@ -1,7 +1,9 @@
 package io.queztl.devices.net.user;
 
+import io.queztl.devices.net.Cidr;
 import io.queztl.devices.net.Endpoint;
 import io.queztl.devices.net.Endpoints;
+import io.queztl.devices.net.IpAddress;
 import io.queztl.devices.net.NetworkBackend;
 import io.queztl.devices.net.PublishedPort;
 import io.queztl.machine.state.Snapshottable;
@@ -453,6 +455,16 @@ public final class UserNetwork implements NetworkBackend, Snapshottable<UserNetw
         loop.lock.lock();
         try {
             forwards.open(ports, udp, neighbours);
+        } finally {
+            loop.lock.unlock();
+        }
+    }
+
+    /** The IPv4 address that the guest has on this interface. */
+    public IpAddress guestAddress() {
+        loop.lock.lock();
+        try {
+            return addresses.guest();
         } finally {
             loop.lock.unlock();
         }

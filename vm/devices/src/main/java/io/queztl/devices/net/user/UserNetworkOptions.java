@@ -1,5 +1,7 @@
 package io.queztl.devices.net.user;
 
+import io.queztl.devices.net.Cidr;
+import io.queztl.devices.net.IpAddress;
 import io.queztl.devices.net.NamedNetwork;
 import java.net.InetSocketAddress;
 import java.util.ArrayList;

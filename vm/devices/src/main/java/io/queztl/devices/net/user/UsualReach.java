@@ -1,6 +1,8 @@
 package io.queztl.devices.net.user;
 
+import io.queztl.devices.net.Cidr;
 import io.queztl.devices.net.Endpoints;
+import io.queztl.devices.net.IpAddress;
 import java.net.InetAddress;
 import java.util.List;
 

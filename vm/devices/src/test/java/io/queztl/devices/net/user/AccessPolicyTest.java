@@ -3,7 +3,9 @@ package io.queztl.devices.net.user;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.queztl.devices.net.Cidr;
 import io.queztl.devices.net.Endpoints;
+import io.queztl.devices.net.IpAddress;
 import java.net.InetSocketAddress;
 import java.util.List;
 import java.util.Map;

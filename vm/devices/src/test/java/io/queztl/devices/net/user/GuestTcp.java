@@ -3,6 +3,7 @@ package io.queztl.devices.net.user;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.queztl.devices.net.InternetChecksum;
+import io.queztl.devices.net.IpAddress;
 import java.io.ByteArrayOutputStream;
 import java.nio.ByteBuffer;
 import java.util.Map;

@@ -3,9 +3,13 @@ package io.queztl.devices.net.user;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.queztl.devices.net.Cidr;
 import io.queztl.devices.net.Endpoint;
 import io.queztl.devices.net.Endpoints;
+import io.queztl.devices.net.ExtraAddresses;
 import io.queztl.devices.net.InternetChecksum;
+import io.queztl.devices.net.IpAddress;
+import io.queztl.devices.net.Ipv6Subnet;
 import io.queztl.devices.net.NamedNetwork;
 import io.queztl.devices.net.RollCall;
 import io.queztl.devices.net.Subnet;
@@ -22,6 +26,7 @@ import java.util.ArrayList;
 import java.util.HexFormat;
 import java.util.List;
 import java.util.Random;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
@@ -230,6 +235,128 @@ class NamedNetworkTest {
         server.bind(UnixDomainSocketAddress.of(dead)).close();
         assertThat(Files.exists(dead)).isTrue();
         assertThat(address(join(null, "next"))).hasToString("10.89.7.3");
+    }
+
+    private NamedNetwork dual(String block) {
+        NamedNetwork lab = lab();
+        Cidr cidr = Cidr.parse(block);
+        return new NamedNetwork(
+                lab.name(),
+                lab.folder(),
+                lab.subnet(),
+                lab.gateway(),
+                false,
+                List.of(),
+                new Ipv6Subnet(cidr, cidr.address(1), cidr));
+    }
+
+    private TestGuest joinDual(
+            String block, String name, @Nullable String fixed, String... linkLocal)
+            throws Exception {
+        ExtraAddresses extra =
+                new ExtraAddresses(
+                        true,
+                        fixed == null ? null : IpAddress.parse(fixed),
+                        Stream.of(linkLocal).map(IpAddress::parse).toList());
+        TestGuest guest =
+                guest(Endpoint.join(dual(block), null, List.of(name), any -> true, extra));
+        awaitMembers();
+        sayHello(guest, address(guest));
+        return guest;
+    }
+
+    private static Endpoint endpoint(TestGuest guest) {
+        return guest.network.networks().getFirst();
+    }
+
+    private static IpAddress ipv6(TestGuest guest) {
+        return endpoint(guest).self().extra().getFirst();
+    }
+
+    @Test
+    void ipv6Addresses_followIpv4_andAvoidFixedOnes() throws Exception {
+        assertThat(ipv6(joinDual("fd00:7::/64", "a", "fd00:7::3")).text()).isEqualTo("fd00:7::3");
+        assertThat(ipv6(joinDual("fd00:7::/64", "b", null)).text()).isEqualTo("fd00:7::100");
+        assertThat(ipv6(joinDual("fd00:7::/64", "c", null)).text()).isEqualTo("fd00:7::4");
+        assertThatThrownBy(() -> joinDual("fd00:7::/64", "d", "fd00:7::4"))
+                .hasMessageEndingWith("fd00:7::4 is in use by another VM");
+        assertThatThrownBy(() -> joinDual("fd00:7::/64", "d", "fd00:8::4"))
+                .hasMessageEndingWith("not in its IPv6 subnet");
+        assertThat(members(lab())).containsExactly("10.89.7.2 a", "10.89.7.3 b", "10.89.7.4 c");
+    }
+
+    @Test
+    void smallIpv6Subnet_isUsedUp() throws Exception {
+        joinDual("fd00:7::/126", "a", "fd00:7::3");
+        assertThat(ipv6(joinDual("fd00:7::/126", "b", null)).text()).isEqualTo("fd00:7::2");
+        assertThatThrownBy(() -> joinDual("fd00:7::/126", "c", null))
+                .hasMessageEndingWith("all its IPv6 addresses are in use");
+    }
+
+    @Test
+    void extraAddresses_carryPackets_onlyFromTheirOwner() throws Exception {
+        TestGuest web = joinDual("fd00:7::/64", "web", null, "169.254.8.8");
+        TestGuest db = joinDual("fd00:7::/64", "db", null);
+        TestGuest plain = guest(Endpoint.join(dual("fd00:7::/64"), null, List.of("plain")));
+        awaitMembers();
+        assertThat(endpoint(db).lookUpIpv6("web")).containsExactly(ipv6(web));
+        assertThat(endpoint(db).nameOf(ipv6(web))).isEqualTo("web.lab");
+        assertThat(endpoint(plain).lookUpIpv6("web")).isEmpty();
+
+        plain.udp(ipv6(db), 1, ipv6(web), 5, text("forged"));
+        ByteBuffer inner = plain.ip(ipv6(db), ipv6(web), UDP, 8);
+        int bytes = inner.limit() - TestGuest.payload(ipv6(web)) + 40;
+        ByteBuffer wrapped = plain.ip(address(plain), address(web), 253, bytes);
+        wrapped.put(TestGuest.payload(address(web)), inner, inner.limit() - bytes, bytes);
+        plain.send(wrapped);
+        while (endpoint(web).dropped() == 0) {
+            Thread.sleep(1);
+        }
+        assertThat(endpoint(plain).dropped()).isOne();
+
+        db.udp(ipv6(db), 1, ipv6(web), 5, text("six"));
+        assertThat(heard(web, 5)).isEqualTo("fd00:7:0:0:0:0:0:3 to fd00:7:0:0:0:0:0:2: six");
+        IpAddress linkLocal = IpAddress.parse("169.254.8.8");
+        db.udp(address(db), 1, linkLocal, 6, text("near"));
+        assertThat(heard(web, 6)).isEqualTo("10.89.7.3 to 169.254.8.8: near");
+        web.udp(linkLocal, 6, address(db), 1, text("back"));
+        assertThat(heard(db, 1)).isEqualTo("169.254.8.8 to 10.89.7.3: back");
+    }
+
+    @Test
+    void ipv6Packets_followAMigration() throws Exception {
+        TestGuest web = joinDual("fd00:7::/64", "web", "fd00:7::99");
+        TestGuest db = joinDual("fd00:7::/64", "db", null);
+        Endpoint source = endpoint(web);
+        Endpoint standby = Endpoint.standby(dual("fd00:7::/64"), source.state());
+        TestGuest target = guest(standby);
+        sayHello(target, address(target));
+        while (!standby.reaches(ipv6(db))) {
+            Thread.sleep(1);
+        }
+        source.hold();
+        db.udp(ipv6(db), 1, ipv6(web), 5, text("held"));
+        source.handOver();
+        standby.activate(source.state());
+        assertThat(heard(target, 5)).isEqualTo("fd00:7:0:0:0:0:0:3 to fd00:7:0:0:0:0:0:99: held");
+        source.awaitClosed();
+        db.udp(ipv6(db), 1, ipv6(web), 6, text("later"));
+        assertThat(heard(target, 6)).endsWith("later");
+    }
+
+    @Test
+    void addresses_haveTheirUsualShortForm() {
+        for (String text :
+                List.of(
+                        "::",
+                        "::1",
+                        "fd00::",
+                        "fd00:0:1::2",
+                        "1:0:0:2::3",
+                        "1::2:0:0:3:4",
+                        "1:0:2:3:4:5:6:7")) {
+            assertThat(IpAddress.parse(text).text()).isEqualTo(text);
+        }
     }
 
     @Test

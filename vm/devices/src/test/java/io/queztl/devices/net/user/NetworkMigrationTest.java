@@ -8,6 +8,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.queztl.devices.net.Endpoint;
 import io.queztl.devices.net.Endpoints;
+import io.queztl.devices.net.IpAddress;
 import io.queztl.devices.net.NamedNetwork;
 import io.queztl.devices.net.NetworkBackend.Offloads;
 import io.queztl.devices.net.Subnet;

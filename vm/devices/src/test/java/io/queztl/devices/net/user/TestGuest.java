@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.queztl.devices.net.Endpoints;
 import io.queztl.devices.net.InternetChecksum;
+import io.queztl.devices.net.IpAddress;
 import io.queztl.devices.net.NetworkBackend;
 import java.io.IOException;
 import java.nio.ByteBuffer;

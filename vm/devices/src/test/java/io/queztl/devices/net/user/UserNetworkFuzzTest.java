@@ -3,6 +3,7 @@ package io.queztl.devices.net.user;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.queztl.devices.net.InternetChecksum;
+import io.queztl.devices.net.IpAddress;
 import io.queztl.devices.net.NetworkBackend;
 import io.queztl.testkit.random.Seeds;
 import java.io.IOException;

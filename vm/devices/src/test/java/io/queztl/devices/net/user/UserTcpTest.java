@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.junit.jupiter.api.Assumptions.abort;
 
 import io.queztl.devices.net.InternetChecksum;
+import io.queztl.devices.net.IpAddress;
 import io.queztl.devices.net.NetworkBackend;
 import io.queztl.testkit.random.Seeds;
 import java.io.ByteArrayOutputStream;

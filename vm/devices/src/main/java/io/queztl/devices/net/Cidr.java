@@ -1,4 +1,4 @@
-package io.queztl.devices.net.user;
+package io.queztl.devices.net;
 
 /**
  * A block of addresses (RFC 4632).
@@ -6,9 +6,9 @@ package io.queztl.devices.net.user;
  * @param base its first address
  * @param bits how many leading bits all its addresses share; of 32 for IPv4, of 128 for IPv6
  */
-record Cidr(IpAddress base, int bits) {
+public record Cidr(IpAddress base, int bits) {
 
-    Cidr {
+    public Cidr {
         int most = base.isV4() ? 32 : 128;
         if (bits < 0 || bits > most) {
             throw new IllegalArgumentException(
@@ -19,7 +19,7 @@ record Cidr(IpAddress base, int bits) {
     }
 
     /** One address alone. */
-    static Cidr of(IpAddress address) {
+    public static Cidr of(IpAddress address) {
         return new Cidr(address, address.isV4() ? 32 : 128);
     }
 
@@ -28,7 +28,7 @@ record Cidr(IpAddress base, int bits) {
      *
      * @throws IllegalArgumentException with an error message if it is malformed
      */
-    static Cidr parse(String text) {
+    public static Cidr parse(String text) {
         int slash = text.indexOf('/');
         try {
             IpAddress base = IpAddress.parse(slash < 0 ? text : text.substring(0, slash));
@@ -44,12 +44,22 @@ record Cidr(IpAddress base, int bits) {
                 "'%s' is not a CIDR block, such as 192.168.1.0/24.".formatted(text));
     }
 
-    boolean contains(IpAddress address) {
+    public boolean contains(IpAddress address) {
         return address.isV4() == base.isV4() && masked(address, bits).equals(base);
     }
 
+    /** Whether two blocks have an address in common. */
+    public boolean overlaps(Cidr other) {
+        return contains(other.base) || other.contains(base);
+    }
+
+    /** The usual short form. */
+    public String text() {
+        return base.text() + "/" + bits;
+    }
+
     /** The address with this number in the block. */
-    IpAddress address(int number) {
+    public IpAddress address(int number) {
         return new IpAddress(base.high(), base.low() + number);
     }
 
