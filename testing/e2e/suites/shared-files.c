@@ -18,6 +18,7 @@
 #include <sys/mman.h>
 #include <sys/stat.h>
 #include <sys/wait.h>
+#include <sys/xattr.h>
 #include <unistd.h>
 
 static int failures;
@@ -86,6 +87,33 @@ static void names(void) {
     CHECK(mkfifo("fifo", 0600) == 0 && stat("fifo", &status) == 0 && S_ISFIFO(status.st_mode));
 }
 
+static void identities(void) {
+    struct stat status;
+    char value[8];
+    int first = create("first", "..");
+    CHECK(link("first", "second") == 0);
+    int second = open("second", O_RDWR);
+    volatile char *map = mmap(0, 2, PROT_READ | PROT_WRITE, MAP_SHARED, first, 0);
+    map[0] = 'M';
+    CHECK(pwrite(second, "W", 1, 1) == 1 && fsync(second) == 0 && map[1] == 'W');
+    CHECK(munmap((void *) map, 2) == 0 && unlink("first") == 0 && holds("second", "MW"));
+
+    CHECK(setxattr("second", "user.a", "one", 3, 0) == 0 && chmod("second", 0) == 0);
+    CHECK(fgetxattr(first, "user.a", value, sizeof value) == 3 && memcmp(value, "one", 3) == 0);
+    CHECK(chown("second", 77, 77) == 0 && stat("second", &status) == 0 && status.st_uid == 77);
+    CHECK(listxattr("second", value, sizeof value) == sizeof "user.a");
+    close(first);
+    close(second);
+
+    umask(0);
+    CHECK(mkdir("closed", 0777) == 0 && stat("closed", &status) == 0 && (status.st_mode & 0777) == 0777);
+    CHECK(chmod("closed", 0) == 0 && mkfifo("closed/fifo", 0200) == 0);
+    int fifo = open("closed/fifo", O_RDWR);
+    CHECK(unlink("closed/fifo") == 0 && fstat(fifo, &status) == 0 && status.st_nlink == 0);
+    CHECK(S_ISFIFO(status.st_mode) && rmdir("closed") == 0);
+    close(fifo);
+}
+
 static void ignore(int signal) {
     (void) signal;
 }
@@ -149,6 +177,7 @@ int main(int argc, char **argv) {
     if (argc < 3) {
         mappings();
         names();
+        identities();
         locks();
         printf("%d failures\n", failures);
         return failures;

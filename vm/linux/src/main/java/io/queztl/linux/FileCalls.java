@@ -4,8 +4,7 @@ import java.lang.foreign.Arena;
 import java.lang.foreign.MemorySegment;
 import java.lang.foreign.ValueLayout;
 import java.nio.charset.StandardCharsets;
-import java.util.Map;
-import java.util.TreeMap;
+import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /** System calls on files by their descriptors, for {@link HostFolder} and what it opens. */
@@ -27,7 +26,9 @@ final class FileCalls {
     static final int AT_EMPTY_PATH = 0x1000;
     static final int AT_REMOVEDIR = 0x200;
 
+    private static final int ERANGE = 34;
     private static final int ENODATA = 61;
+    private static final int EOPNOTSUPP = 95;
     private static final int SET_FLAGS = 4;
     private static final int DUPLICATE_CLOEXEC = 1030;
 
@@ -36,6 +37,8 @@ final class FileCalls {
 
     /** The limit of a value, and of a file's list of names (xattr(7)). */
     private static final int XATTR_MAX = 1 << 16;
+
+    private static final int XATTR_USUAL = 256;
 
     private static final long RESOLVE_NO_MAGICLINKS = 2;
     private static final long RESOLVE_NO_SYMLINKS = 4;
@@ -187,55 +190,59 @@ final class FileCalls {
         }
     }
 
-    /** An extended attribute of a few bytes, or null if there is none that can be read. */
-    static @Nullable String attribute(int descriptor, String name, int limit) {
+    /** An extended attribute, or null if there is none. */
+    static @Nullable String attribute(int descriptor, String name) {
         try (Arena arena = Arena.ofConfined()) {
-            MemorySegment value = arena.allocate(limit);
             long file = text(arena, procPath(descriptor));
-            long n = GETXATTR.result(file, text(arena, name), value.address(), limit);
-            return n < 0 ? null : string(value, n);
+            long attribute = text(arena, name);
+            MemorySegment value = arena.allocate(XATTR_USUAL);
+            long n = GETXATTR.result(file, attribute, value.address(), XATTR_USUAL);
+            if (n == -ERANGE) {
+                value = arena.allocate(XATTR_MAX);
+                n = GETXATTR.result(file, attribute, value.address(), XATTR_MAX);
+            }
+            return n == -ENODATA || n == -EOPNOTSUPP
+                    ? null
+                    : string(value, LibcFunction.checked("getxattr", n));
         }
     }
 
-    /** The extended attributes whose names start with a prefix; none if the host keeps none. */
-    static Map<String, String> attributes(int descriptor, String prefix) {
-        Map<String, String> all = new TreeMap<>();
+    /** The names of the extended attributes; none if the host keeps none. */
+    static List<String> attributeNames(int descriptor) {
         try (Arena arena = Arena.ofConfined()) {
             long file = text(arena, procPath(descriptor));
             if (LISTXATTR.result(file, 0, 0) <= 0) {
-                return all;
+                return List.of();
             }
             MemorySegment buffer = arena.allocate(XATTR_MAX);
             long length = LISTXATTR.call(file, buffer.address(), XATTR_MAX);
-            for (String name : string(buffer, length).split("\0", -1)) {
-                long n =
-                        name.startsWith(prefix)
-                                ? GETXATTR.result(
-                                        file, text(arena, name), buffer.address(), XATTR_MAX)
-                                : -ENODATA;
-                if (n != -ENODATA) {
-                    LibcFunction.checked("getxattr", n);
-                    all.put(name, string(buffer, n));
-                }
-            }
+            return length == 0 ? List.of() : List.of(string(buffer, length - 1).split("\0", -1));
         }
-        return all;
     }
 
-    static void setAttribute(int descriptor, String name, String value) {
+    static void setAttribute(int descriptor, String name, String value, int flags) {
         try (Arena arena = Arena.ofConfined()) {
             long file = text(arena, procPath(descriptor));
-            SETXATTR.call(file, text(arena, name), text(arena, value), value.length(), 0);
+            SETXATTR.call(file, text(arena, name), text(arena, value), value.length(), flags);
         }
     }
 
-    static void removeAttribute(int descriptor, String name) {
+    /** Returns false if there was none. */
+    static boolean removeAttribute(int descriptor, String name) {
         try (Arena arena = Arena.ofConfined()) {
             long file = text(arena, procPath(descriptor));
             long result = REMOVEXATTR.result(file, text(arena, name));
-            if (result != -ENODATA) {
-                LibcFunction.checked("removexattr", result);
-            }
+            return result != -ENODATA && LibcFunction.checked("removexattr", result) == 0;
+        }
+    }
+
+    /** The path that an open file has now; the kernel appends " (deleted)" if it has none. */
+    static String path(int descriptor, int limit) {
+        int link = openat(AT_FDCWD, procPath(descriptor), O_PATH | O_NOFOLLOW, 0);
+        try {
+            return readlink(link, limit);
+        } finally {
+            LibcFunction.close(link);
         }
     }
 

@@ -10,6 +10,7 @@ import java.lang.foreign.ValueLayout;
  * @param device of the file system: major in the upper half, minor in the lower
  * @param specialDevice of a device node, likewise
  * @param modifiedNanos nanoseconds within {@code modified}, which is in seconds; so the others
+ * @param born the time of its creation in nanoseconds; 0 if the file system keeps none
  */
 public record FileStatus(
         int mode,
@@ -27,11 +28,14 @@ public record FileStatus(
         long modified,
         int modifiedNanos,
         long changed,
-        int changedNanos) {
+        int changedNanos,
+        long born) {
     static final int BYTES = 256;
 
-    /** STATX_BASIC_STATS. */
-    static final int MASK = 0x7ff;
+    private static final int STATX_BTIME = 0x800;
+
+    /** With STATX_BASIC_STATS. */
+    static final int MASK = 0x7ff | STATX_BTIME;
 
     private static final int TYPE = 0170000;
 
@@ -78,7 +82,10 @@ public record FileStatus(
                 s.get(Libc.LONG, 112),
                 s.get(Libc.INT, 120),
                 s.get(Libc.LONG, 96),
-                s.get(Libc.INT, 104));
+                s.get(Libc.INT, 104),
+                (s.get(Libc.INT, 0) & STATX_BTIME) == 0
+                        ? 0
+                        : s.get(Libc.LONG, 80) * 1_000_000_000 + s.get(Libc.INT, 88));
     }
 
     private static long device(MemorySegment s, long offset) {

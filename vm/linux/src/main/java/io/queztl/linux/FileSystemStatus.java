@@ -23,6 +23,8 @@ public record FileSystemStatus(
         long nameLength) {
     static final int BYTES = 120;
 
+    private static final long OVERLAY = 0x794c_7630L;
+
     /** The magic numbers of ext4, XFS, Btrfs, F2FS, ZFS, tmpfs and overlayfs; see statfs(2). */
     private static final Set<Long> LOCAL =
             Set.of(
@@ -32,11 +34,16 @@ public record FileSystemStatus(
                     0xf2f5_2010L,
                     0x2fc1_2fc1L,
                     0x0102_1994L,
-                    0x794c_7630L);
+                    OVERLAY);
 
     /** Whether it is known to need neither a network nor another process. */
     public boolean isLocal() {
         return LOCAL.contains(type);
+    }
+
+    /** Whether it is overlayfs, where the first change of a file makes a copy of it. */
+    public boolean isOverlay() {
+        return type == OVERLAY;
     }
 
     static FileSystemStatus of(MemorySegment s) {

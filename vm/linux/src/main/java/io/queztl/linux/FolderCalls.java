@@ -60,8 +60,16 @@ public final class FolderCalls {
                 FileCalls.openat(directory.descriptor, ".", flags | O_TMPFILE, mode), null);
     }
 
-    /** Gives a name to an open file, such as one of {@link #createUnnamed}. */
-    public static void link(OpenFile file, Entry directory, String name) {
+    /** Makes a regular file without a name in the host's memory, and opens it. */
+    public static OpenFile createInMemory() {
+        try (Memfd file = Memfd.create("queztl-share", 0)) {
+            return new OpenFile(FileCalls.duplicate(file.descriptor()), null);
+        }
+    }
+
+    /** Gives a file another name, or one of {@link #createUnnamed} its first. */
+    public static void link(HostFolder.Inode file, Entry directory, String name) {
+        file.checkWhole();
         directory.checkWhole();
         try (Arena arena = Arena.ofConfined()) {
             LINKAT.call(

@@ -4,7 +4,9 @@ import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
+import java.util.List;
 import java.util.Map;
+import java.util.TreeMap;
 import java.util.concurrent.atomic.AtomicBoolean;
 import org.jspecify.annotations.Nullable;
 
@@ -34,7 +36,7 @@ public final class HostFolder implements AutoCloseable {
     private static final int EINVAL = 22;
     private static final int MAX_PATH = 4095;
     private static final int MAX_NAME = 255;
-    private static final int MAX_ATTRIBUTE = 255;
+
     private static final int ENAMETOOLONG = 36;
 
     /** Before the name in {@code struct linux_dirent64}: inode, position, length, type. */
@@ -114,13 +116,7 @@ public final class HostFolder implements AutoCloseable {
             if (FileCalls.status(file).type() != FileStatus.REGULAR) {
                 throw new LinuxException("sharing a special file", EINVAL);
             }
-            int flags = FileCalls.O_PATH | FileCalls.O_NOFOLLOW;
-            int link = FileCalls.openat(FileCalls.AT_FDCWD, FileCalls.procPath(file), flags, 0);
-            try {
-                return FileCalls.readlink(link, MAX_PATH + 1);
-            } finally {
-                LibcFunction.close(link);
-            }
+            return FileCalls.path(file, MAX_PATH + 1);
         } finally {
             LibcFunction.close(file);
         }
@@ -182,6 +178,21 @@ public final class HostFolder implements AutoCloseable {
             }
         }
         return new Entry(walk(path));
+    }
+
+    /**
+     * Returns the path that the kernel has for a file now; null if that is not beneath this folder.
+     * It is a hint: the caller must {@link #find} it, and compare.
+     */
+    public @Nullable String pathOf(Inode file) {
+        try {
+            String above = FileCalls.path(root, MAX_PATH + 1);
+            String prefix = above.endsWith("/") ? above : above + "/";
+            String path = FileCalls.path(file.descriptor, MAX_PATH + 1);
+            return path.startsWith(prefix) ? path.substring(prefix.length()) : null;
+        } catch (LinuxException e) {
+            return null; // it is too long
+        }
     }
 
     /** The name of the file if this is a folder of one file; else null. */
@@ -273,24 +284,46 @@ public final class HostFolder implements AutoCloseable {
             FileCalls.times(descriptor, secondsAndNanos);
         }
 
-        /** An extended attribute of at most 255 bytes; null if there is none that can be read. */
+        /** An extended attribute, a byte in each character; null if there is none. */
         public @Nullable String attribute(String name) {
-            return FileCalls.attribute(descriptor, name, MAX_ATTRIBUTE);
+            return only == null ? FileCalls.attribute(descriptor, name) : null;
+        }
+
+        /** The names of its extended attributes, which need no permission to read it. */
+        public List<String> attributeNames() {
+            return only == null ? FileCalls.attributeNames(descriptor) : List.of();
         }
 
         /** The extended attributes of the namespace {@code user}, by their full names. */
         public Map<String, String> userAttributes() {
-            return FileCalls.attributes(descriptor, "user.");
+            Map<String, String> all = new TreeMap<>();
+            for (String name : attributeNames()) {
+                if (name.startsWith("user.") && attribute(name) instanceof String value) {
+                    all.put(name, value);
+                }
+            }
+            return all;
         }
 
         /** Sets an extended attribute, or removes it. */
         public void attribute(String name, @Nullable String value) {
-            checkWhole();
             if (value == null) {
-                FileCalls.removeAttribute(descriptor, name);
+                boolean _ = removeAttribute(name);
             } else {
-                FileCalls.setAttribute(descriptor, name, value);
+                setAttribute(name, value, 0);
             }
+        }
+
+        /** Sets an extended attribute, with the flags of {@code setxattr(2)}. */
+        public void setAttribute(String name, String value, int flags) {
+            checkWhole();
+            FileCalls.setAttribute(descriptor, name, value, flags);
+        }
+
+        /** Removes an extended attribute; returns false if there was none. */
+        public boolean removeAttribute(String name) {
+            checkWhole();
+            return FileCalls.removeAttribute(descriptor, name);
         }
 
         /** Refuses to change a folder of one file. */
@@ -314,6 +347,11 @@ public final class HostFolder implements AutoCloseable {
 
         private Entry(int descriptor, @Nullable String only) {
             super(descriptor, only);
+        }
+
+        /** The same file, to be closed separately. */
+        public Entry duplicate() {
+            return new Entry(FileCalls.duplicate(descriptor), only);
         }
 
         /** Its file system. */

@@ -6,6 +6,7 @@ import io.queztl.e2e.support.GuestProgram;
 import io.queztl.e2e.support.OrdinaryUser;
 import io.queztl.e2e.support.OwnFoldersFixture;
 import io.queztl.testkit.LongTest;
+import io.queztl.testkit.random.Seeds;
 import java.io.BufferedReader;
 import java.io.IOException;
 import java.io.Writer;
@@ -13,6 +14,8 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Random;
+import java.util.function.Supplier;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -23,6 +26,11 @@ import org.junit.jupiter.api.Timeout;
 class SharedFilesTest extends OwnFoldersFixture {
     private static final String SQLITE = "/usr/bin/sqlite3";
     private static final String UNPACK = "tar xf /tools/tools.tar -C / && ";
+
+    private static final List<String> OPERATIONS =
+            List.of(
+                    "cd mkdir mkdir rmdir list move rename link unlink unlink write append chmod label read read keep read-kept write-kept"
+                            .split(" "));
 
     private final List<Process> started = new ArrayList<>();
     private Path tools = Path.of("");
@@ -83,6 +91,57 @@ class SharedFilesTest extends OwnFoldersFixture {
     void systemCalls_behaveSoForAnOrdinaryUser() throws Exception {
         own = OrdinaryUser.in(folder);
         systemCalls_behaveAsOnADisk();
+    }
+
+    private static String answer(Process process, String line) throws IOException {
+        process.outputWriter().append(line).append('\n').flush();
+        return String.valueOf(process.inputReader().readLine());
+    }
+
+    private static String randomOperation(Random random) {
+        Supplier<String> directory =
+                () ->
+                        "/"
+                                + "ab".charAt(random.nextInt(2))
+                                + (random.nextBoolean()
+                                        ? ""
+                                        : "/" + "ab".charAt(random.nextInt(2)));
+        Supplier<String> file =
+                () ->
+                        (random.nextBoolean() ? "" : directory.get() + "/")
+                                + "fg".charAt(random.nextInt(2));
+        String what = OPERATIONS.get(random.nextInt(OPERATIONS.size()));
+        return switch (what) {
+            case "cd", "mkdir", "rmdir", "list" -> what + " " + directory.get() + " -";
+            case "move" -> "rename " + directory.get() + " " + directory.get();
+            case "rename", "link" -> what + " " + file.get() + " " + file.get();
+            default -> what + " " + file.get() + " " + random.nextInt(10_000);
+        };
+    }
+
+    /** The oracle is the host's kernel, with three processes in another folder. */
+    @Test
+    void randomOperationsOfTwoVmsAndTheHost_giveTheResultsOfALocalFolder() throws Exception {
+        String operations = GuestProgram.compile("file-operations", tools).toString();
+        Path local = Files.createDirectory(folder.resolve("local"));
+        List<Process> shared = new ArrayList<>(List.of(host(operations)));
+        List<Process> oracles = new ArrayList<>();
+        for (int i = 0; i < 3; i++) {
+            oracles.add(start(new ProcessBuilder(operations).directory(local.toFile())));
+            if (i > 0) {
+                shared.add(start(own.builder(guest("echo ready; file-operations", "-i"))));
+            }
+        }
+        awaitLine(shared.get(1), "ready");
+        awaitLine(shared.get(2), "ready");
+        Random random = new Random(Seeds.seed("SharedFilesTest.random"));
+        for (int step = 0; step < Integer.getInteger("queztl.test.steps", 1500); step++) {
+            int who = random.nextInt(3);
+            String line = randomOperation(random);
+            assertThat(answer(shared.get(who), line))
+                    .as("step %d by process %d: %s", step, who, line)
+                    .isEqualTo(answer(oracles.get(who), line));
+        }
     }
 
     @Test

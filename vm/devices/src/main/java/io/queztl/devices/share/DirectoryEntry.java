@@ -28,7 +28,18 @@ public record DirectoryEntry(long inode, long next, int type, String name) {
     public static List<DirectoryEntry> read(
             Share share, OpenFile directory, boolean root, long position, int bytes) {
         long device = directory.status().device();
-        byte[] raw = directory.entries(position, bytes);
+        List<DirectoryEntry> entries = parse(directory.entries(position, bytes));
+        entries.replaceAll(entry -> {
+            // What is above the shared folder is none of the guest's business.
+            long inode = root && entry.name.equals("..") ? share.homeInode() : entry.inode;
+            return new DirectoryEntry(
+                    Share.number(inode, device, share.home()), entry.next, entry.type, entry.name);
+        });
+        return entries;
+    }
+
+    /** Returns the entries of {@link OpenFile#entries}, with the host's inode numbers. */
+    public static List<DirectoryEntry> parse(byte[] raw) {
         ByteBuffer b = ByteBuffer.wrap(raw).order(ByteOrder.nativeOrder());
         List<DirectoryEntry> entries = new ArrayList<>();
         for (int at = 0;
@@ -39,10 +50,9 @@ public record DirectoryEntry(long inode, long next, int type, String name) {
                 length++;
             }
             String name = new String(raw, at + HEADER, length, StandardCharsets.ISO_8859_1);
-            // What is above the shared folder is none of the guest's business.
-            long inode = root && name.equals("..") ? share.homeInode() : b.getLong(at);
-            long number = Share.number(inode, device, share.home());
-            entries.add(new DirectoryEntry(number, b.getLong(at + 8), raw[at + 18] & 0xff, name));
+            entries.add(
+                    new DirectoryEntry(
+                            b.getLong(at), b.getLong(at + 8), raw[at + 18] & 0xff, name));
         }
         return entries;
     }

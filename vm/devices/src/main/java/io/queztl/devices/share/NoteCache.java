@@ -11,23 +11,24 @@ import org.jspecify.annotations.Nullable;
 final class NoteCache {
     private static final int SLOTS = 1024;
 
-    private record Entry(FileStatus status, Notes.Note note) {}
+    /** What was read; {@code note} is null if the file has none. */
+    record Entry(FileStatus status, Notes.@Nullable Note note) {}
 
     private final @Nullable Entry[] entries = new Entry[SLOTS];
 
-    /** Returns the note of a file, unless the file has changed since {@link #put}. */
-    Notes.@Nullable Note get(FileStatus now) {
-        return entries[slot(now)] instanceof Entry(FileStatus then, Notes.Note note)
-                        && then.inode() == now.inode()
-                        && then.device() == now.device()
-                        && then.changed() == now.changed()
-                        && then.changedNanos() == now.changedNanos()
-                ? note
+    /** Returns the entry of a file, unless the file has changed since {@link #put}. */
+    @Nullable Entry get(FileStatus now) {
+        return entries[slot(now)] instanceof Entry entry
+                        && entry.status.inode() == now.inode()
+                        && entry.status.device() == now.device()
+                        && entry.status.changed() == now.changed()
+                        && entry.status.changedNanos() == now.changedNanos()
+                ? entry
                 : null;
     }
 
-    /** Stores a note that was read after {@link FileStatus#changedRecently} had returned false. */
-    void put(FileStatus status, Notes.Note note) {
+    /** Stores a note. The next change must be certain to give the file another change time. */
+    void put(FileStatus status, Notes.@Nullable Note note) {
         entries[slot(status)] = new Entry(status, note);
     }
 

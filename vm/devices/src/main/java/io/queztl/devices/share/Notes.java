@@ -79,31 +79,35 @@ public final class Notes {
         }
     }
 
+    /** A later file may get the same inode number, but not the same time of creation and type. */
+    private record Key(long device, long inode, long born, int type) {
+        static Key of(FileStatus s) {
+            return new Key(s.device(), s.inode(), s.born(), s.type());
+        }
+    }
+
     private final int user = HostFolder.user();
     private final int group = HostFolder.group();
-    private final Map<Long, Note> inMemory =
+    private final Map<Key, Note> inMemory =
             new LinkedHashMap<>() {
                 private static final long serialVersionUID = 1L;
 
                 @Override
-                protected boolean removeEldestEntry(Map.Entry<Long, Note> eldest) {
+                protected boolean removeEldestEntry(Map.Entry<Key, Note> eldest) {
                     return size() > MOST_IN_MEMORY;
                 }
             };
     private final NoteCache cache = new NoteCache();
-    private final long home;
     private final int owner;
     private final int ownerGroup;
+    private final boolean provisional;
+    private final boolean readOnly;
 
-    /**
-     * @param home the device of the shared folder
-     * @param owner the owner that the guest sees for files of the user who runs the VM
-     * @param ownerGroup the group that the guest sees for those files
-     */
-    Notes(long home, int owner, int ownerGroup) {
-        this.home = home;
-        this.owner = owner;
-        this.ownerGroup = ownerGroup;
+    Notes(DefaultOwner owner, boolean readOnly) {
+        this.owner = owner.user();
+        ownerGroup = owner.group();
+        provisional = owner.provisional();
+        this.readOnly = readOnly;
     }
 
     /**
@@ -113,7 +117,7 @@ public final class Notes {
      */
     public static Map<String, String> attributesOfCopy(Inode inode, FileStatus s) {
         Map<String, String> attributes = inode.userAttributes();
-        Notes notes = new Notes(s.device(), 0, 0);
+        Notes notes = new Notes(new DefaultOwner(0, 0, false), true);
         boolean special = s.type() != FileStatus.REGULAR && s.type() != FileStatus.DIRECTORY;
         int lost = s.mode() & (special ? SET_ID | TYPE : SET_ID);
         if (!notes.ours(s) || lost != 0) {
@@ -122,10 +126,6 @@ public final class Notes {
             attributes.put(ATTRIBUTE, note.toString());
         }
         return attributes;
-    }
-
-    private long key(FileStatus s) {
-        return Share.number(s.inode(), s.device(), home);
     }
 
     /** True for a file whose note counts; another's could make any of it. */
@@ -152,40 +152,78 @@ public final class Notes {
     }
 
     private @Nullable Note noted(Inode inode, FileStatus s) {
-        if (s.type() == FileStatus.REGULAR || s.type() == FileStatus.DIRECTORY) {
-            if (cache.get(s) instanceof Note cached) {
-                return cached;
-            }
-            boolean settled = !s.changedRecently();
-            String text = inode.attribute(ATTRIBUTE);
-            if (text != null) {
-                Note note = Note.parse(text);
-                if (note != null && settled) {
-                    cache.put(s, note);
-                }
-                return note;
-            }
+        if (hasAttributes(s) && stored(inode, s) instanceof Note note) {
+            return note;
         }
-        return inMemory.isEmpty() ? null : inMemory.get(key(s));
+        return inMemory.isEmpty() ? null : inMemory.get(Key.of(s));
+    }
+
+    /** Whether Linux allows extended attributes of users on this type of file. */
+    static boolean hasAttributes(FileStatus s) {
+        return s.type() == FileStatus.REGULAR || s.type() == FileStatus.DIRECTORY;
+    }
+
+    private @Nullable Note stored(Inode inode, FileStatus s) {
+        if (cache.get(s) instanceof NoteCache.Entry cached) {
+            return cached.note();
+        }
+        boolean settled = !s.changedRecently();
+        try {
+            Note note = read(inode);
+            if (settled) {
+                cache.put(s, note);
+            }
+            return note;
+        } catch (LinuxException e) {
+            return e.errno() == EACCES && !readOnly ? readUnreadable(inode, s) : null;
+        }
+    }
+
+    private static @Nullable Note read(Inode inode) {
+        return inode.attribute(ATTRIBUTE) instanceof String text ? Note.parse(text) : null;
+    }
+
+    /** Lifts the mode, which changes the file's change time, so the result is cached at once. */
+    private @Nullable Note readUnreadable(Inode inode, FileStatus s) {
+        try {
+            Note note = null;
+            if (inode.attributeNames().contains(ATTRIBUTE)) {
+                int permissions = s.mode() & 07777;
+                inode.mode(permissions | OWNER_READS);
+                try {
+                    note = read(inode);
+                } finally {
+                    restore(inode, permissions);
+                }
+                cache.put(inode.status(), note);
+            }
+            return note;
+        } catch (LinuxException e) {
+            return null;
+        }
     }
 
     /** Notes something of a file that is ours; what goes without saying is not written. */
     public void put(Inode inode, FileStatus s, Note note) {
         cache.remove(s);
-        long key = key(s);
-        boolean plain =
-                note.user == owner
-                        && note.group == ownerGroup
-                        && note.mode == 0
-                        && note.device == 0;
-        Note known = inMemory.isEmpty() ? null : inMemory.remove(key);
-        if (plain && known == null && inode.attribute(ATTRIBUTE) == null) {
-            return;
+        inMemory.remove(Key.of(s));
+        boolean plain = isPlain(note);
+        if (!write(inode, s, plain ? null : note.toString()) && !plain) {
+            inMemory.put(Key.of(s), note);
         }
-        if (!write(inode, s, plain ? null : note.toString()) && !plain
-                || (s.mode() & OWNER_READS) == 0) {
-            inMemory.put(key, note);
-        }
+    }
+
+    private boolean isPlain(Note note) {
+        return !provisional
+                && note.user == owner
+                && note.group == ownerGroup
+                && note.mode == 0
+                && note.device == 0;
+    }
+
+    /** Forgets a file whose last name is gone. */
+    public void deleted(FileStatus s) {
+        inMemory.remove(Key.of(s));
     }
 
     /**
@@ -212,14 +250,14 @@ public final class Notes {
         if (mode != null) {
             target.mode(mode & HOST_MODE);
         }
-        if (other || mode != null && (mode & OWNER_READS) == 0 && ours(before)) {
+        if (other || provisional && (newUser != null || newGroup != null) && ours(before)) {
             put(target, mode == null ? before : target.status(), wanted);
         }
     }
 
     /** Writes a note; true if the host stored it. */
     private static boolean write(Inode inode, FileStatus s, @Nullable String text) {
-        if (s.type() != FileStatus.REGULAR && s.type() != FileStatus.DIRECTORY) {
+        if (!hasAttributes(s)) {
             return false;
         }
         try {
@@ -254,6 +292,11 @@ public final class Notes {
     /** Records the note for a file that a guest user has just created; -1 is an unknown creator. */
     public void made(Inode inode, FileStatus s, int maker, int makerGroup, int mode, long device) {
         int by = maker == -1 ? owner : maker;
-        put(inode, s, new Note(by, makerGroup, mode, device));
+        Note note = new Note(by, makerGroup, mode, device);
+        cache.remove(s);
+        inMemory.remove(Key.of(s));
+        if (!isPlain(note)) {
+            put(inode, s, note);
+        }
     }
 }

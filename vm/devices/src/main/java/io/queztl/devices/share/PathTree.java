@@ -69,6 +69,11 @@ public final class PathTree {
         return parent[node];
     }
 
+    /** Whether a path has lost its own name. */
+    public boolean isRemoved(int node) {
+        return node != ROOT && parent[node] == NONE;
+    }
+
     /** The last name of a path. */
     public String name(int node) {
         return new String(names[node], StandardCharsets.ISO_8859_1);
@@ -181,7 +186,8 @@ public final class PathTree {
         return (mixed ^ mixed >>> 16) & chains.length - 1;
     }
 
-    private int find(int directory, String name) {
+    /** The path of a name in a directory, not retained; negative if there is none. */
+    public int find(int directory, String name) {
         for (int at = chains[chain(directory, name)]; at != NONE; at = next[at]) {
             if (parent[at] == directory && same(names[at], name)) {
                 return at;
@@ -266,19 +272,46 @@ public final class PathTree {
         if (directory == newDirectory && name.equals(newName)) {
             return;
         }
-        keep(newDirectory);
-        removed(newDirectory, newName);
         int node = find(directory, name);
-        if (node == NONE) {
-            release(newDirectory);
+        if (node == NONE || isWithin(newDirectory, node)) {
+            // The second happens if the host has moved these directories unnoticed.
+            removed(directory, name);
+            removed(newDirectory, newName);
+        } else {
+            move(node, newDirectory, newName);
+        }
+    }
+
+    /**
+     * Gives a path, also a removed one, another place; what was there is gone. See {@link
+     * #isWithin}.
+     */
+    public void move(int node, int directory, String name) {
+        if (find(directory, name) == node) {
             return;
         }
-        detach(node);
-        byte[] raw = newName.getBytes(StandardCharsets.ISO_8859_1);
+        keep(directory);
+        removed(directory, name);
+        int above = parent[node];
+        if (above != NONE) {
+            detach(node);
+        }
+        byte[] raw = name.getBytes(StandardCharsets.ISO_8859_1);
         bytes += raw.length - names[node].length;
         names[node] = raw;
-        attach(newDirectory, node);
-        release(directory);
+        attach(directory, node);
+        if (above != NONE) {
+            release(above);
+        }
+    }
+
+    /** Whether a path is another, or beneath it; that other cannot move there. */
+    public boolean isWithin(int node, int other) {
+        int at = node;
+        while (at != other && at != NONE) {
+            at = parent[at];
+        }
+        return at == other;
     }
 
     /** Two names were exchanged. */

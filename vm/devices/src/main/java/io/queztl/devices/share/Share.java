@@ -43,6 +43,7 @@ public final class Share implements AutoCloseable {
     private final boolean readOnly;
     private final long home;
     private final long homeInode;
+    private final boolean overlay;
     private final Notes notes;
     private final Consumer<String> warnings;
     private final Set<String> warned = new HashSet<>();
@@ -53,16 +54,13 @@ public final class Share implements AutoCloseable {
     /**
      * @param folder closed by its owner, after this
      * @param readOnly whether everything that changes a file is refused
-     * @param owner the owner that the guest sees for files of the user who runs the VM
-     * @param ownerGroup the group that the guest sees for those files
      * @param fill whether the guest's first mount is to fill the folder
      * @param warnings receives messages for the user, without a final full stop
      */
     public Share(
             HostFolder folder,
             boolean readOnly,
-            int owner,
-            int ownerGroup,
+            DefaultOwner owner,
             boolean fill,
             Consumer<String> warnings) {
         this.folder = folder;
@@ -74,8 +72,9 @@ public final class Share implements AutoCloseable {
             FileStatus status = root.status();
             home = status.device();
             homeInode = status.inode();
+            overlay = root.fileSystem().isOverlay();
         }
-        notes = new Notes(home, owner, ownerGroup);
+        notes = new Notes(owner, readOnly);
     }
 
     /** Half of what this process may have open, so that the rest of the VM has enough. */
@@ -107,6 +106,19 @@ public final class Share implements AutoCloseable {
     /** The guest's inode number of a file. */
     public long number(FileStatus status) {
         return number(status.inode(), status.device(), home);
+    }
+
+    /** The identity of a file. On overlayfs its time of creation changes when it is copied up. */
+    public FileId identity(FileStatus status) {
+        int device =
+                Long.hashCode((status.device() ^ home) * 0x9e37_79b9_7f4a_7c15L)
+                        & Integer.MAX_VALUE;
+        return new FileId(status.inode(), overlay ? 0 : Long.hashCode(status.born()), device);
+    }
+
+    /** Whether a directory is certain to keep its inode number while nothing has it open. */
+    public boolean hasStableInodes() {
+        return !overlay && isLocal();
     }
 
     /** The host's folder. */

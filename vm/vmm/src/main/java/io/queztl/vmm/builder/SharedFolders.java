@@ -1,5 +1,6 @@
 package io.queztl.vmm.builder;
 
+import io.queztl.devices.share.DefaultOwner;
 import io.queztl.devices.share.Share;
 import io.queztl.devices.virtio.fs.VirtioFs;
 import io.queztl.devices.virtio.fs9p.Virtio9p;
@@ -33,8 +34,7 @@ final class SharedFolders {
                     new Share(
                             board.closer.add(open(config)),
                             !config.writable(),
-                            config.user(),
-                            config.group(),
+                            owner(config),
                             config.fill() == ShareConfig.Fill.NOW,
                             board.peripherals::refused);
         } catch (LinuxException e) {
@@ -54,6 +54,15 @@ final class SharedFolders {
             slots.add(
                     new Virtio9p("share-" + config.tag(), board.memory, share, config.tag()),
                     Virtio9p.PCI_CLASS);
+        }
+    }
+
+    private static DefaultOwner owner(ShareConfig config) {
+        if (!config.isVolumeData()) {
+            return new DefaultOwner(config.user(), config.group(), false);
+        }
+        try (HostFolder volume = HostFolder.open(bytes(config.folder()))) {
+            return DefaultOwner.ofVolume(volume, config.user(), config.group(), config.writable());
         }
     }
 

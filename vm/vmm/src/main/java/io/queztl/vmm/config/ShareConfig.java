@@ -88,6 +88,13 @@ public record ShareConfig(
         return subpath == null ? folder : folder.resolve(subpath);
     }
 
+    /** Whether the folder is the data of a volume, and no link to a folder of the user's. */
+    public boolean isVolumeData() {
+        return folder.endsWith("_data")
+                && Files.exists(folder.resolveSibling("volume.json"))
+                && !Files.isSymbolicLink(folder);
+    }
+
     /** Whether it is a file now. */
     public boolean isFile() {
         return Files.isRegularFile(target());

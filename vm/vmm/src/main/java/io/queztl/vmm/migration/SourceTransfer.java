@@ -1,5 +1,6 @@
 package io.queztl.vmm.migration;
 
+import io.queztl.devices.virtio.fs.VirtioFs;
 import io.queztl.vmm.builder.MigrationAccess;
 import io.queztl.vmm.builder.VirtualMachine;
 import io.queztl.vmm.migration.MigrationProgress.Phase;
@@ -74,6 +75,11 @@ final class SourceTransfer implements AutoCloseable {
         }
         if (machine.debugged()) {
             throw new MigrationException("the VM is paused by GDB; continue or detach in GDB");
+        }
+        for (VirtioFs share : machine.devices(VirtioFs.class)) {
+            if (share.migrationObstacle() instanceof String obstacle) {
+                throw new MigrationException(obstacle + "; close them in the guest");
+            }
         }
     }
 

@@ -32,7 +32,7 @@ final class FuseAttributes {
 
     static void get(FuseSession s, int node) {
         RangeLocks.Target open = s.handles.of(node);
-        if (open != null && (s.nodes.type(node) == FileStatus.REGULAR || !s.tree.alive(node))) {
+        if (open != null) {
             reply(s, node, open.file(), false);
             return;
         }
@@ -43,7 +43,7 @@ final class FuseAttributes {
 
     private static void reply(FuseSession s, int node, Inode file, boolean beforeRead) {
         s.reply.u64(0).u64(0); // valid for no time
-        s.replyAttributes(node, file, s.status(node, file), beforeRead);
+        s.replyAttributes(node, file, file.status(), beforeRead);
     }
 
     static void set(FuseSession s, FuseRequest r) {
@@ -64,7 +64,7 @@ final class FuseAttributes {
         Integer group = ifSet(r.u32(), which & SET_GROUP);
         s.share.checkWritable();
         try (Entry entry = s.find(node)) {
-            if (s.status(node, entry).type() != FileStatus.SYMBOLIC_LINK) {
+            if (s.nodes.type(node) != FileStatus.SYMBOLIC_LINK) {
                 s.unsynced.add(node);
             }
             if (mode != null || user != null || group != null) {
@@ -102,7 +102,7 @@ final class FuseAttributes {
     static void readLink(FuseSession s, FuseRequest r) {
         int node = s.nodes.node(r.node);
         try (Entry entry = s.find(node)) {
-            if (s.status(node, entry).type() != FileStatus.SYMBOLIC_LINK) {
+            if (s.nodes.type(node) != FileStatus.SYMBOLIC_LINK) {
                 throw new ShareException(EINVAL);
             }
             s.reply.text(entry.target());

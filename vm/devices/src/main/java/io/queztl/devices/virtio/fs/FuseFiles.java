@@ -43,7 +43,7 @@ final class FuseFiles {
         int node = s.nodes.node(r.node);
         int access = access(s, r.u32());
         try (Entry entry = s.find(node)) {
-            FileStatus status = s.status(node, entry);
+            FileStatus status = entry.status();
             replyOpen(s, node, access, s.share.entitled(entry, () -> entry.open(access)), status);
         }
     }
@@ -52,7 +52,7 @@ final class FuseFiles {
     static void openUnchanged(FuseSession s, int node) {
         s.handles.checkRoom();
         try (Entry entry = s.find(node)) {
-            FileStatus status = s.status(node, entry);
+            FileStatus status = entry.status();
             replyOpen(s, node, 0, entry.open(0), status);
         }
     }
@@ -92,13 +92,15 @@ final class FuseFiles {
             }
             try {
                 if (made) {
-                    s.made(r, directory, file, mode & Notes.SET_ID, 0);
+                    s.made(r, directory, file, mode, mode & Notes.SET_ID, 0);
                 }
                 FileStatus status = file.status();
-                int node = named ? s.replyEntry(parent, name, file) : s.nodes.unnamed();
-                if (!named) {
-                    s.replyEntry(node, file, status);
-                }
+                int node =
+                        !named
+                                ? s.replyEntry(s.nodes.unnamed(), file, status)
+                                : made
+                                        ? s.replyNew(parent, name, file)
+                                        : s.replyEntry(parent, name, file);
                 replyOpen(s, node, access, file, status);
             } catch (ShareException | LinuxException e) {
                 file.close();
@@ -109,7 +111,7 @@ final class FuseFiles {
 
     /** Opens what the host or another VM has made since the guest looked. */
     private static OpenFile existing(FuseSession s, Entry directory, String name, int flags) {
-        try (Entry there = directory.find(name)) {
+        try (Entry there = s.locator.child(directory, name)) {
             if (there.status().type() != FileStatus.REGULAR) {
                 throw new ShareException(ESTALE);
             }

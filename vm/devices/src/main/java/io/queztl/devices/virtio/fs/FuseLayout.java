@@ -24,10 +24,14 @@ final class FuseLayout {
 
     static final int MAX_DATA = MAX_PAGES << 12;
 
+    /** The most bytes of an extended attribute, and of a list of their names. */
+    static final int MAX_XATTR = 1 << 16;
+
     // Opcodes.
     static final int LOOKUP = 1, FORGET = 2, GETATTR = 3, SETATTR = 4, READLINK = 5, SYMLINK = 6;
     static final int MKNOD = 8, MKDIR = 9, UNLINK = 10, RMDIR = 11, RENAME = 12, LINK = 13;
     static final int OPEN = 14, READ = 15, WRITE = 16, STATFS = 17, RELEASE = 18, FSYNC = 20;
+    static final int SETXATTR = 21, GETXATTR = 22, LISTXATTR = 23, REMOVEXATTR = 24;
     static final int FLUSH = 25, INIT = 26, OPENDIR = 27, READDIR = 28, RELEASEDIR = 29;
     static final int FSYNCDIR = 30, GETLK = 31, SETLK = 32, SETLKW = 33, CREATE = 35;
     static final int INTERRUPT = 36, DESTROY = 38, BATCH_FORGET = 42, FALLOCATE = 43;

@@ -4,13 +4,13 @@ import static io.queztl.devices.share.Errno.*;
 
 import io.queztl.devices.share.Notes;
 import io.queztl.devices.share.PathTree;
-import io.queztl.devices.share.RangeLocks;
 import io.queztl.devices.share.ShareException;
 import io.queztl.linux.FileStatus;
 import io.queztl.linux.FolderCalls;
 import io.queztl.linux.HostFolder.Entry;
 import io.queztl.linux.HostFolder.OpenFile;
 import io.queztl.linux.LinuxException;
+import org.jspecify.annotations.Nullable;
 
 /** The requests that look up, make, rename and remove the names in directories. */
 final class FuseNames {
@@ -25,20 +25,20 @@ final class FuseNames {
     private FuseNames() {}
 
     static void lookUp(FuseSession s, int parent, String name) {
-        String path = s.tree.path(parent);
-        try (Entry entry = s.share.folder().find(path.isEmpty() ? name : path + "/" + name)) {
+        try (Entry directory = s.find(parent);
+                Entry entry = s.locator.child(directory, name)) {
             s.replyEntry(parent, name, entry);
         } catch (LinuxException e) {
-            // The directory has become something else.
+            // The parent is not a directory.
             throw e.errno() == ELOOP || e.errno() == ENOTDIR ? new ShareException(ESTALE) : e;
         }
     }
 
     private static void replyMade(
             FuseSession s, FuseRequest r, int parent, Entry directory, String name, int mode) {
-        try (Entry made = directory.find(name)) {
-            s.made(r, directory, made, mode & Notes.SET_ID, 0);
-            s.replyEntry(parent, name, made);
+        try (Entry made = s.locator.child(directory, name)) {
+            s.made(r, directory, made, mode, mode & Notes.SET_ID, 0);
+            s.replyNew(parent, name, made);
         }
     }
 
@@ -81,8 +81,8 @@ final class FuseNames {
                 OpenFile file =
                         s.share.entitled(
                                 directory, () -> directory.create(name, 0, mode & PERMISSIONS))) {
-            s.made(r, directory, file, noted, device);
-            s.replyEntry(parent, name, file);
+            s.made(r, directory, file, mode, noted, device);
+            s.replyNew(parent, name, file);
         }
     }
 
@@ -93,18 +93,12 @@ final class FuseNames {
         if (node == PathTree.ROOT) {
             throw new ShareException(EPERM);
         }
-        try (Entry directory = s.toChange(parent)) {
-            RangeLocks.Target open = s.handles.of(node);
-            if (open != null) {
-                s.share.change(directory, () -> FolderCalls.link(open.file(), directory, name));
-            } else {
-                try (Entry from = s.find(s.tree.parent(node))) {
-                    s.share.change(directory, () -> from.link(s.tree.name(node), directory, name));
-                }
-            }
-            try (Entry made = directory.find(name)) {
-                s.replyEntry(parent, name, made);
-            }
+        try (Entry directory = s.toChange(parent);
+                Entry file = s.find(node)) {
+            s.share.change(
+                    directory,
+                    () -> s.share.change(file, () -> FolderCalls.link(file, directory, name)));
+            s.replyEntry(parent, name, file);
         }
     }
 
@@ -114,9 +108,11 @@ final class FuseNames {
         int flags = hasFlags ? (int) r.u64() : 0;
         String name = r.name();
         String newName = r.name();
+        FileStatus replaced;
         try (Entry source = s.toChange(from);
                 Entry target = s.toChange(to);
-                Entry moved = source.find(name)) {
+                Entry moved = s.locator.child(source, name)) {
+            replaced = flags == 0 ? statusOf(s, target, newName) : null;
             Runnable rename =
                     flags == 0
                             ? () -> source.rename(name, target, newName)
@@ -124,6 +120,9 @@ final class FuseNames {
             // A directory that moves must be writable itself, for its "..".
             s.share.change(
                     moved, () -> s.share.change(source, () -> s.share.change(target, rename)));
+        }
+        if (replaced != null && (from != to || !name.equals(newName))) {
+            s.unlinked(to, newName, replaced);
         }
         if (flags != FolderCalls.RENAME_EXCHANGE) {
             s.tree.renamed(from, name, to, newName);
@@ -136,8 +135,20 @@ final class FuseNames {
         int parent = s.nodes.node(r.node);
         String name = r.name();
         try (Entry directory = s.toChange(parent)) {
+            FileStatus status = statusOf(s, directory, name);
             s.share.change(directory, () -> directory.unlink(name, isDirectory));
+            if (status != null) {
+                s.unlinked(parent, name, status);
+            }
         }
-        s.tree.removed(parent, name);
+    }
+
+    /** Null if there is no such name. */
+    private static @Nullable FileStatus statusOf(FuseSession s, Entry directory, String name) {
+        try (Entry file = s.locator.child(directory, name)) {
+            return file.status();
+        } catch (LinuxException e) {
+            return null;
+        }
     }
 }

@@ -47,7 +47,13 @@ final class FuseReplay {
             case SYMLINK -> create(s, r, 0, FileStatus.SYMBOLIC_LINK);
             case UNLINK, RMDIR -> {
                 int parent = s.nodes.node(r.node);
-                s.tree.removed(parent, gone(s, parent, r.name()));
+                String name = gone(s, parent, r.name());
+                int node = s.tree.find(parent, name);
+                if (r.opcode == RMDIR && node >= 0) {
+                    s.locator.forget(
+                            node); // Linux never uses the inode of a removed directory again.
+                }
+                s.tree.removed(parent, name);
             }
             case RENAME -> rename(s, r);
             case SETATTR -> FuseAttributes.get(s, s.nodes.node(r.node));
@@ -72,6 +78,10 @@ final class FuseReplay {
         if (type == 0) {
             type = view == BEFORE_RMDIR ? FileStatus.DIRECTORY : FileStatus.REGULAR;
         }
+        if (type == FileStatus.DIRECTORY && s.locator.isLinked(s.tree.find(parent, name))) {
+            // It has only moved, and processes may be in it, so the guest removes a stand-in.
+            s.locator.displace(parent, name);
+        }
         s.nodes.checkRoom();
         // A fuse_entry_out that is valid for no time, with only a mode and one link.
         s.reply.u64(s.nodes.lookedUp(s.tree.child(parent, name), type)).zeros(92);
@@ -80,10 +90,8 @@ final class FuseReplay {
 
     /** The file type by which the guest knows a name; 0 if it does not know the name. */
     private static int knownType(FuseSession s, int parent, String name) {
-        int node = s.tree.child(parent, name);
-        int type = s.nodes.id(node) == 0 ? 0 : s.nodes.type(node);
-        s.tree.release(node);
-        return type;
+        int node = s.tree.find(parent, name);
+        return node < 0 || s.nodes.id(node) == 0 ? 0 : s.nodes.type(node);
     }
 
     private static void create(FuseSession s, FuseRequest r, int argumentBytes, int type) {
@@ -91,7 +99,7 @@ final class FuseReplay {
         r.skip(argumentBytes);
         String name = r.name();
         try (Entry directory = s.find(parent);
-                Entry made = directory.find(name)) {
+                Entry made = s.locator.child(directory, name)) {
             if (made.status().type() != type) {
                 throw new ShareException(EINVAL);
             }
@@ -104,15 +112,9 @@ final class FuseReplay {
         int to = s.nodes.node(r.u64());
         String name = gone(s, from, r.name());
         // The host checks nothing here, and a node that moved beneath itself would be a cycle.
-        int moved = s.tree.child(from, name);
-        try {
-            for (int at = to; at != s.tree.parent(at); at = s.tree.parent(at)) {
-                if (at == moved) {
-                    throw new ShareException(EINVAL);
-                }
-            }
-        } finally {
-            s.tree.release(moved);
+        int moved = s.tree.find(from, name);
+        if (moved >= 0 && s.tree.isWithin(to, moved)) {
+            throw new ShareException(EINVAL);
         }
         s.tree.renamed(from, name, to, r.name());
     }
@@ -127,7 +129,7 @@ final class FuseReplay {
 
     private static boolean exists(FuseSession s, int parent, String name) {
         try (Entry directory = s.find(parent);
-                Entry _ = directory.find(name)) {
+                Entry _ = s.locator.child(directory, name)) {
             return true;
         } catch (LinuxException e) {
             if (e.errno() != ENOENT) {

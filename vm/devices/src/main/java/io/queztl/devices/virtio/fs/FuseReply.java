@@ -11,7 +11,7 @@ import java.nio.charset.StandardCharsets;
 /** The reply that is being put together. The object is reused. */
 final class FuseReply {
     /** The most bytes of results; the data of a read are not among them. */
-    static final int MAX_RESULTS = 1 << 15;
+    static final int MAX_RESULTS = FuseLayout.MAX_XATTR;
 
     private final byte[] bytes = new byte[OUT_HEADER + MAX_RESULTS];
     private final ByteBuffer buffer = ByteBuffer.wrap(bytes).order(ByteOrder.LITTLE_ENDIAN);

@@ -16,8 +16,8 @@ import java.util.List;
  * write. Reading past its end is EINVAL. The object is reused.
  */
 final class FuseRequest {
-    /** Room for the longest: a name and the target of a symbolic link. */
-    private static final int MAX_ARGUMENTS = 8192;
+    /** Room for the longest: the name and the value of an extended attribute. */
+    private static final int MAX_ARGUMENTS = FuseLayout.MAX_XATTR + 512;
 
     private static final int WRITE_ARGUMENTS = 40;
     private static final int MAX_NAME = 255;
@@ -68,6 +68,13 @@ final class FuseRequest {
 
     void skip(int count) {
         having(count).position(buffer.position() + count);
+    }
+
+    /** So many bytes, one in each character. */
+    String bytes(int count) {
+        int start = buffer.position();
+        skip(count < 0 ? Integer.MAX_VALUE : count);
+        return new String(bytes, start, count, StandardCharsets.ISO_8859_1);
     }
 
     /** Bytes up to a zero, one in each character. */

@@ -13,8 +13,7 @@ import java.util.List;
 
 /**
  * A FUSE server for one guest and one {@link Share}; one thread at a time. The guest's kernel
- * checks permissions. Extended attributes and other requests that are not here get ENOSYS, after
- * which Linux does without them.
+ * checks permissions. Requests that are not here get ENOSYS, after which Linux does without them.
  */
 final class FuseServer {
     private static final int FLAGS =
@@ -132,6 +131,10 @@ final class FuseServer {
             case GETATTR -> FuseAttributes.get(s, r);
             case SETATTR -> FuseAttributes.set(s, r);
             case READLINK -> FuseAttributes.readLink(s, r);
+            case GETXATTR -> FuseExtendedAttributes.get(s, r);
+            case LISTXATTR -> FuseExtendedAttributes.list(s, r);
+            case SETXATTR -> FuseExtendedAttributes.set(s, r);
+            case REMOVEXATTR -> FuseExtendedAttributes.remove(s, r);
             case STATFS -> FuseAttributes.fileSystem(s, r);
             case OPEN, OPENDIR -> FuseFiles.open(s, r);
             case CREATE, TMPFILE -> FuseFiles.create(s, r, r.opcode == CREATE);
@@ -156,7 +159,7 @@ final class FuseServer {
         switch (r.opcode) {
             case SYMLINK, MKNOD, MKDIR, LINK, UNLINK, RMDIR, RENAME, RENAME2, CREATE ->
                     changes.changedByGuest(s, r.names);
-            case SETATTR, WRITE, FALLOCATE -> {
+            case SETATTR, SETXATTR, REMOVEXATTR, WRITE, FALLOCATE -> {
                 if (s.nodes.has(r.node)) {
                     changes.changedByGuest(s, List.of(s.tree.name(s.nodes.node(r.node))));
                 }

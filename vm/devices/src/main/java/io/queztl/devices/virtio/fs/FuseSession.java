@@ -6,7 +6,6 @@ import io.queztl.devices.share.Notes;
 import io.queztl.devices.share.PathTree;
 import io.queztl.devices.share.RangeLocks;
 import io.queztl.devices.share.Share;
-import io.queztl.devices.share.ShareException;
 import io.queztl.linux.FileStatus;
 import io.queztl.linux.HostFolder.Entry;
 import io.queztl.linux.HostFolder.Inode;
@@ -15,17 +14,14 @@ import io.queztl.linux.LinuxException;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The guest's state for one mount, and the mapping from its nodes to host files.
+ * The guest's state for one mount.
  *
- * <p>A node is a path, resolved beneath the folder for each request, except that a regular file
- * keeps its identity while the guest has it open. If the path no longer exists or names another
- * type of file, the reply is ESTALE, which makes Linux look the path up again.
- *
- * <p>The guest may cache no attributes, and no names except those of directories. It requests the
- * attributes of each directory on a path, so it notices immediately when one is gone.
+ * <p>The guest may cache no names and no attributes, since the device cannot revoke them. The one
+ * exception saves a request for each directory on a path: the attributes that come with its lookup
+ * are valid until the guest's next tick, which covers the permission check that follows.
  */
 final class FuseSession {
-    private static final int DIRECTORY_NAME_SECONDS = 1;
+    private static final int PERMISSIONS = 0777;
     private static final int SET_GROUP_ID = 02000;
 
     final Share share;
@@ -35,6 +31,7 @@ final class FuseSession {
     final Handles handles = new Handles(tree);
     final Unsynced unsynced = new Unsynced(tree);
     final RangeLocks ranges;
+    final Locator locator;
 
     /** How many locks the guest was granted. */
     long locksTaken;
@@ -46,33 +43,12 @@ final class FuseSession {
         this.share = share;
         this.reply = reply;
         ranges = new RangeLocks(share);
+        locator = new Locator(share, nodes, handles);
     }
 
-    /** The open file of a node that is a regular file; else what is at its path. */
+    /** See {@link Locator#find}. */
     Entry find(int node) {
-        RangeLocks.Target open = handles.of(node);
-        if (open != null && nodes.type(node) == FileStatus.REGULAR) {
-            return open.file().entry();
-        }
-        if (!tree.alive(node)) {
-            // A rename may have replaced the file since the guest looked it up.
-            throw new ShareException(nodes.type(node) == FileStatus.REGULAR ? ESTALE : ENOENT);
-        }
-        try {
-            return share.folder().find(tree.path(node));
-        } catch (LinuxException e) {
-            boolean gone = e.errno() == ENOENT || e.errno() == ENOTDIR || e.errno() == ELOOP;
-            throw gone ? new ShareException(ESTALE) : e;
-        }
-    }
-
-    /** The status of what {@link #find} gave; ESTALE if it has become another type of file. */
-    FileStatus status(int node, Inode found) {
-        FileStatus status = found.status();
-        if (status.type() != nodes.type(node)) {
-            throw new ShareException(ESTALE);
-        }
-        return status;
+        return locator.find(node);
     }
 
     /** A directory that is about to change. */
@@ -83,56 +59,90 @@ final class FuseSession {
         return find(directory);
     }
 
-    /** Notes owner and mode of a new file; a set-group-ID directory passes its group on. */
-    void made(FuseRequest by, Entry directory, Inode file, int mode, long device) {
+    /** Gives a new file its owner and mode; a set-group-ID directory passes its group on. */
+    void made(FuseRequest by, Entry directory, Inode file, int permissions, int mode, long device) {
         FileStatus above = directory.status();
         Notes.Note parent = share.notes().of(directory, above);
         boolean inherits = (parent.modeOf(above) & SET_GROUP_ID) != 0;
         FileStatus status = file.status();
+        if ((permissions & PERMISSIONS & ~status.mode()) != 0) {
+            undoUmask(file, status.mode() & 07777 | permissions & PERMISSIONS);
+        }
         int noted = inherits && status.type() == FileStatus.DIRECTORY ? mode | SET_GROUP_ID : mode;
         share.notes()
                 .made(file, status, by.user, inherits ? parent.group() : by.group, noted, device);
+    }
+
+    private static void undoUmask(Inode file, int mode) {
+        try {
+            file.mode(mode);
+        } catch (LinuxException e) {
+            // The host's file system has fixed modes.
+        }
     }
 
     /** Replies with the file that has a name in a directory, and returns its node. */
     int replyEntry(int directory, String name, Inode file) {
         nodes.checkRoom();
         FileStatus status = file.status();
-        int node = tree.child(directory, name);
-        if (nodes.id(node) != 0 && replaced(node, status)) {
-            tree.removed(directory, name);
-            tree.release(node);
-            node = tree.child(directory, name);
+        return replyEntry(locator.place(directory, name, status), file, status);
+    }
+
+    /** Like {@link #replyEntry(int, String, Inode)}, for a file that the guest has just created. */
+    int replyNew(int directory, String name, Inode file) {
+        FileStatus status = file.status();
+        int deleted = nodes.identities.node(share.identity(status));
+        if (deleted != 0) {
+            locator.forget(deleted);
         }
-        replyEntry(node, file, status);
+        return replyEntry(locator.placeNew(directory, name), file, status);
+    }
+
+    /**
+     * Replies with {@code fuse_entry_out}, takes over the caller's use of the node, and returns it.
+     */
+    int replyEntry(int node, Inode file, FileStatus status) {
+        boolean directory = status.type() == FileStatus.DIRECTORY;
+        if (nodes.id(node) == 0) {
+            nodes.identities.put(node, share.identity(status));
+        }
+        reply.u64(nodes.lookedUp(node, status.type())).zeros(28).u32(directory ? 1 : 0);
+        replyAttributes(node, file, status, false);
+        if (file instanceof Entry entry) {
+            locator.pin(node, entry, status);
+        }
+        if (changes != null && directory) {
+            changes.watch(nodes.id(node), file);
+        }
         return node;
     }
 
-    /** Whether the guest must not take a file for the one that it knows as this node. */
-    private boolean replaced(int node, FileStatus status) {
-        RangeLocks.Target open = handles.of(node);
-        return status.type() != nodes.type(node)
-                || status.type() == FileStatus.REGULAR
-                        && open != null
-                        && open.inode() != share.number(status);
-    }
-
-    /** Replies with {@code fuse_entry_out}, and takes over the caller's use of the node. */
-    void replyEntry(int node, Inode file, FileStatus status) {
-        int seconds = status.type() == FileStatus.DIRECTORY ? DIRECTORY_NAME_SECONDS : 0;
-        reply.u64(nodes.lookedUp(node, status.type())).u64(0).u64(seconds).u64(0).u64(0);
-        replyAttributes(node, file, status, false);
-        if (changes != null && status.type() == FileStatus.DIRECTORY) {
-            changes.watch(nodes.id(node), file);
+    /**
+     * The guest has removed a name, or renamed another file to it; {@code status} is from before.
+     */
+    void unlinked(int directory, String name, FileStatus status) {
+        if (status.type() == FileStatus.DIRECTORY || status.links() == 1) {
+            int node = nodes.identities.node(share.identity(status));
+            if (node != 0) {
+                unsynced.remove(node);
+                locator.deleted(node, status);
+            }
+            share.notes().deleted(status);
         }
+        tree.removed(directory, name);
     }
 
     /** Takes lookups of a node ID back. */
     void forget(long id, long lookups) {
-        nodes.forget(id, lookups);
-        if (changes != null && !nodes.has(id)) {
-            changes.forgotten((int) id);
-        }
+        nodes.forget(
+                id,
+                lookups,
+                node -> {
+                    locator.forget(node);
+                    if (changes != null) {
+                        changes.forgotten((int) id);
+                    }
+                });
     }
 
     /**
@@ -164,6 +174,7 @@ final class FuseSession {
     /** Closes all files, which ends all locks. */
     void close() {
         ranges.reset();
+        locator.close();
         handles.all().forEach(handles::makeStale);
     }
 }

@@ -46,6 +46,12 @@ final class Handles {
         return open == null ? null : open.handles.getFirst().target;
     }
 
+    /** Whether a node is open for writing. */
+    boolean isWritable(int node) {
+        return byNode.get(node) instanceof OpenNode open
+                && open.handles.stream().anyMatch(handle -> handle.access != 0);
+    }
+
     /** Null if the node is not open. */
     @Nullable CacheStamp stamp(int node) {
         OpenNode open = byNode.get(node);

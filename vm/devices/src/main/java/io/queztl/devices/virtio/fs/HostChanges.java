@@ -101,17 +101,22 @@ public final class HostChanges implements AutoCloseable {
     private void watchKnown(FuseSession s, int id) {
         int node = s.nodes.node(id);
         if (s.nodes.type(node) == FileStatus.DIRECTORY) {
-            try (Entry directory = s.find(node)) {
-                watch(id, directory);
+            try (Entry directory = s.locator.atPath(node)) {
+                if (directory != null) {
+                    watch(id, directory);
+                }
             } catch (ShareException | LinuxException e) {
                 // It is gone; the guest's next lookup watches any that replaces it.
             }
         }
     }
 
-    /** Watches the directory that a node ID stands for now. */
+    /** Watches the directory of a node ID. */
     void watch(int id, Inode directory) {
-        if (watchById.size() >= maxWatches && !watchById.containsKey(id)) {
+        if (watchById.containsKey(id)) {
+            return;
+        }
+        if (watchById.size() >= maxWatches) {
             incomplete = true;
             return;
         }
@@ -120,7 +125,6 @@ public final class HostChanges implements AutoCloseable {
             if (idByWatch.put(watch, id) instanceof Integer earlier) {
                 watchById.remove(earlier);
             }
-            forgotten(id);
             watchById.put(id, watch);
         } catch (LinuxException e) {
             if (e.errno() == ENOSPC) {

@@ -3,6 +3,7 @@ package io.queztl.devices.virtio.fs;
 import static io.queztl.devices.share.Errno.*;
 import static io.queztl.devices.virtio.fs.FuseLayout.ROOT_ID;
 
+import io.queztl.devices.share.FileId;
 import io.queztl.devices.share.NumberTable;
 import io.queztl.devices.share.PathTree;
 import io.queztl.devices.share.Share;
@@ -10,16 +11,18 @@ import io.queztl.devices.share.ShareException;
 import io.queztl.linux.FileStatus;
 import java.util.Arrays;
 import java.util.List;
+import java.util.function.IntConsumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The files that the guest knows: its node IDs, each for a node of a {@link PathTree}. They are
- * paths and hold no descriptor, since there may be millions.
+ * The files that the guest knows: its node IDs, each for a node of a {@link PathTree} with an
+ * identity. They hold no descriptor, since there may be millions; see {@link Locator}.
  */
 final class Nodes {
     private static final int TYPE_SHIFT = 12;
 
     final PathTree tree = Share.newTree();
+    final Identities identities = new Identities();
 
     /** By ID: the node, and how many lookups the guest has not forgotten. */
     private final NumberTable known = new NumberTable();
@@ -60,7 +63,7 @@ final class Nodes {
 
     /** Returns the file type that was reported to the guest for a node. */
     int type(int node) {
-        return types[node] << TYPE_SHIFT;
+        return node < types.length ? types[node] << TYPE_SHIFT : 0;
     }
 
     /** Throws ENFILE unless there is room for one more. */
@@ -95,8 +98,10 @@ final class Nodes {
         types[node] = (byte) (type >>> TYPE_SHIFT & 0xf);
     }
 
-    /** Takes lookups back; what the guest never had is ignored. */
-    void forget(long id, long lookups) {
+    /**
+     * Takes lookups back; what the guest never had is ignored. {@code last} gets a node that ends.
+     */
+    void forget(long id, long lookups, IntConsumer last) {
         int node = id == (int) id ? known.node((int) id) : -1;
         if (node < 0) {
             return;
@@ -105,6 +110,7 @@ final class Nodes {
         if (lookups >= 0 && lookups < had) {
             known.put((int) id, node, had - (int) lookups);
         } else {
+            last.accept(node);
             known.remove((int) id);
             ids[node] = 0;
             tree.release(node);
@@ -132,13 +138,20 @@ final class Nodes {
                 .sorted()
                 .mapToObj(id -> {
                     int node = known.node(id);
-                    return new VirtioFsState.Node(id, path(node), type(node), known.value(id));
+                    FileId file = identities.of(node);
+                    return new VirtioFsState.Node(
+                            id,
+                            path(node),
+                            type(node),
+                            known.value(id),
+                            file == null ? 0 : file.inode(),
+                            file == null ? 0 : file.birth());
                 })
                 .toList();
     }
 
-    /** Adds a node of a snapshot. */
-    void restore(VirtioFsState.Node state) {
+    /** Adds a node of a snapshot. In a copy of the folder, it is whatever has its path. */
+    void restore(VirtioFsState.Node state, boolean sameFolder) {
         checkRoom();
         int node = state.path() == null ? unnamed() : walk(state.path());
         if (state.id() <= ROOT_ID || known.node(state.id()) >= 0 || id(node) != 0) {
@@ -146,6 +159,9 @@ final class Nodes {
         }
         known.put(state.id(), node, state.lookups());
         note(node, state.id(), state.type());
+        if (sameFolder && state.inode() != 0) {
+            identities.put(node, new FileId(state.inode(), state.birth(), FileId.ANY_DEVICE));
+        }
         lastId = Math.max(lastId, state.id());
     }
 

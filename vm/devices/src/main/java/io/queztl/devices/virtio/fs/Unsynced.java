@@ -7,7 +7,6 @@ import io.queztl.linux.HostFolder.Entry;
 import io.queztl.linux.HostFolder.OpenFile;
 import io.queztl.linux.LinuxException;
 import java.util.HashSet;
-import java.util.List;
 import java.util.Set;
 
 /**
@@ -26,18 +25,16 @@ final class Unsynced {
     }
 
     void add(int node) {
-        if (more || !nodes.add(node)) {
-            return;
-        }
-        tree.keep(node);
-        if (nodes.size() > MOST) {
-            for (int each : List.copyOf(nodes)) {
-                if (!tree.alive(each)) {
-                    nodes.remove(each);
-                    tree.release(each);
-                }
-            }
+        if (!more && nodes.add(node)) {
+            tree.keep(node);
             more = nodes.size() > MOST;
+        }
+    }
+
+    /** A file is deleted. */
+    void remove(int node) {
+        if (nodes.remove(node)) {
+            tree.release(node);
         }
     }
 
@@ -45,7 +42,7 @@ final class Unsynced {
     void sync(FuseSession session) {
         boolean whole = more;
         for (int node : nodes) {
-            if (!more && tree.alive(node)) {
+            if (!more) {
                 try (Entry entry = session.find(node);
                         OpenFile file = entry.open(0)) {
                     file.sync(false);

@@ -19,6 +19,7 @@ import java.nio.charset.StandardCharsets;
 import java.util.Iterator;
 import java.util.List;
 import java.util.concurrent.locks.ReentrantLock;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A folder of the host for the guest: the file system device (VirtIO 1.2, section 5.11), without a
@@ -248,14 +249,30 @@ public final class VirtioFs extends VirtioDevice implements Snapshottable<Virtio
     /** A copy of its state. */
     @Override
     public VirtioFsState state() {
-        return atRest(() ->
-                new VirtioFsState(
+        return atRest(() -> {
+            serving.lock();
+            try {
+                return SessionSnapshot.state(
+                        server.session,
                         commonState(),
                         share.filling() || !server.mounted,
-                        server.session.nodes.state(),
-                        SessionSnapshot.files(server.session),
-                        server.session.ranges.all(),
-                        List.copyOf(server.locks.waiters)));
+                        List.copyOf(server.locks.waiters));
+            } finally {
+                serving.unlock();
+            }
+        });
+    }
+
+    /** Why its {@link #state} would lack data that the guest has; null if it would not. */
+    public @Nullable String migrationObstacle() {
+        if (!serving.tryLock()) {
+            return null; // The guest runs; the migration asks again when it is paused.
+        }
+        try {
+            return SessionSnapshot.obstacle(server.session);
+        } finally {
+            serving.unlock();
+        }
     }
 
     /** Replaces its state; see {@link SessionSnapshot} for what becomes of files and locks. */

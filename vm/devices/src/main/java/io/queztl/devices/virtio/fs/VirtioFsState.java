@@ -3,11 +3,12 @@ package io.queztl.devices.virtio.fs;
 import io.queztl.devices.share.RangeLock;
 import io.queztl.devices.virtio.HeldChain;
 import io.queztl.devices.virtio.VirtioDeviceState;
+import io.queztl.machine.state.Bytes;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A {@link VirtioFs} at rest; the files are not part of it.
+ * A {@link VirtioFs} at rest; of the files, only deleted ones are part of it.
  *
  * @param common what all VirtIO devices have
  * @param filling whether the guest is in the mount that fills the folder, or before its first
@@ -16,6 +17,8 @@ import org.jspecify.annotations.Nullable;
  * @param files those that it has open
  * @param locks its {@code fcntl} locks
  * @param waiting its requests that wait for a lock, oldest first
+ * @param folder the identity of the shared folder; null in the state of an earlier version
+ * @param deleted the files that it has open, and that have no name any more
  */
 public record VirtioFsState(
         VirtioDeviceState common,
@@ -23,15 +26,38 @@ public record VirtioFsState(
         List<Node> nodes,
         List<File> files,
         List<RangeLock> locks,
-        List<Waiter> waiting) {
+        List<Waiter> waiting,
+        @Nullable Folder folder,
+        @Nullable List<Deleted> deleted) {
+    /** The {@link io.queztl.devices.share.FileId} of the shared folder; a copy has another. */
+    public record Folder(long inode, int birth) {}
+
+    /**
+     * A file that exists only because the guest has it open.
+     *
+     * @param node the ID of its node
+     * @param mode its permissions as the guest sees them
+     * @param modified the time in seconds
+     */
+    public record Deleted(
+            int node,
+            int mode,
+            int user,
+            int group,
+            long modified,
+            int modifiedNanos,
+            Bytes data) {}
+
     /**
      * A file that the guest knows.
      *
      * @param path beneath the folder, a byte in each character; null if it was removed
      * @param type the host's S_IFMT bits
      * @param lookups how often the guest was given its ID
+     * @param inode with {@code birth}, its {@link io.queztl.devices.share.FileId}; 0 if unknown
      */
-    public record Node(int id, @Nullable String path, int type, int lookups) {}
+    public record Node(
+            int id, @Nullable String path, int type, int lookups, long inode, int birth) {}
 
     /**
      * An open file or directory.
@@ -39,8 +65,9 @@ public record VirtioFsState(
      * @param node the ID of its node; 0 if it cannot be opened again
      * @param access the access mode of {@code open(2)}
      * @param flock F_RDLCK, F_WRLCK or F_UNLCK, for its {@code flock} lock
+     * @param size the length of a regular file
      */
-    public record File(long handle, int node, int access, int flock) {}
+    public record File(long handle, int node, int access, int flock, long size) {}
 
     /**
      * A request that waits for a lock.

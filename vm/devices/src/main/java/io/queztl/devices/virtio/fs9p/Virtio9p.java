@@ -1,5 +1,6 @@
 package io.queztl.devices.virtio.fs9p;
 
+import io.queztl.devices.share.DefaultOwner;
 import io.queztl.devices.share.RetryTimer;
 import io.queztl.devices.share.Share;
 import io.queztl.devices.virtio.DescriptorChain;
@@ -56,7 +57,16 @@ public final class Virtio9p extends VirtioDevice implements Snapshottable<Virtio
             boolean readOnly,
             int owner,
             int ownerGroup) {
-        this(name, memory, new Share(folder, readOnly, owner, ownerGroup, false, line -> {}), tag);
+        this(
+                name,
+                memory,
+                new Share(
+                        folder,
+                        readOnly,
+                        new DefaultOwner(owner, ownerGroup, false),
+                        false,
+                        line -> {}),
+                tag);
     }
 
     /** Creates the device for a share, which the device closes. */

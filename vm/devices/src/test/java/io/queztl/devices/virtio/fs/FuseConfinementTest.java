@@ -1,6 +1,7 @@
 package io.queztl.devices.virtio.fs;
 
 import static io.queztl.devices.share.Errno.*;
+import static io.queztl.devices.share.Errno.ENOENT;
 import static io.queztl.devices.virtio.fs.FuseLayout.*;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
@@ -36,8 +37,21 @@ class FuseConfinementTest extends FuseFixture {
         long directory = ok(MKDIR, ROOT_ID, 0755, 0, "dir").getLong();
         Files.delete(shared.resolve("dir"));
         Files.createSymbolicLink(shared.resolve("dir"), outside);
+        assertThat(errno(LOOKUP, directory, "secret")).isEqualTo(ENOENT);
+        assertThat(ok(GETATTR, directory, 0, 0, 0L).getInt(OUT_HEADER + 16 + 64))
+                .as("links")
+                .isZero();
+    }
+
+    @Test
+    void directoryThatTheHostMovesOutside_isStale() throws Exception {
+        long directory = ok(MKDIR, ROOT_ID, 0755, 0, "dir").getLong();
+        long inner = ok(MKDIR, directory, 0755, 0, "inner").getLong();
+        Path moved = Files.move(shared.resolve("dir"), outside().resolve("dir"));
+        Files.writeString(moved.resolve("secret"), "secret");
+        Files.createSymbolicLink(shared.resolve("dir"), moved);
         assertThat(errno(LOOKUP, directory, "secret")).isEqualTo(ESTALE);
-        assertThat(errno(GETATTR, directory, 0, 0, 0L)).isEqualTo(ESTALE);
+        assertThat(errno(MKDIR, inner, 0755, 0, "new")).isEqualTo(ESTALE);
     }
 
     @Test
@@ -93,15 +107,31 @@ class FuseConfinementTest extends FuseFixture {
         replaceDevice(readOnly);
         VirtioFs fs = (VirtioFs) device;
         fs.restore(
-                new VirtioFsState(s.common(), true, s.nodes(), s.files(), s.locks(), s.waiting()));
+                new VirtioFsState(
+                        s.common(),
+                        true,
+                        s.nodes(),
+                        s.files(),
+                        s.locks(),
+                        s.waiting(),
+                        s.folder(),
+                        s.deleted()));
         assertThat(readOnly.writable()).isFalse();
         assertThat(fs.state().files())
-                .containsExactly(new VirtioFsState.File(handle, 0, O_RDWR, F_UNLCK));
-        List<VirtioFsState.Node> out = List.of(new VirtioFsState.Node(2, "../outside", 040000, 1));
+                .containsExactly(new VirtioFsState.File(handle, 0, O_RDWR, F_UNLCK, 0));
+        List<VirtioFsState.Node> out =
+                List.of(new VirtioFsState.Node(2, "../outside", 040000, 1, 0, 0));
         assertThatThrownBy(() ->
                         fs.restore(
                                 new VirtioFsState(
-                                        s.common(), false, out, List.of(), List.of(), List.of())))
+                                        s.common(),
+                                        false,
+                                        out,
+                                        List.of(),
+                                        List.of(),
+                                        List.of(),
+                                        null,
+                                        null)))
                 .isInstanceOf(IllegalArgumentException.class);
     }
 

@@ -3,6 +3,7 @@ package io.queztl.devices.virtio.fs;
 import static io.queztl.devices.virtio.fs.FuseLayout.*;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.queztl.devices.share.DefaultOwner;
 import io.queztl.devices.share.Share;
 import io.queztl.devices.virtio.VirtioDevice;
 import io.queztl.devices.virtio.VirtioDeviceFixture;
@@ -67,7 +68,8 @@ abstract class FuseFixture extends VirtioDeviceFixture {
     /** The folder as one more VM has it. */
     final Share share(boolean readOnly, boolean fill) {
         HostFolder folder = closedLater(open(shared));
-        return closedLater(new Share(folder, readOnly, 0, 0, fill, warnings::add));
+        return closedLater(
+                new Share(folder, readOnly, new DefaultOwner(0, 0, false), fill, warnings::add));
     }
 
     final <T extends AutoCloseable> T closedLater(T resource) {

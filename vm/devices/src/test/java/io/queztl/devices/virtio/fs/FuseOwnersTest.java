@@ -4,8 +4,11 @@ import static io.queztl.devices.virtio.fs.FuseLayout.GETATTR;
 import static io.queztl.devices.virtio.fs.FuseLayout.OUT_HEADER;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.queztl.devices.share.DefaultOwner;
 import io.queztl.devices.share.Share;
+import io.queztl.linux.HostFolder;
 import io.queztl.linux.HostFolder.Entry;
+import java.nio.file.Files;
 import org.junit.jupiter.api.Test;
 
 class FuseOwnersTest extends FuseFixture {
@@ -30,5 +33,40 @@ class FuseOwnersTest extends FuseFixture {
                 assertThat(owner(node)).as("the second time").isEqualTo(user);
             }
         }
+    }
+
+    private void mountAsVolume(int user) {
+        HostFolder folder = closedLater(open(shared));
+        replaceDevice(
+                closedLater(
+                        new Share(
+                                folder,
+                                false,
+                                DefaultOwner.ofVolume(folder, user, user, true),
+                                false,
+                                warnings::add)));
+    }
+
+    @Test
+    void volumeOfAnEarlierVersion_belongsToItsNextUser_notToRoot() throws Exception {
+        mountAsVolume(0);
+        assertThat(owner(lookUp("file"))).isZero();
+        ok(FuseLayout.MKDIR, FuseLayout.ROOT_ID, 0700, 0, "backup");
+        for (int user : new int[] {999, 0, 1000}) {
+            mountAsVolume(user);
+            assertThat(owner(lookUp("file"))).isEqualTo(999);
+            assertThat(owner(lookUp("backup"))).isZero();
+        }
+    }
+
+    @Test
+    void newFileOfTheHost_doesNotInheritTheOwnerOfADeletedLink() throws Exception {
+        long link = ok(FuseLayout.SYMLINK, FuseLayout.ROOT_ID, "link", "file").getLong();
+        ok(FuseLayout.SETATTR, link, FuseLayout.SET_USER, new byte[72], 77, 0, 0);
+        assertThat(owner(link)).isEqualTo(77);
+        ok(FuseLayout.UNLINK, FuseLayout.ROOT_ID, "link");
+        send(message(FuseLayout.FORGET, link, 1L));
+        Files.createSymbolicLink(shared.resolve("next"), shared);
+        assertThat(owner(lookUp("next"))).isZero();
     }
 }

@@ -2,6 +2,7 @@ package io.queztl.devices.virtio.fs;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.queztl.devices.share.DefaultOwner;
 import io.queztl.devices.share.Share;
 import io.queztl.devices.virtio.VirtioDevice;
 import io.queztl.devices.virtio.VirtioDeviceContract;
@@ -23,7 +24,11 @@ class VirtioFsTest extends VirtioDeviceContract {
     protected VirtioDevice create(GuestMemory ram) {
         HostFolder opened = FuseFixture.open(shared);
         folder = opened;
-        return new VirtioFs("share", ram, new Share(opened, false, 0, 0, false, line -> {}), "tag");
+        return new VirtioFs(
+                "share",
+                ram,
+                new Share(opened, false, new DefaultOwner(0, 0, false), false, line -> {}),
+                "tag");
     }
 
     @AfterEach
