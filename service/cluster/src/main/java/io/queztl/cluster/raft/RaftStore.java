@@ -33,6 +33,11 @@ public final class RaftStore implements ClusterStore, AutoCloseable {
     private static final Duration SECOND = Duration.ofSeconds(1);
     private static final Duration RETRY = Duration.ofMillis(200);
 
+    /** A save takes time in proportion to the VMs, so the pause after it grows with them. */
+    private static final int VMS_PER_SECOND = 100;
+
+    private static final int LONGEST_SAVE_SECONDS = 10;
+
     private final RaftNode node;
     private final Replica replica;
     private final VoterDuty duty;
@@ -256,10 +261,19 @@ public final class RaftStore implements ClusterStore, AutoCloseable {
         return node.liveness().report(name) instanceof RaftReport report ? report.position() : 0;
     }
 
-    /** Saves a change of the members or voters at once, and others at most once a second. */
+    /**
+     * Saves a change of the members or voters at once, and others at most once a second: less often
+     * if the state is large.
+     */
     private boolean save() throws IOException, InterruptedException {
         Ledger saved = replica.ledger();
         node.file().save(saved);
+        Duration pause =
+                SECOND.multipliedBy(
+                        Math.clamp(
+                                saved.state().vms().size() / VMS_PER_SECOND,
+                                1,
+                                LONGEST_SAVE_SECONDS));
         node.addresses().prune(saved.state());
         replica.await(
                 next ->
@@ -268,7 +282,7 @@ public final class RaftStore implements ClusterStore, AutoCloseable {
                                         .roster()
                                         .seats()
                                         .equals(saved.state().roster().seats()),
-                SECOND);
+                pause);
         return true;
     }
 
