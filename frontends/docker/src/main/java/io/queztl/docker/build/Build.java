@@ -30,7 +30,7 @@ import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Builds an image from a Dockerfile. Each {@code RUN} is a VM on the stage's disk; the changes of
+ * Builds an image from a Dockerfile. Each {@code RUN} runs in a {@link BuildVm}; the changes of
  * {@code COPY}, {@code ADD} and {@code WORKDIR} are collected, and written when the disk is next
  * needed. The result of a step is cached under a key that covers all its inputs.
  */
@@ -109,6 +109,15 @@ public final class Build {
 
     /** Builds the target stage and the stages that it uses, and stores the image. */
     public StoredImages.Stored run(List<Instruction> file)
+            throws DockerException, IOException, InterruptedException {
+        try {
+            return buildTarget(file);
+        } finally {
+            work.removeVm();
+        }
+    }
+
+    private StoredImages.Stored buildTarget(List<Instruction> file)
             throws DockerException, IOException, InterruptedException {
         for (String warning : options.warnings()) {
             progress.warning(warning);

@@ -30,9 +30,6 @@ import org.jspecify.annotations.Nullable;
  * copies on one disk, which is deleted afterwards; each cache is a disk, and the secrets are one.
  */
 final class MountDisks implements Closeable {
-    /** Where the guest's init looks for the script. */
-    static final String SCRIPT = "/dev/.queztl-build-mounts";
-
     /** Where the script mounts each disk, under its serial number. */
     static final String FOLDER = "/dev/.queztl-mounts/";
 
@@ -155,7 +152,7 @@ final class MountDisks implements Closeable {
     }
 
     /** Completes the script, once all disks are added; it is empty if nothing is mounted. */
-    byte[] script(StepSecrets secrets) throws IOException {
+    String script(StepSecrets secrets) throws IOException {
         List<String> readOnly = new ArrayList<>();
         for (int i = 0; i < mounts.all().size(); i++) {
             StepMounts.Mount each = mounts.all().get(i);
@@ -179,12 +176,12 @@ final class MountDisks implements Closeable {
         // Last, so that mount points could be made inside them.
         readOnly.forEach(target -> line("the mount at " + target, "read_only", target));
         if (script.isEmpty()) {
-            return new byte[0];
+            return "";
         }
         try (InputStream in = MountDisks.class.getResourceAsStream("mounts.sh")) {
             String functions =
                     new String(Objects.requireNonNull(in).readAllBytes(), StandardCharsets.UTF_8);
-            return (functions + script).getBytes(StandardCharsets.UTF_8);
+            return functions + script;
         }
     }
 

@@ -10,6 +10,7 @@ import io.queztl.docker.http.DockerException;
 import io.queztl.guests.oci.BuildDisks;
 import io.queztl.guests.oci.DiskFolder;
 import io.queztl.guests.oci.StepStore;
+import io.queztl.vmm.config.DiskConfig;
 import java.io.BufferedOutputStream;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
@@ -23,6 +24,7 @@ import java.util.Locale;
 import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
+import java.util.function.Supplier;
 import org.apache.commons.compress.archivers.tar.TarArchiveEntry;
 import org.apache.commons.compress.archivers.tar.TarArchiveOutputStream;
 import org.jspecify.annotations.Nullable;
@@ -43,7 +45,7 @@ final class StageWork {
 
     private final StepStore store;
     private final BuildDisks disks;
-    private final BuildVm vm;
+    private final Containers containers;
     private final BuildOptions options;
     private final BuildClient client;
     private final BuildProgress progress;
@@ -51,6 +53,9 @@ final class StageWork {
 
     /** The keys of the cache mounts that this build has used. */
     private final Set<String> usedCaches = new HashSet<>();
+
+    /** The VM of the last step. */
+    private @Nullable BuildVm vm;
 
     /**
      * What a RUN runs.
@@ -88,7 +93,7 @@ final class StageWork {
         this.progress = progress;
         store = containers.images().steps();
         home = containers.node().home();
-        vm = new BuildVm(containers, disks, progress);
+        this.containers = containers;
     }
 
     static boolean isProxy(String argument) {
@@ -174,23 +179,22 @@ final class StageWork {
         files.write(new BufferedOutputStream(Files.newOutputStream(archive), 1 << 16), all);
     }
 
-    /** Boots a guest only to unpack an archive. */
+    /** Has a guest only unpack an archive. */
     private BuildDisks.Disk unpack(
             BuildStage stage, BuildDisks.Disk disk, Path archive, List<String> fixes)
             throws DockerException, IOException, InterruptedException {
-        Map<String, @Nullable Object> container = new LinkedHashMap<>();
-        container.put("Image", stage.base);
-        container.put("Cmd", List.of(BUSYBOX, "sh", SCRIPT));
-        container.put("HostConfig", Map.of("NetworkMode", "none"));
         // Paths in the commands have one character per byte.
         byte[] script =
                 ("set -e\n" + String.join("\n", fixes)).getBytes(StandardCharsets.ISO_8859_1);
-        return vm.run(
-                disk,
-                withScripts(List.of(archive), Map.of(SCRIPT, script)),
-                container,
-                List.of(),
-                () -> new SecretMask(List.of()));
+        StepProgram step =
+                new StepProgram(
+                        List.of(BUSYBOX, "sh", SCRIPT),
+                        Map.of(),
+                        "/",
+                        "",
+                        withScript(List.of(archive), script),
+                        "");
+        return run(stage, disk, host(false), List.of(), step, () -> new SecretMask(List.of()));
     }
 
     private BuildDisks.Disk run(
@@ -203,38 +207,71 @@ final class StageWork {
             mounts.addCaches(store.mounts(), key -> usedCaches.add(key) && !stage.cached, progress);
             secrets.fetch(client, home);
             mounts.addSecrets(secrets);
-            Map<String, byte[]> scripts =
-                    Map.of(
-                            SCRIPT,
-                            command.script.getBytes(StandardCharsets.UTF_8),
-                            MountDisks.SCRIPT,
+            Map<String, String> variables = new LinkedHashMap<>(options.arguments());
+            variables.keySet().removeIf(name -> !isProxy(name));
+            variables.putAll(stage.variables());
+            StepProgram step =
+                    new StepProgram(
+                            secrets.withVariables(command.words),
+                            variables,
+                            stage.config.text("WorkingDir"),
+                            stage.config.text("User"),
+                            withScript(archives, command.script.getBytes(StandardCharsets.UTF_8)),
                             mounts.script(secrets));
-            return vm.run(
-                    disk,
-                    withScripts(archives, scripts),
-                    container(stage, secrets.withVariables(command.words), command.offline),
-                    mounts.devices(),
-                    secrets::newMask);
+            try {
+                return run(
+                        stage,
+                        disk,
+                        host(command.offline),
+                        mounts.devices(),
+                        step,
+                        secrets::newMask);
+            } finally {
+                if (!mounts.devices().isEmpty()) {
+                    removeVm();
+                }
+            }
         }
     }
 
-    /** Adds an archive that has those of some scripts that are not empty, by their paths. */
-    private List<Path> withScripts(List<Path> archives, Map<String, byte[]> scripts)
-            throws IOException {
-        if (scripts.values().stream().allMatch(script -> script.length == 0)) {
+    /** Runs a step in the VM of the last one if that is possible, else in a new one. */
+    private BuildDisks.Disk run(
+            BuildStage stage,
+            BuildDisks.Disk disk,
+            Map<String, @Nullable Object> host,
+            List<DiskConfig> mounts,
+            StepProgram step,
+            Supplier<SecretMask> masks)
+            throws DockerException, IOException, InterruptedException {
+        BuildVm next = vm;
+        if (next == null || !mounts.isEmpty() || !next.continues(disk, host, step)) {
+            removeVm();
+            next = new BuildVm(containers, disks, stage.base, disk, host, mounts, step);
+            vm = next;
+        }
+        return next.run(step, masks, progress);
+    }
+
+    /** Removes the VM of the last step, if there is one. */
+    void removeVm() throws DockerException, IOException, InterruptedException {
+        if (vm instanceof BuildVm last) {
+            vm = null;
+            last.remove();
+        }
+    }
+
+    /** Adds an archive with {@link #SCRIPT}, unless that is empty. */
+    private List<Path> withScript(List<Path> archives, byte[] script) throws IOException {
+        if (script.length == 0) {
             return archives;
         }
         List<Path> all = new ArrayList<>(archives);
         all.add(disks.newFile());
         try (TarArchiveOutputStream tar =
                 DiskFolder.archive(Files.newOutputStream(all.getLast()))) {
-            for (Map.Entry<String, byte[]> each : scripts.entrySet()) {
-                if (each.getValue().length > 0) {
-                    TarArchiveEntry entry = new TarArchiveEntry(each.getKey().substring(1));
-                    entry.setMode(0755);
-                    addFile(tar, entry, each.getValue());
-                }
-            }
+            TarArchiveEntry entry = new TarArchiveEntry(SCRIPT.substring(1));
+            entry.setMode(0755);
+            addFile(tar, entry, script);
         }
         return all;
     }
@@ -247,24 +284,11 @@ final class StageWork {
         tar.closeArchiveEntry();
     }
 
-    private Map<String, @Nullable Object> container(
-            BuildStage stage, List<String> words, boolean offline) {
-        Map<String, String> variables = new LinkedHashMap<>(options.arguments());
-        variables.keySet().removeIf(name -> !isProxy(name));
-        variables.putAll(stage.variables());
-        List<String> lines = new ArrayList<>();
-        variables.forEach((name, value) -> lines.add(name + "=" + value));
-        Map<String, @Nullable Object> container = new LinkedHashMap<>();
-        container.put("Image", stage.base);
-        container.put("Cmd", words);
-        container.put("Env", lines);
-        container.put("WorkingDir", stage.config.text("WorkingDir"));
-        container.put("User", stage.config.text("User"));
+    private Map<String, @Nullable Object> host(boolean offline) {
         Map<String, @Nullable Object> host = new LinkedHashMap<>(options.host());
         if (offline) {
             host.put("NetworkMode", "none");
         }
-        container.put("HostConfig", host);
-        return container;
+        return host;
     }
 }

@@ -1,5 +1,5 @@
 # shellcheck shell=dash
-# The mounts of a RUN step. The guest's init sources this, followed by calls of these functions,
+# The mounts of a RUN step. The step's script has this, followed by calls of these functions,
 # before the command, and calls 'after' when the command has ended. That removes the mounts and the
 # mount points that were made for them, so the image gets neither.
 mounts=/dev/.queztl-mounts

@@ -176,12 +176,39 @@ public final class BuildDisks implements Closeable {
      */
     public Disk take(Path vm, Disk lent) throws IOException {
         String name = newName(".qcow2");
-        Path written = Path.of(RootDisk.existing(vm).location());
-        Images.rebase(written, lent.file());
-        Path _ = Files.move(written, folder.resolve(name));
+        Images.rebase(overlay(vm), lent.file());
+        Path _ = Files.move(overlay(vm), folder.resolve(name));
+        return over(lent, name);
+    }
+
+    /**
+     * Like {@link #take}, for a VM that goes on. Its guest must have flushed the disk, and not
+     * write to it.
+     */
+    public Disk copy(Path vm, Disk lent) throws IOException {
+        String name = newName(".qcow2");
+        Images.rebase(Files.copy(overlay(vm), folder.resolve(name)), lent.file());
+        return over(lent, name);
+    }
+
+    /** The size of the overlay that a VM has written. */
+    public static long writtenBytes(Path vm) throws IOException {
+        return Files.size(overlay(vm));
+    }
+
+    private static Path overlay(Path vm) {
+        return Path.of(RootDisk.existing(vm).location());
+    }
+
+    private static Disk over(Disk below, String name) {
         List<String> files = new ArrayList<>(List.of(name));
-        files.addAll(lent.files());
-        return files.size() < MAX_FILES ? new Disk(files) : merged(name);
+        files.addAll(below.files());
+        return new Disk(files);
+    }
+
+    /** Returns a disk with the same content that has room for another overlay. */
+    public Disk shortened(Disk disk) throws IOException {
+        return disk.files().size() < MAX_FILES ? disk : merged(disk.file());
     }
 
     /** Merges all overlays above the base file into one. */

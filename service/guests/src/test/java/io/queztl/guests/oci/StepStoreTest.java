@@ -97,7 +97,7 @@ class StepStoreTest {
             keep(store, disks, disk, 1, "from", "copy", "env");
             // More than may lie over each other.
             for (int i = 1; i <= 12; i++) {
-                disk = step(disks, disk, i);
+                disk = step(disks, disks.shortened(disk), i);
                 keep(store, disks, disk, 0, "run" + i);
                 assertThat(disk.files()).hasSizeLessThan(9);
             }
@@ -115,7 +115,7 @@ class StepStoreTest {
             assertThat(store.clear()).isGreaterThan(12 * PIECE);
             assertThat(names()).isEmpty();
             assertThat(disks.of(store, last)).as("links are there").isNotNull();
-            BuildDisks.Disk more = step(disks, disk, 13);
+            BuildDisks.Disk more = disks.shortened(step(disks, disk, 13));
             keep(store, disks, more, 0, "run13");
             assertHas(disks, more, 13);
         }

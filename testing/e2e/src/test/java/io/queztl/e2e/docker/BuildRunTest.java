@@ -25,6 +25,20 @@ class BuildRunTest extends DockerFixture {
     }
 
     @Test
+    void stepsOfAStage_shareAVm_butNothingThatTheyLeave() throws Exception {
+        String steps =
+                """
+                RUN cat /proc/sys/kernel/random/boot_id >/boot; mkdir /m; busybox mount -t tmpfs t /m; sleep 999 &
+                RUN [ $$ = 1 ] && grep -f /boot /proc/sys/kernel/random/boot_id && grep x.test /etc/hosts
+                RUN ! grep ' /m ' /proc/mounts && ! grep -l 'slee[p]' /proc/[0-9]*/comm && echo left >/dev/shm/file
+                RUN [ ! -e /dev/shm/file ] && ! grep -f /boot /proc/sys/kernel/random/boot_id
+                """;
+        Queztl.Result result = build(steps, "--add-host=x.test:127.0.0.9");
+        assertThat(result.status()).as(result.toString()).isZero();
+        assertThat(done("ps", "-aq")).isEmpty();
+    }
+
+    @Test
     void optionsAndHereDocuments_reachTheStep() throws Exception {
         Queztl.Result result =
                 build(
