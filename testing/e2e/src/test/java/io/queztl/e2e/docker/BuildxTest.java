@@ -200,8 +200,9 @@ class BuildxTest extends DockerFixture {
         write("files/deep/large", large);
         write("files/empty", "");
         Files.createSymbolicLink(context.resolve("files/link"), Path.of("deep/large"));
-        write("Dockerfile", "FROM scratch\nCOPY files /\n");
-        String images = done("images", "-q");
+        // Other tests build into the same image store meanwhile.
+        String label = "exported=" + UUID.randomUUID();
+        write("Dockerfile", "FROM scratch\nCOPY files /\nLABEL " + label + "\n");
         Path out = folder.resolve("out");
         done("build", "-o", out.toString(), ".");
         assertThat(out.toFile().list()).containsExactlyInAnyOrder("deep", "empty", "link");
@@ -209,7 +210,10 @@ class BuildxTest extends DockerFixture {
         done("build", "-o", "type=tar,dest=" + out + ".tar", ".");
         assertThat(Tool.run("tar", "tf", out + ".tar"))
                 .isEqualTo("deep/\ndeep/large\nempty\nlink\n");
-        assertThat(done("images", "-q")).isEqualTo(images);
+        assertThat(done("images", "-aq", "--filter=label=" + label)).isEmpty();
+        String kept = done("build", "-q", ".").strip();
+        assertThat(done("images", "-aq", "--filter=label=" + label)).hasLineCount(1);
+        done("rmi", kept);
     }
 
     @Test
