@@ -38,7 +38,11 @@ final class JobEngine implements AutoCloseable {
                 new ProcessBuilder(Path.of("queztl").toAbsolutePath().toString(), "daemon");
         daemon.environment().put("XDG_DATA_HOME", folder.resolve("data").toString());
         daemon.environment().put("XDG_RUNTIME_DIR", folder.toString());
-        return new JobEngine("queztl", folder, folder.resolve("queztl/docker-engine"), daemon, ":");
+        // Its image store is the user's.
+        String cleanUp =
+                "docker images -q 'localhost/queztl-job*' | sort -u | xargs -r docker rmi -f";
+        return new JobEngine(
+                "queztl", folder, folder.resolve("queztl/docker-engine"), daemon, cleanUp);
     }
 
     /** Starts the host's podman with its default runtime. */
@@ -67,7 +71,14 @@ final class JobEngine implements AutoCloseable {
         line.addAll(List.of("system", "service", "--time=0", "unix://" + socket));
         // Only podman can delete the files of images, which have other owners.
         String cleanUp = "docker images -q | xargs -r docker rmi -f";
-        return new JobEngine(name, folder, socket, new ProcessBuilder(line), cleanUp);
+        // Its default limits are above those that root may set in many VMs and containers.
+        Path settings = folder.resolve("containers.conf");
+        Files.writeString(
+                settings,
+                "[containers]\ndefault_ulimits = [\"nofile=4096:4096\", \"nproc=4096:4096\"]\n");
+        ProcessBuilder server = new ProcessBuilder(line);
+        server.environment().put("CONTAINERS_CONF", settings.toString());
+        return new JobEngine(name, folder, socket, server, cleanUp);
     }
 
     private static Path folder(Path parent, String name) throws IOException {
