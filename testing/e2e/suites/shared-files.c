@@ -105,6 +105,13 @@ static void identities(void) {
     close(first);
     close(second);
 
+    int setid = create("setid", "");
+    CHECK(fchmod(setid, 06777) == 0 && fchown(setid, 5, 5) == 0);
+    CHECK(fstat(setid, &status) == 0 && (status.st_mode & 07777) == 0777);
+    CHECK(fchmod(setid, 06777) == 0 && seteuid(6) == 0 && write(setid, "x", 1) == 1 && seteuid(0) == 0);
+    CHECK(fstat(setid, &status) == 0 && (status.st_mode & 07777) == 0777);
+    close(setid);
+
     umask(0);
     CHECK(mkdir("closed", 0777) == 0 && stat("closed", &status) == 0 && (status.st_mode & 0777) == 0777);
     CHECK(chmod("closed", 0) == 0 && mkfifo("closed/fifo", 0200) == 0);

@@ -27,6 +27,8 @@ public final class Notes {
     private static final int TYPE = 0170000;
     private static final int HOST_MODE = 01777;
     private static final int NOBODY = 65534;
+    private static final int SET_USER_ID = 04000;
+    private static final int GROUP_EXECUTES = 010;
     private static final int OWNER_READS = 0400;
     private static final int OWNER_WRITES = 0200;
     private static final int MOST_IN_MEMORY = 1 << 16;
@@ -252,6 +254,22 @@ public final class Notes {
         }
         if (other || provisional && (newUser != null || newGroup != null) && ours(before)) {
             put(target, mode == null ? before : target.status(), wanted);
+        }
+    }
+
+    /** Clears the set-ID bits as a write or a change of the owner does. */
+    public void clearSetId(Inode file) {
+        FileStatus s = file.status();
+        Note seen = of(file, s);
+        int mode = seen.modeOf(s);
+        int cleared = mode & ((mode & GROUP_EXECUTES) != 0 ? SET_ID : SET_USER_ID);
+        if (cleared != 0 && (ours(s) || user == 0)) {
+            if ((s.mode() & cleared) != 0) {
+                file.mode(s.mode() & 07777 & ~cleared);
+            }
+            if ((seen.mode & cleared) != 0) {
+                put(file, s, new Note(seen.user, seen.group, seen.mode & ~cleared, seen.device));
+            }
         }
     }
 

@@ -2,6 +2,7 @@ package io.queztl.devices.virtio.fs;
 
 import static io.queztl.devices.share.Errno.*;
 import static io.queztl.devices.virtio.fs.FuseLayout.*;
+import static io.queztl.devices.virtio.fs.FuseLayout.KILL_SET_ID;
 
 import io.queztl.devices.share.PathTree;
 import io.queztl.devices.share.RangeLocks;
@@ -66,6 +67,9 @@ final class FuseAttributes {
         try (Entry entry = s.find(node)) {
             if (s.nodes.type(node) != FileStatus.SYMBOLIC_LINK) {
                 s.unsynced.add(node);
+            }
+            if ((which & KILL_SET_ID) != 0) {
+                s.share.notes().clearSetId(entry);
             }
             if (mode != null || user != null || group != null) {
                 s.share.notes().change(entry, user, group, mode);

@@ -2,6 +2,7 @@ package io.queztl.devices.virtio.fs;
 
 import static io.queztl.devices.share.Errno.*;
 import static io.queztl.devices.virtio.fs.FuseLayout.*;
+import static io.queztl.devices.virtio.fs.FuseLayout.WRITE_KILL_SET_ID;
 
 import io.queztl.devices.share.DirectoryEntry;
 import io.queztl.devices.share.Notes;
@@ -141,7 +142,8 @@ final class FuseFiles {
         Handle handle = s.handles.get(r.u64());
         long offset = r.u64();
         long count = Integer.toUnsignedLong(r.u32());
-        boolean mapped = (r.u32() & WRITE_CACHE) != 0;
+        int flags = r.u32();
+        boolean mapped = (flags & WRITE_CACHE) != 0;
         r.skip(8);
         boolean append = (r.u32() & O_APPEND) != 0;
         s.share.checkWritable();
@@ -149,6 +151,9 @@ final class FuseFiles {
             throw new ShareException(EINVAL);
         }
         OpenFile file = handle.file();
+        if ((flags & WRITE_KILL_SET_ID) != 0) {
+            s.share.notes().clearSetId(file);
+        }
         // The end may not be where the guest has seen it last.
         file.appending(append && !mapped);
         s.unsynced.add(handle.node);

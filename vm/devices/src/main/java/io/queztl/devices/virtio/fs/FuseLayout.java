@@ -42,16 +42,24 @@ final class FuseLayout {
     static final int FLOCK_LOCKS = 1 << 10, AUTO_INVAL_DATA = 1 << 12;
     static final int PARALLEL_DIROPS = 1 << 18, HAS_MAX_PAGES = 1 << 22;
 
+    /**
+     * The server clears set-ID bits. Without it, Linux asks for a file's capabilities before each
+     * write.
+     */
+    static final int HANDLE_KILLPRIV_V2 = 1 << 28;
+
     // What SETATTR sets.
     static final int SET_MODE = 1, SET_USER = 1 << 1, SET_GROUP = 1 << 2, SET_SIZE = 1 << 3;
     static final int SET_ACCESSED = 1 << 4, SET_MODIFIED = 1 << 5, SET_BY_HANDLE = 1 << 6;
-    static final int SET_ACCESSED_NOW = 1 << 7, SET_MODIFIED_NOW = 1 << 8;
+    static final int SET_ACCESSED_NOW = 1 << 7, SET_MODIFIED_NOW = 1 << 8, KILL_SET_ID = 1 << 11;
 
     static final int GETATTR_BY_HANDLE = 1;
     static final int FSYNC_DATA_ONLY = 1;
 
     /** A write of pages that a mapping has changed. */
     static final int WRITE_CACHE = 1;
+
+    static final int WRITE_KILL_SET_ID = 1 << 2;
 
     // Locks: the flag of flock(2), and the types.
     static final int LOCK_FLOCK = 1;

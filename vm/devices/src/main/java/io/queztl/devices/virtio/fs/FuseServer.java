@@ -2,6 +2,7 @@ package io.queztl.devices.virtio.fs;
 
 import static io.queztl.devices.share.Errno.*;
 import static io.queztl.devices.virtio.fs.FuseLayout.*;
+import static io.queztl.devices.virtio.fs.FuseLayout.HANDLE_KILLPRIV_V2;
 
 import io.queztl.devices.share.Share;
 import io.queztl.devices.share.ShareException;
@@ -23,7 +24,8 @@ final class FuseServer {
                     | FLOCK_LOCKS
                     | AUTO_INVAL_DATA
                     | PARALLEL_DIROPS
-                    | HAS_MAX_PAGES;
+                    | HAS_MAX_PAGES
+                    | HANDLE_KILLPRIV_V2;
 
     /** Requests that the guest may have under way without waiting for them, such as read-ahead. */
     private static final int BACKGROUND = 64;
