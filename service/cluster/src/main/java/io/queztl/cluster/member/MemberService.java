@@ -283,7 +283,6 @@ public final class MemberService implements ClusterService, AutoCloseable {
                             .formatted(node, node));
         }
         if (!force) {
-            MemberChange.Leave.requireNoVms(state, node);
             member.checkLeave(node);
         }
         member.store().commit(new MemberChange.Leave(node, force));

@@ -1,6 +1,7 @@
 package io.queztl.cluster.view;
 
 import io.queztl.api.Node;
+import io.queztl.api.VmInfo;
 import io.queztl.api.resource.VolumeInfo;
 import io.queztl.base.CommandException;
 import io.queztl.base.DebugLog;
@@ -8,28 +9,35 @@ import io.queztl.base.ErrorCode;
 import io.queztl.cluster.content.DataPeer;
 import io.queztl.cluster.member.Cluster;
 import io.queztl.cluster.state.ClusterState;
+import io.queztl.cluster.state.MemberChange;
 import io.queztl.cluster.state.VmRecord;
 import java.io.IOException;
+import java.time.Duration;
 import java.util.ArrayList;
+import java.util.HashSet;
 import java.util.List;
+import java.util.Set;
 import java.util.function.Predicate;
 
 /** Finds the data that the cluster would lose with a member. */
 final class OnlyCopies {
     private static final int SHOWN = 5;
+    private static final Duration REMOVAL = Duration.ofSeconds(3);
 
     private OnlyCopies() {}
 
     /**
-     * Checks a member whose VMs with a record have gone.
+     * Checks a member that is to leave.
      *
      * @throws CommandException that names its data
      */
     static void requireNone(Cluster cluster, String member)
             throws IOException, InterruptedException {
         Node node = cluster.peers().service(member, Node.class);
+        List<VmInfo> vms = node.list(true);
+        MemberChange.Leave.requireNoVms(afterRemovals(cluster, member, vms), member);
         List<String> data = new ArrayList<>();
-        node.list(true).stream()
+        vms.stream()
                 .filter(vm -> vm.id() != null)
                 .forEach(vm -> data.add("VM '%s'".formatted(vm.name())));
         node.volumes().list().stream()
@@ -60,6 +68,21 @@ final class OnlyCopies {
                                             ? " and %d more".formatted(data.size() - SHOWN)
                                             : ""));
         }
+    }
+
+    /** A member drops the record of a removed VM in its next pass, which may be yet to come. */
+    private static ClusterState afterRemovals(Cluster cluster, String member, List<VmInfo> vms)
+            throws InterruptedException {
+        Set<String> stored = new HashSet<>();
+        vms.forEach(vm -> stored.add(String.valueOf(vm.id())));
+        long end = System.nanoTime() + cluster.scaled(REMOVAL).toNanos();
+        ClusterState state = cluster.store().current();
+        while (end - System.nanoTime() > 0
+                && state.vms().values().stream()
+                        .anyMatch(vm -> vm.node().equals(member) && !stored.contains(vm.id()))) {
+            state = cluster.store().await(state.index(), Duration.ofNanos(end - System.nanoTime()));
+        }
+        return state;
     }
 
     /** Names the member's checkpoints of VMs that no other member that answers has. */
