@@ -5,11 +5,13 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.queztl.base.files.CacheFolder;
 import io.queztl.base.files.Home;
 import io.queztl.base.process.ProcessText;
+import io.queztl.base.process.QueztlProgram;
 import io.queztl.e2e.project.ExampleWorld;
 import io.queztl.e2e.support.Launcher;
 import io.queztl.e2e.support.OwnFolders;
 import io.queztl.e2e.support.Tool;
 import io.queztl.testkit.Prerequisites;
+import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -109,8 +111,20 @@ abstract class ComposeFixture {
                         folder.toString()
                                 .equals(ProcessText.environment(each).get("XDG_RUNTIME_DIR")))
                 .filter(each -> each.info().commandLine().orElse("").contains("RunnerEntry"))
+                .filter(each -> !isUnusedStandby(each))
                 .forEach(each -> all.add("process " + each.pid()));
         return all;
+    }
+
+    /** A standby runner that gets a VM sends its standard error to that VM's log. */
+    private static boolean isUnusedStandby(ProcessHandle runner) {
+        try {
+            return ProcessText.commandLine(runner).contains("-D" + QueztlProgram.STANDBY + "=START")
+                    && Files.readSymbolicLink(Path.of("/proc/" + runner.pid() + "/fd/2"))
+                            .equals(Path.of("/dev/null"));
+        } catch (IOException e) {
+            return true; // it has ended
+        }
     }
 
     /** Docker's client in the project's folder, with its default builder. */
